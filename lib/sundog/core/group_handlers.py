@@ -63,6 +63,8 @@ class GroupHandlers:
 
     def answer_permits(self) -> None:
         """Grant or refuse the pending requests for permits."""
+        if self._applicants.is_empty:
+            return
         if not self._agent.has_adopted:
             return  # wait until the running groups are adopted, because a refusal is final
         until = self._may_start_until(self._state.now) if self._standing.at is not None else None

@@ -96,13 +96,13 @@ class HeartbeatSender:
         """Return the next heartbeat, which takes a new sequence number."""
         self._seq += 1
         unconfigured = self._groups_without_config(now)
-        # Omit a starting group that this node cannot start without the active configuration, so that the leader gives
-        # it to another node.
-        reports = tuple(
-            report
-            for report in self._agent.reports_to_send(self._state.ledger)
-            if report.state != "starting" or report.group not in unconfigured
-        )
+        reports = self._agent.reports_to_send(self._state.ledger)
+        if unconfigured:
+            # Omit a starting group that this node cannot start without the active configuration, so that the leader
+            # gives it to another node.
+            reports = tuple(
+                report for report in reports if report.state != "starting" or report.group not in unconfigured
+            )
         if self.rechecks:
             self.rechecks = failure_rechecks.current_results(self.rechecks, self._state.ledger, self.name)
         return Heartbeat(
@@ -111,7 +111,7 @@ class HeartbeatSender:
             self._state.ledger.version,
             self.boot.hostid,
             reports,
-            {**self.unfit, **unconfigured},
+            {**self.unfit, **unconfigured} if unconfigured else self.unfit,
             self._state.digest,
             self._voting.alone.vote_state,
             self._links.silent_links(now),

@@ -6,6 +6,7 @@ failfast deadline follows the lease. State that must be durable is stored by the
 """
 
 from dataclasses import replace
+from math import inf
 from typing import Mapping, Optional
 
 from sundog.config.model import Cluster
@@ -113,7 +114,7 @@ class Node:
     @property
     def leads_until(self) -> float:
         """The end of this node's authority as leader. The time is in the past if the node does not lead."""
-        return self.voting.leads_until if self.voting.leads else float("-inf")
+        return self.voting.leads_until if self.voting.leads else -inf
 
     @property
     def nodes_shutting_down(self) -> Mapping[str, float]:
@@ -220,7 +221,7 @@ class Node:
             self._finish_step(now)
         if self._state.timing is not timing:
             self._heartbeats.next_at = now
-        effects = list(self._out)
+        effects = self._out.copy()
         self._out.clear()
         voting = self.voting
         if (

@@ -67,11 +67,11 @@ class ReplicaHandlers:
 
     def build_beats(self, now: float) -> tuple[ReplicaBeat, ...]:
         self._follow(now)
-        return tuple(replica.build_beat(now) for replica in self._replicas.values())
+        return tuple(replica.build_beat(now) for replica in self._replicas.values()) if self._replicas else ()
 
     @property
     def final_progress(self) -> list[object]:
-        return [replica.final_progress for replica in self._replicas.values()]
+        return [replica.final_progress for replica in self._replicas.values()] if self._replicas else []
 
     def _follow(self, now: float) -> None:
         """Bring the replicas up to date if an input has changed, and otherwise once in each heartbeat interval."""
@@ -80,6 +80,8 @@ class ReplicaHandlers:
         if self._selected_by[0] is not state.ledger or self._selected_by[1] is not state.cluster:
             self._select_replicas(now)
             self._follow_again_at = now
+        elif not self._replicas:
+            return
         inputs = (agent.reports, agent.has_adopted, agent.unsure)
         if now < self._follow_again_at and inputs == self._followed:
             return

@@ -20,7 +20,7 @@ MUTATIONS: tuple[Mutation, ...] = (
             'self._acknowledged_at = float("-inf")\nself._ballot_before_start',
         ),
         (
-            "self._acknowledged_at + leader_time_limits.extra_lease_s(self.blocks.values(), timeout_s)",
+            "self._acknowledged_at + self._extra_lease_s[timeout_s]",
             "self._acknowledged_at",
         ),
         ("(block.bal, block.version) < (known.bal, known.version):", "False:"),

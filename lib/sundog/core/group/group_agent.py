@@ -111,6 +111,8 @@ class GroupAgent:
         self.has_adopted = False  # the coordinator has reported which groups were running at startup
         self.unsure = not sure  # a newer ledger may assign more groups to this boot than the local one
         self._reconciled: Optional[tuple[Ledger, tuple[GroupReport, ...], bool, bool]] = None
+        # the last inputs and result of `reports_to_send`
+        self._sent: Optional[tuple[Ledger, tuple[GroupReport, ...], tuple[GroupReport, ...]]] = None
         self.fenced = False  # rule 10: this host must reset itself
         self._recovery = LocalRecovery(cluster.timing.timeout_s)
         # groups whose failures are explained by a host fault or by a failing dependency
@@ -134,6 +136,12 @@ class GroupAgent:
 
     def reports_to_send(self, ledger: Ledger) -> tuple[GroupReport, ...]:
         """Return the reports as they are sent: in the ledger's format, and without data that the ledger already has."""
+        sent = self._sent
+        if sent is None or sent[0] is not ledger or sent[1] is not self.reports:
+            sent = self._sent = (ledger, self.reports, self._shorten_reports(ledger))
+        return sent[2]
+
+    def _shorten_reports(self, ledger: Ledger) -> tuple[GroupReport, ...]:
         reports = tuple(pool_device_records.without_recorded(report, ledger) for report in self.reports)
         if ledger.format < formats.NEWEST:
             reports = tuple(report.reduced(ledger.format) for report in reports)

@@ -58,6 +58,10 @@ class PermitQueue:
         self._patience_s = patience_s
         self._pending: list[tuple[float, PermitRequested]] = []
 
+    @property
+    def is_empty(self) -> bool:
+        return not self._pending
+
     def add(self, now: float, event: PermitRequested) -> None:
         self._pending.append((now + self._patience_s, event))
 

@@ -6,7 +6,6 @@ was sent after the heartbeat arrived (rule 3). Any later leader learns of that a
 waits for the lease to expire.
 """
 
-from dataclasses import replace
 from typing import Iterable, Mapping, Optional
 
 from sundog.config.model import Cluster
@@ -93,7 +92,9 @@ class Leadership:
     def leaving(self) -> Mapping[str, float]:
         return self._leaving
 
-    def view(self, now: float, cluster: Cluster, peers: Membership, fork: SplitBrainView) -> LeaderView:
+    def view(
+        self, now: float, cluster: Cluster, peers: Membership, fork: SplitBrainView, configured_s: float = 0.0
+    ) -> LeaderView:
         if self._load is None or self._load[0] is not cluster:
             self._load = (cluster, LoadIndex(cluster))
         return LeaderView(
@@ -110,6 +111,7 @@ class Leadership:
             self._failover_backoff,
             self._retry_backoff,
             self._operator_placed,
+            configured_s=configured_s,
             retimed_at=self._retimed_at,
             cold_start=self._cold_start,
             unchanged_inputs=self._unchanged_inputs,
@@ -207,7 +209,7 @@ class Leadership:
         """Return the ledger to propose now, or None if the chosen ledger needs no change."""
         self.dirty = False
         self._leaving = vote_handover.track_shutdowns(now, peers, self._leaving)
-        view = replace(self.view(now, cluster, peers, fork), configured_s=configured_s)
+        view = self.view(now, cluster, peers, fork, configured_s)
         draft = ledger_planner.make_plan(view, ledger, self._requests, self._learned, present)
         self._log_voter_wait(draft.waits)
         self._log_outdated_nodes(draft.outdated_nodes)
@@ -283,6 +285,8 @@ class Leadership:
         """Remove and return the heartbeats that have earned a lease, given the newest probe that a majority
         acknowledged.
         """
+        if not self._unanswered and not self._withheld:
+            return []
         due = [pending for pending in self._unanswered if lease.may_grant(pending[0], acknowledged_at)]
         if due:
             self._unanswered = self._unanswered[len(due) :]

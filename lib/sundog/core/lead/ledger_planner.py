@@ -332,7 +332,7 @@ def _change_voters(
     draft.effects += vote_handover.journal_entries(draft.ledger, step.ledger, present.handing_over)
     draft.ledger = step.ledger
     draft.waits = step.waits
-    return replace(present, waits=step.waits)
+    return present if present.waits == step.waits else replace(present, waits=step.waits)
 
 
 def _raise_format(view: LeaderView, draft: PlanDraft) -> None:

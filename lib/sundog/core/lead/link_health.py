@@ -119,6 +119,8 @@ class LinkMonitor:
         """Return the lost links for a heartbeat: "peer/link" -> seconds of silence, or -1 if the link was
         never heard.
         """
+        if not self.lost and not self.lost_disk_heartbeats:
+            return {}
         return {
             f"{peer}/{link}": -1.0 if since == NEVER else round(now - since, 1)
             for (peer, link), since in (*self.lost.items(), *self.lost_disk_heartbeats.items())

@@ -8,6 +8,7 @@ starts nothing until it has that version (rule 7).
 Times are seconds on this node's clock.
 """
 
+from math import inf
 from typing import Optional
 
 from sundog.config.model import Timing
@@ -27,18 +28,18 @@ class FollowerState:
     def __init__(self, version: int, timing: Timing) -> None:
         self.leader: Optional[str] = None  # the last other node that claimed to be the leader
         self.ballot: Ballot = NO_BALLOT  # the highest ballot of any leader that we have heard of
-        self.seen_at = float("-inf")  # when that leader was last heard
+        self.seen_at = -inf  # when that leader was last heard
         self.lease_until: Optional[float] = None
-        self.leased_from = float("-inf")  # send time of the heartbeat that earned the lease
+        self.leased_from = -inf  # send time of the heartbeat that earned the lease
         self.granted_version = 0  # of the newest ledger under which another node has granted a lease
         self._timing = self._first = self.leased_by = timing
         self.is_lease_in_doubt = False  # the clock has jumped, and no lease was granted since
         self._newest_version = version  # the highest ledger version that we have heard of
         self._fetching = (0, "")
-        self.lags_since = float("inf")  # when the ledger first named a configuration other than ours
+        self.lags_since = inf  # when the ledger first named a configuration other than ours
         self._knows_newest_version = False  # whether the cluster has told us its newest version
         self._refusal = ""  # the last reason given for not admitting this node
-        self._refused_at = float("-inf")  # when a refusal last caused a stop
+        self._refused_at = -inf  # when a refusal last caused a stop
         self._pending_heartbeats: dict[int, float] = {}  # not answered yet: sequence number -> send time
 
     def retime(self, now: float, timing: Timing) -> None:
@@ -92,7 +93,7 @@ class FollowerState:
         """Return the effect that fetches the ledger's configuration if it differs from ours, once for each version."""
         named = (ledger.config_version, ledger.config_digest)
         if named[1] in ("", digest):
-            self.lags_since = float("inf")
+            self.lags_since = inf
             return []
         self.lags_since = min(now, self.lags_since)
         if named == self._fetching:
@@ -100,7 +101,7 @@ class FollowerState:
         self._fetching = named
         return [FetchConfig(*named, source)]
 
-    def is_config_long_outdated(self, now: float, since: float = float("-inf")) -> bool:
+    def is_config_long_outdated(self, now: float, since: float = -inf) -> bool:
         return now >= max(since, self.lags_since) + _CONFIG_LAG_TIMEOUTS * self._timing.timeout_s
 
     def record_heartbeat(self, now: float, seq: int) -> None:

@@ -47,8 +47,11 @@ class LastHeartbeat(NamedTuple):
             and self.vote == other.vote
             and self.rechecks == other.rechecks
             and self.strays == other.strays
-            and [beat.summary for beat in self.replicas.values()] == [beat.summary for beat in other.replicas.values()]
+            and (not (self.replicas or other.replicas) or self._replica_summaries() == other._replica_summaries())
         )
+
+    def _replica_summaries(self) -> list[object]:
+        return [beat.summary for beat in self.replicas.values()]
 
 
 @dataclass

@@ -22,13 +22,19 @@ class Acceptor:
     """Stores the writers' blocks and keeps the promise to the last acknowledged leader."""
 
     def __init__(self, now: float, blocks: Mapping[str, Block], timing: Timing, life: str = "") -> None:
-        self.blocks: Mapping[str, Block] = blocks
+        self._set_blocks(blocks)
         self.store_id = life
         self._timing = leader_time_limits.promise_timing(blocks.values(), timing)
         self._leader: Optional[NodeBoot] = None  # the leader acknowledged last, since this voter started
         self._acknowledged_at = now  # time of that acknowledgement; before the first, the voter's start
         # Acknowledged ballots never decrease, so the highest one belongs to the last leader before this start.
         self._ballot_before_start = max((block.bal for block in blocks.values()), default=NO_BALLOT)
+
+    def _set_blocks(self, blocks: Mapping[str, Block]) -> None:
+        """Store the blocks, with the values that every probe needs. Most probes change no block."""
+        self.blocks: Mapping[str, Block] = blocks
+        self._highest = max((block.mbal for block in blocks.values()), default=NO_BALLOT)
+        self._extra_lease_s: dict[float, float] = {}  # by the writer's timeout
 
     def refusal_remaining_s(self, now: float, writer: NodeBoot, block: Block) -> float:
         """Return the seconds for which this voter is still bound to another leader."""
@@ -41,7 +47,9 @@ class Acceptor:
 
         The time is later if that leader had a longer timeout.
         """
-        return self._acknowledged_at + leader_time_limits.extra_lease_s(self.blocks.values(), timeout_s)
+        if timeout_s not in self._extra_lease_s:
+            self._extra_lease_s[timeout_s] = leader_time_limits.extra_lease_s(self.blocks.values(), timeout_s)
+        return self._acknowledged_at + self._extra_lease_s[timeout_s]
 
     def free_at(self, writer: NodeBoot, timeout_s: float = float("inf")) -> float:
         """Return when this voter can next accept a new ballot from `writer`, whose timeout is `timeout_s`."""
@@ -53,7 +61,7 @@ class Acceptor:
         return self._led_at(timeout_s) + (0.0 if is_previous_leader else self._timing.promise_s)
 
     def highest_ballot(self) -> Ballot:
-        return max((block.mbal for block in self.blocks.values()), default=NO_BALLOT)
+        return self._highest
 
     def _is_previous_leader(self, ballot: Ballot) -> bool:
         """Return whether the ballot belongs to the leader from before this voter's restart.
@@ -91,7 +99,7 @@ class Acceptor:
                 return Blocks(request, False, (), need_ledger=True, store_id=self.store_id)
             block = block.with_ledger(known.ledger)
         if known is None or not same or known.mbal != block.mbal:
-            self.blocks = {**self.blocks, block.writer: paxos.merge_blocks(known, block)}
+            self._set_blocks({**self.blocks, block.writer: paxos.merge_blocks(known, block)})
         return self._acknowledge(now, writer, request, block)
 
     def _acknowledge(self, now: float, writer: NodeBoot, request: int, block: Block) -> Blocks:

@@ -18,6 +18,8 @@ class StoreIds:
         Candidates log this too, because the lost vote may be the reason why there is no leader.
         """
         self.by_voter[voter] = store_id
+        if electorate and electorate[0].get(voter) == store_id:
+            return []
         sets = [voter_set for voter_set in electorate if voter in voter_set]
         if (
             not sets

@@ -41,6 +41,7 @@ class VoterView:
         A removed device is kept while the ledger may name it.
         """
         self._cluster = cluster
+        self._is_voter = voters.has_vote(self.voter_sets(), self.name, self.store_id)
         # A node that the active configuration no longer includes is never a candidate, and writes to no quorum device.
         self.is_removed = self.ledger.config_digest not in ("", cluster.digest) and self.name not in self.ledger.members
         self.arbiter.configure(cluster)
@@ -92,7 +93,7 @@ class VoterView:
 
     @property
     def has_vote(self) -> bool:
-        return not self.distrust and voters.has_vote(self.voter_sets(), self.name, self.store_id)
+        return not self.distrust and self._is_voter
 
     @property
     def has_complete_history(self) -> bool:

@@ -69,14 +69,12 @@ def majority_value(sets: Iterable[VoterSet], values: Mapping[str, tuple[str, Val
     """
     lowest: Any = None
     for voters in sets:
-        counted: list[Any] = sorted(
-            (
-                values[voter][1]
-                for voter, named in voters.items()
-                if voter in values and is_valid_store(named, values[voter][0])
-            ),
-            reverse=True,
-        )
+        counted: list[Any] = [
+            values[voter][1]
+            for voter, named in voters.items()
+            if voter in values and is_valid_store(named, values[voter][0])
+        ]
+        counted.sort(reverse=True)
         if len(counted) < majority(voters):
             return None
         value = counted[majority(voters) - 1]

@@ -13,6 +13,7 @@ Effects are appended to the list that the node supplies. `chosen` and `elected` 
 node.
 """
 
+from math import inf
 from typing import Optional
 
 from sundog.config.model import Cluster
@@ -67,12 +68,12 @@ class Voting:
         self._refused: set[str] = set()
         self._overtaken = False  # a voter that refused us has promised a higher ballot
         self._turn = election_staggering.CandidacyTimer(cluster.timing)
-        self._renewed_at = float("-inf")  # when we last began a new ballot while leading
-        self.leader_seen_at = float("-inf")  # when the node last heard of another leader
-        self.leads_until = float("-inf")
+        self._renewed_at = -inf  # when we last began a new ballot while leading
+        self.leader_seen_at = -inf  # when the node last heard of another leader
+        self.leads_until = -inf
         self.authority_s = self._proposed_s = cluster.timing.authority_s
-        self.acknowledged_at = float("-inf")  # send time of the newest probe that a majority acknowledged
-        self.led_at = float("-inf")  # last acknowledgement of any earlier leader, on our clock
+        self.acknowledged_at = -inf  # send time of the newest probe that a majority acknowledged
+        self.led_at = -inf  # last acknowledgement of any earlier leader, on our clock
         self.leads = self.elected = False
         self.sends_disk_heartbeat = False  # true while we hold a lease, or run groups that need one
         self.chosen: Optional[Ledger] = None
@@ -139,9 +140,9 @@ class Voting:
     def candidacy_at(self) -> float:
         """Return when this node will become a candidate, if nothing changes until then."""
         if self.roll.distrust or self._acceptor is None or self.roll.is_removed or self.writer.phase != IDLE:
-            return float("inf")
+            return inf
         if self.is_superseded:
-            return float("inf")
+            return inf
         free_at = max(
             self._acceptor.free_at(self.run, self.writer.timeout_s),
             self.disks.majority_free_at(self.electorate(), self._peers.peers, self.alone.has_current_timeout),
