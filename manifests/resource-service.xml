@@ -3,8 +3,8 @@
 <!-- Resource type service (docs/reference/resources.md), written by pkg/generate. The coordinator adds instances. -->
 <service_bundle type='manifest' name='sundog:resource-service'>
 <service name='system/sundog/resource/service' type='service' version='1'>
-	<exec_method type='method' name='start' exec='/lib/svc/method/sundog-resource service start group=%{sundog/group} resource=%{sundog/resource} fmri=%{sundog/fmri} unit=%{sundog/unit}' timeout_seconds='600'/>
-	<exec_method type='method' name='stop' exec='/lib/svc/method/sundog-resource service stop group=%{sundog/group} resource=%{sundog/resource} fmri=%{sundog/fmri} unit=%{sundog/unit}' timeout_seconds='600'/>
+	<exec_method type='method' name='start' exec='/lib/svc/method/sundog-resource service start group=%{sundog/group} resource=%{sundog/resource} fmri=%{sundog/fmri} unit=%{sundog/unit} zone=%{sundog/zone}' timeout_seconds='600'/>
+	<exec_method type='method' name='stop' exec='/lib/svc/method/sundog-resource service stop group=%{sundog/group} resource=%{sundog/resource} fmri=%{sundog/fmri} unit=%{sundog/unit} zone=%{sundog/zone}' timeout_seconds='600'/>
 	<property_group name='general' type='framework'>
 		<propval name='action_authorization' type='astring' value='solaris.smf.manage.sundog'/>
 	</property_group>
@@ -16,6 +16,7 @@
 		<propval name='resource' type='astring' value=''/>
 		<propval name='fmri' type='astring' value=''/>
 		<propval name='unit' type='astring' value=''/>
+		<propval name='zone' type='astring' value=''/>
 	</property_group>
 	<stability value='Evolving'/>
 	<template>

@@ -2,7 +2,7 @@
 
 from typing import Annotated, ClassVar, Optional
 
-from sundog.config.fields import AbsPath, Duration, Field, ZoneName, strangers
+from sundog.config.fields import AbsPath, Duration, Field, Fmri, ZoneName, strangers
 
 
 class ApplicationZone(ZoneName):
@@ -17,6 +17,13 @@ class ApplicationValue(Field):
 
     #: What the value is, if only one resource may have it in each zone; otherwise empty.
     unique_in_zone: ClassVar[str] = ""
+
+
+class ZoneFmri(ApplicationValue, Fmri):
+    """An SMF instance of a zone. Other zones and the host may have one of the same name."""
+
+    exclusive = ""
+    unique_in_zone = "service"
 
 
 class ApplicationPath(ApplicationValue, AbsPath):

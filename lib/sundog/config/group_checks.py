@@ -7,7 +7,7 @@ import ipaddress
 from typing import Callable, Iterator, NamedTuple, Sequence
 
 from sundog.config import nested_share_warnings
-from sundog.config.application_fields import ApplicationPath
+from sundog.config.application_fields import ApplicationPath, ApplicationZone
 from sundog.config.fields import BadValue, Cidr, Command, Field, FileName, Fmri, UnitName, ZoneName, quoted
 from sundog.config.implied_dependencies import implied_uses
 from sundog.config.schema import COMMON_RESOURCE_KEYS
@@ -222,7 +222,9 @@ def check_implied_dependencies(top: ParsedSection, texts: dict[str, str], report
         (value.word.exclusive, value.word.identity): value for value in resource_values(top) if value.word.exclusive
     }
     reported = set()
-    for place, use in ((value, use) for value in resource_values(top) for use in implied_uses(value.word, texts)):
+    in_zones = {value[:2] for value in resource_values(top) if isinstance(value.word, ApplicationZone)}
+    on_host = [value for value in resource_values(top) if value[:2] not in in_zones]
+    for place, use in ((value, use) for value in on_host for use in implied_uses(value.word, texts)):
         here = place[:2]
         itself = (place.word.exclusive, place.word.identity)
         base = next((held[key] for key in use.beneath if key in held and key != itself and held[key][:2] != here), None)
@@ -329,6 +331,7 @@ def check_zone_addresses(group: str, resources: ParsedSection, texts: dict[str, 
     served = any(
         isinstance(one.word, (Fmri, UnitName, Command)) or one.word.before_address
         for places in held.values()
+        if not any(isinstance(value.word, ApplicationZone) for value in places)
         for one in places
     )
     served = served or any(map(is_global_application, held.values()))

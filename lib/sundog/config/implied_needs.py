@@ -7,8 +7,8 @@ group.
 
 from typing import Iterator, NamedTuple
 
-from sundog.config.application_fields import ApplicationPath, ApplicationValue, ApplicationZone
-from sundog.config.fields import Field, Name, quoted
+from sundog.config.application_fields import ApplicationPath, ApplicationValue, ApplicationZone, ZoneFmri
+from sundog.config.fields import Field, Fmri, Name, quoted
 from sundog.config.group_checks import ResourceValue, all_dependencies, resource_values
 from sundog.config.schema_shapes import LocatedValue, ParsedSection, ProblemCollector
 from sundog.config.validation_errors import WARNING
@@ -28,6 +28,7 @@ class ApplicationUse(NamedTuple):
 
 
 def add_implied_needs(top: ParsedSection, report: ProblemCollector) -> None:
+    _mark_zone_services(top)
     values = list(resource_values(top))
     storage = [value for value in values if value.word.exclusive in STORAGE]
     zone_resources = {(value.group, str(value.word)): value for value in values if value.word.exclusive == "zone"}
@@ -49,6 +50,14 @@ def add_implied_needs(top: ParsedSection, report: ProblemCollector) -> None:
             _add_storage(use, storage, resources, report)
 
 
+def _mark_zone_services(top: ParsedSection) -> None:
+    """Keep the services in zones from counting as services of the host."""
+    for _, group in top.record("groups").records():
+        for _, params in group.record("resources").records():
+            if isinstance(params.value("zone"), ApplicationZone) and isinstance(params.value("fmri"), Fmri):
+                params["fmri"] = params["fmri"]._replace(value=ZoneFmri(params.value("fmri")))
+
+
 def _find_applications(values: list[ResourceValue]) -> Iterator[ApplicationUse]:
     by_resource: dict[tuple[str, str], list[ResourceValue]] = {}
     for value in values:
@@ -57,7 +66,7 @@ def _find_applications(values: list[ResourceValue]) -> Iterator[ApplicationUse]:
     for (group, resource), own in by_resource.items():
         paths = [value for value in own if isinstance(value.word, ApplicationPath)]
         zones = [value for value in own if isinstance(value.word, ApplicationZone)]
-        if paths:
+        if paths or zones:
             yield ApplicationUse(group, resource, own, paths, zones)
 
 

@@ -11,7 +11,16 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Any, Mapping, NamedTuple, Optional
 
-from sundog.config import exposed_secrets, group_checks, host_review, implied_needs, replicas, schema, size_limits
+from sundog.config import (
+    exposed_secrets,
+    group_checks,
+    host_review,
+    implied_needs,
+    replicas,
+    schema,
+    size_limits,
+    zone_command_checks,
+)
 from sundog.config.fields import BadValue, quoted
 from sundog.config.install import FILE, resolve_file, shadowed_files
 from sundog.config.model import Cluster, Group, Recovery, Resource, Steps, Timing
@@ -133,6 +142,7 @@ def validate(
             files = {**files, **scripts.check(top, fetch_bounded, report)}
         except size_limits.TooLarge as error:
             return ValidationResult(None, (Problem(ERROR, name, SourcePosition(1, 1), error.what, error.remedy),))
+        zone_command_checks.check(top, files, report)
         replicas.check(top, topology, read_timing(top), report)
         check_votes(top, report)
         ping_tie_breaker.check(top, report)

@@ -22,6 +22,11 @@ class ZoneDescription(FileName):
         return ""
 
     @classmethod
+    def has_visible_smf(cls, text: str) -> bool:
+        """Return whether the zone runs SMF on the host's own kernel."""
+        return True
+
+    @classmethod
     def only_addresses(cls, text: str) -> Sequence[str]:
         """Return the only addresses that the zone may use. The result is empty if it may use any."""
         return ()

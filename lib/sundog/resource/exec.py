@@ -6,21 +6,34 @@ one-shot resource is not meant to leave a process, and its processes are not wat
 
 A start command must return, so a server that stays in the foreground needs a trailing '&' or `background`. Commands are
 run by /sbin/sh, or /bin/sh on Linux, and their output goes to the unit's log.
+
+With `zone`, the commands run in that zone (parts/exec_in_zone.py). SMF cannot watch their processes there, so the
+health check does.
 """
 
 import contextlib
 import os
 import signal
 import time
-from typing import Annotated, Mapping, NamedTuple, Optional
+from typing import TYPE_CHECKING, Annotated, Mapping, NamedTuple, Optional
 
 from sundog import platforms
+from sundog.config.application_fields import ZoneKey
 from sundog.config.fields import AbsPath, Boolean, Command, Duration, Field, strangers
 from sundog.config.script_files import CLUSTERPRO, ScriptCommand, ScriptEnvironment
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import CommandAbsent, CommandRefused, CommandStatus, Condition, Permit, Problem, State
 from sundog.platforms.processes import StoppedProcesses, as_all_stopped, wait_for_exit
 from sundog.resource.parts import exec_environment, host_dependencies
+from sundog.resource.parts.exec_shell import (
+    SHELL,
+    error_class_for,
+    kill_process_group,
+    look_up_user,
+    make_command_error,
+    program_name,
+    spawn_shell,
+)
 from sundog.resource.parts.unit_processes import (
     kill_all,
     list_members,
@@ -36,16 +49,18 @@ from sundog.solaris.process_contracts import STOPPED
 from sundog.system import process
 from sundog.system.log import log
 from sundog.system.process import wait as wait
-from sundog.system.run import CommandFailed
-from sundog.system.run_as_user import start_as
+from sundog.system.run import CommandFailed, CommandResult
 from sundog.text import clean
+
+if TYPE_CHECKING:
+    from sundog.resource.parts.exec_in_zone import ZoneCommands
+    from sundog.resource.parts.pidfile import PidFileContent
 
 TITLE = "command"
 EXAMPLE = "{type: exec, start: '/opt/app/bin/app --daemon', stop: /opt/app/bin/stop, user: app}"
 PLATFORMS = ("solaris", "linux")
 IN_CONTRACT = ASKS_ALONE = RUNS_COMMANDS = True
 
-SHELL = "/sbin/sh" if os.path.exists("/sbin/sh") else "/bin/sh"
 INSTANCE_PREFIX = "svc:/system/sundog/resource/exec:"
 DEFAULT_TIMEOUT_S = 60.0
 MAX_TIMEOUT_S = 12 * 3600.0
@@ -81,7 +96,7 @@ class LeftNoProcess(ConfigProblem):
 
 
 class CommandUser(Field):
-    """A user of the host."""
+    """A user of the host or of a zone."""
 
     kind = "the name of a user"
     example = "postgres"
@@ -124,6 +139,7 @@ class Params(NamedTuple):
     environment: Annotated[
         Optional[ScriptEnvironment], "`clusterpro` adds the CLP_* variables to those of Sundog", "`sundog`"
     ] = None
+    zone: ZoneKey = None
 
 
 def is_oneshot(params: Params) -> bool:
@@ -134,7 +150,17 @@ def is_oneshot(params: Params) -> bool:
 
 
 def can_die(params: Params) -> bool:
-    return not is_oneshot(params)
+    return not is_oneshot(params) and not params.zone
+
+
+def format_4_keys(params: Params) -> list[str]:
+    return ["zone"] if params.zone else []
+
+
+def _in_zone(host: Host, params: Params, fmri: str) -> "ZoneCommands":
+    from sundog.resource.parts.exec_in_zone import ZoneCommands
+
+    return ZoneCommands(host, params.zone or "", params.user, fmri)
 
 
 def newer_keys(params: Params) -> list[str]:
@@ -151,7 +177,9 @@ def _is_exec_unit(name: str) -> bool:
 
 def _is_stopped_by_smf(params: Params) -> bool:
     """Return whether SMF's :kill stops the contract, so that no method process is needed."""
-    return params.stop is None and params.pidfile is None and params.background != "true" and not is_oneshot(params)
+    if "zlogin" in params.start:  # :kill would miss the contract that zlogin creates
+        return False
+    return params.stop is None and params.pidfile is None and params.background != "true" and can_die(params)
 
 
 def stop_timeout_s(params: Params) -> float:
@@ -173,7 +201,12 @@ def stopped_within_s(params: Params) -> int:
 
 
 def started_within_s(params: Params) -> int:
-    return max(MIN_START_METHOD_TIMEOUT_S, round(command_timeout_s("start", params)) + START_MARGIN_S)
+    margin_s = START_MARGIN_S
+    if params.zone:
+        from sundog.solaris.zone.service_control import BOOT_TIMEOUT_S
+
+        margin_s += BOOT_TIMEOUT_S
+    return max(MIN_START_METHOD_TIMEOUT_S, round(command_timeout_s("start", params)) + margin_s)
 
 
 def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
@@ -190,7 +223,7 @@ def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
             "exec": f"astring: {quote_value(command)}",
             "timeout_seconds": f"count: {stopped_within_s(params)}",
         },
-        "startd framework": {"duration": f"astring: {'transient' if is_oneshot(params) else 'contract'}"},
+        "startd framework": {"duration": f"astring: {'contract' if can_die(params) else 'transient'}"},
     }
 
 
@@ -220,6 +253,9 @@ def start(host: Host, params: Params, permit: Permit) -> None:
 
 
 def _start_instance(host: Host, params: Params, fmri: str) -> None:
+    if params.zone:
+        _start_in_zone(host, params, fmri)
+        return
     if params.background == "true":
         _start_in_background(host, params, fmri)
         return
@@ -234,11 +270,33 @@ def _start_instance(host: Host, params: Params, fmri: str) -> None:
         return
     process_group = _run(host, "start", params.start, params, fmri)
     if not is_oneshot(params) and not _has_left_processes(host, fmri, process_group):
-        raise LeftNoProcess(
-            f"start command {program_name(params.start)} left no process running (set oneshot: true if it is "
-            "meant to leave none)",
-            f"if it starts a server, find out why the server exited in {_describe_log()}",
-        )
+        raise _no_process_error(params, _describe_log())
+
+
+def _start_in_zone(host: Host, params: Params, fmri: str) -> None:
+    commands = _in_zone(host, params, fmri)
+    commands.begin_start(params.start)
+    deadline = time.monotonic() + command_timeout_s("start", params) * host.stretch
+    _remove_reused_pidfile(host, params, fmri)
+    if params.background == "true":
+        line = shell_line(params.start, params.user, _variables(host, params, fmri), replaces_shell=True)
+        exec_environment.save_pid(fmri, commands.start_in_background(line))
+    else:
+        _run(host, "start", params.start, params, fmri)
+    if params.pidfile is not None:
+        commands.wait_for_pidfile(params.pidfile, deadline)
+    elif not is_oneshot(params):
+        time.sleep(BACKGROUND_STARTUP_S)
+        if not signal_members(host.run, fmri):
+            raise _no_process_error(params, f"the log: {commands.log_command}")
+
+
+def _no_process_error(params: Params, log_description: str) -> LeftNoProcess:
+    return LeftNoProcess(
+        f"start command {program_name(params.start)} left no process running (set oneshot: true if it is "
+        "meant to leave none)",
+        f"if it starts a server, find out why the server exited in {log_description}",
+    )
 
 
 def _start_in_background(host: Host, params: Params, fmri: str) -> None:
@@ -274,14 +332,21 @@ def _variables(host: Host, params: Params, fmri: str) -> dict[str, str]:
 
 
 def _run(host: Host, action: str, command: Command, params: Params, fmri: str) -> int:
-    """Run the start or stop command with its variables. Return the process group ID."""
+    """Run the start or stop command with its variables. Return the process group ID, or 0 in a zone."""
     variables = _variables(host, params, fmri)
     if action == "stop" and params.background == "true" and _is_exec_unit(fmri):
         with contextlib.suppress(SundogError):
             variables["SUNDOG_PID"] = str(_main_pid(host, params, fmri) or "")
         if params.environment == CLUSTERPRO:
             variables["CLP_PID"] = variables.get("SUNDOG_PID", "")
-    return run_command(action, command, params, host.stretch, variables)
+    if not params.zone:
+        return run_command(action, command, params, host.stretch, variables)
+    commands = _in_zone(host, params, fmri)
+    timeout_s = command_timeout_s(action, params) * host.stretch
+    status = commands.run_logged(shell_line(command, params.user, variables), timeout_s)
+    if status != 0:
+        raise make_command_error(action, command, status, timeout_s, f"the log: {commands.log_command}")
+    return 0
 
 
 def _has_left_processes(host: Host, fmri: str, process_group: int) -> bool:
@@ -305,13 +370,18 @@ def stop(host: Host, params: Params) -> None:
 def _stop(host: Host, params: Params, fmri: str) -> None:
     timeout_s = stop_timeout_s(params) * host.stretch
     kill_at = time.monotonic() + timeout_s - min(KILL_BEFORE_S, timeout_s / 10)
-    _request_stop(host, params, fmri, kill_at)
+    if params.zone and _is_exec_unit(fmri):
+        _request_stop_in_zone(host, params, fmri, kill_at)
+    else:
+        _request_stop(host, params, fmri, kill_at)
     if _is_exec_unit(fmri):
         # The stop command may only have asked the server to exit.
         grace_s = min(GRACE_S, (kill_at - time.monotonic()) / 2) if params.stop is not None else 0.0
         try:
             terminate(host.run, fmri, time.monotonic() + grace_s, kill_at)
         except CommandFailed as error:
+            if params.zone:
+                raise
             log(f"sundog: leaving the remaining processes for SMF to kill: {error}")
 
 
@@ -329,6 +399,25 @@ def has_ended(host: Host, params: Params) -> bool:
     return can_die(params) and not signal_members(host.run, own_unit())
 
 
+def _request_stop_in_zone(host: Host, params: Params, fmri: str, deadline: float) -> None:
+    """Like `_request_stop`. Nothing is left to stop if the zone has halted or rebooted, even during the request."""
+    commands = _in_zone(host, params, fmri)
+    if not commands.has_started():
+        return
+    if params.stop is None:
+        with contextlib.suppress(SundogError):  # the host can still signal all processes
+            pid = _main_pid(host, params, fmri)
+            if pid:
+                commands.send_sigterm(pid)
+                commands.wait_for_exit(pid, deadline)
+        return
+    try:
+        _request_stop(host, params, fmri, deadline)
+    except SundogError:
+        if commands.has_started() and (is_oneshot(params) or signal_members(host.run, fmri)):
+            raise
+
+
 def _request_stop(host: Host, params: Params, fmri: str, deadline: float) -> None:
     """Run the stop command. Without one, send SIGTERM to the process in the pid file and wait until `deadline`."""
     if params.stop is None:
@@ -341,7 +430,7 @@ def _request_stop(host: Host, params: Params, fmri: str, deadline: float) -> Non
         return
     has_exited = False
     _remove_reused_pidfile(host, params, fmri)
-    if _is_exec_unit(fmri) and can_die(params):
+    if _is_exec_unit(fmri) and not is_oneshot(params):
         with contextlib.suppress(SundogError):
             # Send SIGCONT, because a stopped process could not respond to the command.
             has_exited = (
@@ -364,16 +453,25 @@ def _remove_reused_pidfile(host: Host, params: Params, fmri: str) -> None:
         from sundog.resource.parts import pidfile
 
         with contextlib.suppress(OSError, SundogError):
-            pidfile.remove_if_reused(host.run, fmri, params.pidfile)
+            if params.zone:
+                _in_zone(host, params, fmri).remove_stale_pidfile(params.pidfile)
+            else:
+                pidfile.remove_if_reused(host.run, fmri, params.pidfile)
+
+
+def _find_main_process(host: Host, params: Params, fmri: str, path: str) -> "PidFileContent":
+    from sundog.resource.parts import pidfile
+
+    if params.zone:
+        return _in_zone(host, params, fmri).find_main_process(path, is_on_host=params.background == "true")
+    return pidfile.find_main_process(host.run, fmri, path)
 
 
 def _main_pid(host: Host, params: Params, fmri: str) -> int:
     """Return the running process that the pid file names, or 0. Raises CommandFailed."""
-    from sundog.resource.parts import pidfile
-
     path = _pidfile_of(params, fmri)
     try:
-        return pidfile.find_main_process(host.run, fmri, path).pid if path is not None else 0
+        return _find_main_process(host, params, fmri, path).pid if path is not None else 0
     except OSError:
         return 0
 
@@ -389,12 +487,9 @@ def probe(host: Host, params: Params) -> State:
         state = check_processes(host, params)  # a stopped server would make the command time out
         if state.code == HALTED or _pidfile_of(params, host.fmri) is not None and state.condition is Condition.OFFLINE:
             return state
-    timeout_s = command_timeout_s("probe", params)
-    # Only the shell changes to the home directory, which may be on a file system that hangs.
-    home = "cd >/dev/null 2>&1; " if params.user is not None else ""
-    user = look_up_user(params.user)
-    line = shell_line(params.probe, params.user, _variables(host, params, host.fmri))
-    result = host.run_as(user, [SHELL, "-c", home + line], timeout_s=timeout_s)
+        if params.zone and state.condition is Condition.OFFLINE:
+            return state
+    result = _run_probe(host, params, params.probe)
     output = clean(next((line for line in result.said.splitlines() if line.strip()), ""), MAX_PROBE_OUTPUT)
     if result.flooded:
         return State(Condition.UNKNOWN, f"the probe command prints too much output: {output}")
@@ -411,10 +506,24 @@ def probe(host: Host, params: Params) -> State:
     return State(Condition.UNKNOWN, f"the probe command {problem}: {output or program_name(params.probe)}")
 
 
+def _run_probe(host: Host, params: Params, command: str) -> CommandResult:
+    timeout_s = command_timeout_s("probe", params)
+    variables = _variables(host, params, host.fmri)
+    if params.zone:
+        line = shell_line(command, params.user, variables)
+        return _in_zone(host, params, host.fmri).run(line, host.check_timeout_s)
+    # Only the shell changes to the home directory, which may be on a file system that hangs.
+    home = "cd >/dev/null 2>&1; " if params.user is not None else ""
+    user = look_up_user(params.user)
+    return host.run_as(user, [SHELL, "-c", home + shell_line(command, params.user, variables)], timeout_s=timeout_s)
+
+
 def probe_command(params: Params) -> str:
     """Return the probe command, or "" for a one-shot without a stop command, whose probe still succeeds
     after a stop.
     """
+    if params.zone:  # the zone itself is the stray
+        return ""
     return "" if is_oneshot(params) and params.stop is None else params.probe or ""
 
 
@@ -423,6 +532,8 @@ def settles_s(params: Params) -> float:
 
     A restart during that time would only begin the startup again.
     """
+    if params.zone and params.probe is None:
+        return 0.0
     has_main_process = params.pidfile is not None or params.background == "true"
     return 0.0 if has_main_process and params.probe is None else command_timeout_s("start", params)
 
@@ -431,6 +542,12 @@ def check_processes(host: Host, params: Params) -> State:
     """Check the resource by its processes. SMF itself notices at once when they all exit."""
     if not _is_exec_unit(host.fmri):
         return State(Condition.UNKNOWN, "no probe command")
+    if params.zone:
+        commands = _in_zone(host, params, host.fmri)
+        if not commands.is_zone_running():  # the zone's own resource reports a failure of the zone
+            return State(Condition.UNKNOWN, f"zone {params.zone} is not running")
+        if not commands.has_started():
+            return State(Condition.OFFLINE, f"zone {params.zone} has booted since the start command ran")
     if is_oneshot(params):
         return _state_of_oneshot(host)
     stopped = find_stopped(host, params)
@@ -438,9 +555,7 @@ def check_processes(host: Host, params: Params) -> State:
         return State(Condition.UNKNOWN, stopped.description, code=HALTED)
     path = _pidfile_of(params, host.fmri)
     if path is not None:
-        from sundog.resource.parts import pidfile
-
-        main = pidfile.find_main_process(host.run, host.fmri, path)
+        main = _find_main_process(host, params, host.fmri, path)
         if not main.pid and params.background == "true":
             return State(Condition.OFFLINE, f"{program_name(params.start)} has exited")
         return (
@@ -461,12 +576,16 @@ def find_stopped(host: Host, params: Params) -> Optional[StoppedProcesses]:
     path = _pidfile_of(params, host.fmri)
     if stopped is not None or path is None:
         return stopped
-    from sundog.resource.parts import pidfile
-
-    pid = pidfile.find_main_process(host.run, host.fmri, path).pid
-    if not pid or not platforms.current().processes.is_stopped(host.run, pid):
+    pid = _find_main_process(host, params, host.fmri, path).pid
+    if not pid or not _is_stopped(host, params, pid):
         return None
     return StoppedProcesses((pid,), f"its main process {pid} is stopped, by a signal or a debugger")
+
+
+def _is_stopped(host: Host, params: Params, pid: int) -> bool:
+    if params.zone:
+        return _in_zone(host, params, host.fmri).is_stopped(pid)
+    return platforms.current().processes.is_stopped(host.run, pid)
 
 
 def _state_of_oneshot(host: Host) -> State:
@@ -502,6 +621,8 @@ def known(host: Host, params: Params) -> dict[str, str]:
     """Return where the commands' programs are stored, so that standbys can check for them."""
     from sundog.resource.parts import exec_program_checks
 
+    if params.zone:
+        return {}
     return exec_program_checks.program_locations(host, (params.start, params.stop, params.probe))
 
 
@@ -509,13 +630,18 @@ def check_start(host: Host, params: Params, files: Mapping[str, str]) -> None:
     """Check that the program of the start command is executable. Raises ConfigProblem."""
     from sundog.resource.parts import exec_program_checks
 
-    exec_program_checks.require_executable(params.start)
+    if params.zone:
+        _in_zone(host, params, host.fmri).check_start(params.start)
+    else:
+        exec_program_checks.require_executable(params.start)
 
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Check that the user and the programs exist. Programs on the group's own pool are not required."""
     from sundog.resource.parts import exec_program_checks
 
+    if params.zone:  # both move with the zone
+        return []
     problems = exec_program_checks.program_problems((params.start, params.stop, params.probe), known)
     try:
         look_up_user(params.user)
@@ -535,26 +661,11 @@ def run_command(
     if status is None:
         kill_process_group(pid)
         process.wait(pid)
-        raise CommandStatus(
-            f"{action} command {program_name(command)} timed out after {timeout_s:g} s",
-            "raise stop_timeout"
-            if action == "stop"
-            else "append '&' if it is a server that stays in the foreground, or raise timeout",
-        )
-    if status:
-        if action == "start":
-            kill_process_group(pid)
-        problem = f"was killed by signal {-status}" if status < 0 else f"failed with status {status}"
-        raise error_class_for(status)(
-            f"{action} command {program_name(command)} {problem}",
-            f"see its output in {_describe_log()}",
-        )
+    elif status and action == "start":
+        kill_process_group(pid)
+    if status != 0:
+        raise make_command_error(action, command, status, timeout_s, _describe_log())
     return pid
-
-
-def program_name(command: str) -> str:
-    """Return the first word of a command for error messages. The arguments may contain secrets."""
-    return (command.split() or [""])[0]
 
 
 def command_timeout_s(action: str, params: Params) -> float:
@@ -562,40 +673,3 @@ def command_timeout_s(action: str, params: Params) -> float:
     stop_timeout = params.stop_timeout if action == "stop" else None
     timeout = stop_timeout or params.timeout
     return timeout.seconds if timeout is not None else DEFAULT_TIMEOUT_S
-
-
-def error_class_for(status: int) -> type[CommandStatus]:
-    """Return the error class for an exit status. From 128 up, the shell reports that a signal killed its child."""
-    if status in (126, 127):
-        return CommandAbsent
-    return CommandRefused if 0 < status < 128 else CommandStatus
-
-
-def kill_process_group(pid: int) -> None:
-    """Kill a process group. illumos reports a group whose processes have all exited as missing."""
-    with contextlib.suppress(ProcessLookupError):
-        os.killpg(pid, signal.SIGKILL)
-
-
-def spawn_shell(command: str, user: Optional[str], variables: Mapping[str, str] = {}) -> int:
-    """Start a shell that runs `command`, as `user` if one is given, and return its pid. Raises ConfigProblem."""
-    argv = [SHELL, "-c", command]
-    environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTHON")}
-    environment.update(variables)
-    entry = look_up_user(user)
-    if entry is None:
-        return process.start(argv, environment)
-    environment.update(HOME=entry.pw_dir, LOGNAME=entry.pw_name, USER=entry.pw_name)
-    return start_as(entry, entry.pw_dir if os.path.isdir(entry.pw_dir) else "/", argv, environment)
-
-
-def look_up_user(user: Optional[str]):  # type: ignore[no-untyped-def]
-    """Return the user's passwd entry, or None if no user is given. Raises ConfigProblem."""
-    if user is None:
-        return None
-    import pwd
-
-    try:
-        return pwd.getpwnam(user)
-    except KeyError:
-        raise ConfigProblem(f"there is no user {user} on this host", f"useradd {user}, or correct the name") from None

@@ -1,4 +1,4 @@
-"""Resource type service: an SMF service or a systemd unit of the host, which starts and stops with the group.
+"""Resource type service: an SMF service of the host or a zone, or a systemd unit, which runs with the group.
 
 This file handles SMF's services, and linux/host_unit.py handles systemd's units.
 """
@@ -8,15 +8,17 @@ import time
 from typing import Annotated, Mapping, NamedTuple, Optional
 
 from sundog import platforms
+from sundog.config.application_fields import ZoneKey
 from sundog.config.fields import Fmri, UnitName
 from sundog.errors import ConfigProblem, SundogError
-from sundog.kinds import MOVE, Activity, Condition, Permit, Problem, State
+from sundog.kinds import MOVE, RESTART, Activity, Condition, Permit, Problem, State
 from sundog.linux import host_unit
 from sundog.platforms.processes import StoppedProcesses, as_all_stopped
 from sundog.solaris import process_contracts, smf, suspension_hold_files
 from sundog.solaris.host import Host
+from sundog.solaris.zone import service_control, zones
 from sundog.system.log import log
-from sundog.system.run import CommandFailed
+from sundog.system.run import CommandFailed, Run
 
 TITLE = "SMF service or systemd unit"
 EXAMPLE = "{type: service, fmri: 'svc:/network/http:apache24'}"
@@ -41,8 +43,9 @@ class ServiceFailed(SundogError):
 
 
 class Params(NamedTuple):
-    fmri: Annotated[Optional[Fmri], "the full FMRI of an SMF instance of the host", "required, except on Linux"] = None
+    fmri: Annotated[Optional[Fmri], "the full FMRI of an SMF instance", "required, except on Linux"] = None
     unit: Annotated[Optional[UnitName], "the name of a systemd unit of the host", "required on Linux"] = None
+    zone: ZoneKey = None
 
     @staticmethod
     def one_of() -> tuple[str, ...]:
@@ -58,26 +61,53 @@ def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
     """Return the dependency by which svc.startd restarts the resource's instance when the service fails.
 
     The grouping is optional_all, because the resource's own start method enables the service. It restarts only on
-    errors, because the resource's stop method disables the service.
+    errors, because the resource's stop method disables the service. A dependency cannot name a zone's service, so
+    with `zone` it is overwritten with one that has no effect.
     """
     if params.unit:
         return {}
+    target, restart_on = (smf.RESTARTER, "none") if params.zone else (params.service, "error")
     return {
         "service dependency": {
             "grouping": "astring: optional_all",
-            "restart_on": "astring: error",
+            "restart_on": f"astring: {restart_on}",
             "type": "astring: service",
-            "entities": f"fmri: {smf.quote_value(params.service)}",
+            "entities": f"fmri: {smf.quote_value(target)}",
         }
     }
 
 
 def can_die(params: Params) -> bool:
-    return True
+    return not params.zone
 
 
 def stands_for(params: Params) -> str:
-    return params.service
+    return "" if params.zone else params.service
+
+
+def format_4_keys(params: Params) -> list[str]:
+    return ["zone"] if params.zone else []
+
+
+def _smf_of(host: Host, params: Params) -> Run:
+    """Return the `Run` that reaches the SMF which has the service."""
+    return service_control.make_runner(host.run, params.zone) if params.zone else host.run
+
+
+def _read_zone_id(host: Host, params: Params) -> Optional[int]:
+    """Return the ID of the service's zone, which is 0 for the host, or None if that zone is not running."""
+    return zones.read_running_id(host.run, params.zone) if params.zone else 0
+
+
+def _svcs(params: Params) -> str:
+    """Return svcs(1) as an operator calls it for this service in the global zone."""
+    return f"zlogin {params.zone} svcs" if params.zone else "svcs"
+
+
+def _describe_missing(params: Params) -> str:
+    if params.zone:
+        return f"there is no service {params.service} in zone {params.zone}"
+    return f"there is no service {params.service} on this host"
 
 
 def before_start(host: Host, params: Params) -> None:
@@ -85,7 +115,7 @@ def before_start(host: Host, params: Params) -> None:
 
     It is added only while the service is disabled, because a refresh would disturb a running service.
     """
-    if params.unit:
+    if params.unit or params.zone:
         return
     suspension_hold_files.HoldFiles().remove(params.service)
     try:
@@ -101,31 +131,90 @@ def start(host: Host, params: Params, permit: Permit) -> None:
     """Enable the service until the next boot and wait until it is online. Raises ConfigProblem, ServiceFailed."""
     if params.unit:
         host_unit.start(host.run, params.service)
+    elif params.zone:
+        _start_in_zone(host, params, params.zone)
     elif not is_settled(read_state(host, params), *RUNNING_STATES):
         smf.enable(host.run, [params.service])
         wait_for_state(host, params, *RUNNING_STATES)
+
+
+def _start_in_zone(host: Host, params: Params, zone: str) -> None:
+    service_control.wait_for_boot(host, zone)
+    instance = read_state(host, params)
+    warning = service_control.describe_early_start(host.run, zone, params.service)
+    if warning:
+        log(f"sundog: {warning}")
+        if instance.state == smf.MAINTENANCE:  # it may have failed only because it started too early
+            _disable(host, params)
+    smf.enable(_smf_of(host, params), [params.service])
+    wait_for_state(host, params, *RUNNING_STATES)
 
 
 def stop(host: Host, params: Params) -> None:
     """Disable the service until the next boot and wait until it has stopped. Raises ServiceFailed."""
     if params.unit:
         host_unit.stop(host.run, params.service)
-        return
-    instance = smf.read_states(host.run, params.service).get(params.service)
+    elif params.zone:
+        _stop_in_zone(host, params)
+    else:
+        _disable(host, params)
+
+
+def _stop_in_zone(host: Host, params: Params) -> None:
+    """Disable the service, unless it has ended with its zone. A zone that boots or halts does not respond."""
+    deadline = time.monotonic() + service_control.BOOT_TIMEOUT_S * host.stretch
+    while _read_zone_id(host, params) is not None:
+        try:
+            _disable(host, params)
+            return
+        except CommandFailed:
+            if time.monotonic() >= deadline:
+                raise
+        time.sleep(POLL_INTERVALS_S[-1])
+
+
+def _disable(host: Host, params: Params) -> None:
+    run = _smf_of(host, params)
+    instance = smf.read_states(run, params.service).get(params.service)
     if instance is not None and not is_settled(instance, smf.DISABLED):
-        with contextlib.suppress(SundogError):  # a stopped process cannot handle SIGTERM
-            process_contracts.continue_stopped(host.run, [params.service])
-        smf.disable(host.run, [params.service])
+        with contextlib.suppress(SundogError):
+            _continue_processes(host, params)
+        smf.disable(run, [params.service])
         wait_for_state(host, params, smf.DISABLED)
 
 
+def _continue_processes(host: Host, params: Params) -> None:
+    """Send SIGCONT to the service, because a stopped process cannot handle SIGTERM."""
+    if not params.zone:
+        process_contracts.continue_stopped(host.run, [params.service])
+    elif zone_id := _read_zone_id(host, params):
+        process_contracts.continue_stopped(host.run, [params.service], zone_id)
+
+
+def _list_stopped(host: Host, params: Params) -> tuple[int, ...]:
+    """Return the processes of the SMF service if all of them are stopped."""
+    if not params.zone:
+        return process_contracts.stopped_pids(host.run, params.service)
+    zone_id = _read_zone_id(host, params)
+    members = process_contracts.list_members(host.run, params.service, zone_id) if zone_id else []
+    return process_contracts.select_if_all_stopped(host.run, members)
+
+
 def read_state(host: Host, params: Params) -> smf.InstanceState:
-    instance = smf.read_states(host.run, params.service).get(params.service)
+    instance = smf.read_states(_smf_of(host, params), params.service).get(params.service)
     if instance is None:
         raise ConfigProblem(
-            f"there is no service {params.service} on this host", "install it, or correct its name: svcs -a -H -o FMRI"
+            _describe_missing(params), f"install it, or correct its name: {_svcs(params)} -a -H -o FMRI"
         )
     return instance
+
+
+def _read_shared_state(host: Host, params: Params) -> Optional[smf.InstanceState]:
+    """Return the service's state. All services of the host use the same commands, so checks share their output."""
+    names = {params.service}
+    if not params.zone:
+        names.update(smf.read_property_of_instances(host.run, "sundog/fmri", SERVICE_INSTANCES).values())
+    return smf.read_states(_smf_of(host, params), *sorted(names)).get(params.service)
 
 
 def is_settled(instance: smf.InstanceState, *states: str) -> bool:
@@ -141,7 +230,7 @@ def wait_for_state(host: Host, params: Params, *states: str) -> None:
         stuck = is_settled(instance, smf.MAINTENANCE) and (smf.DISABLED not in states or polls >= len(POLL_INTERVALS_S))
         if stuck or time.monotonic() > deadline:
             raise ServiceFailed(
-                f"service {params.service} is {instance.state}, not {states[0]}", f"svcs -x {params.service}"
+                f"service {params.service} is {instance.state}, not {states[0]}", f"{_svcs(params)} -x {params.service}"
             )
         time.sleep(POLL_INTERVALS_S[min(polls, len(POLL_INTERVALS_S) - 1)])
         polls += 1
@@ -152,23 +241,29 @@ def probe(host: Host, params: Params) -> State:
     """Check the service's SMF state, and that its processes are not stopped. Four commands serve all services."""
     if params.unit:
         return host_unit.check(host.run, params.service, is_second_look=False)
-    names = {params.service, *smf.read_property_of_instances(host.run, "sundog/fmri", SERVICE_INSTANCES).values()}
-    instance = smf.read_states(host.run, *sorted(names)).get(params.service)
+    if _read_zone_id(host, params) is None:  # the zone's own resource reports a failure of the zone
+        return State(Condition.UNKNOWN, f"zone {params.zone} is not running")
+    instance = _read_shared_state(host, params)
     if instance is None:
-        return State(Condition.FAILED, f"there is no service {params.service} on this host", MOVE)
+        return State(Condition.FAILED, _describe_missing(params), RESTART if params.zone else MOVE)
     if instance.moving:  # SMF enforces the methods' timeouts and retries them
         return State(Condition.UNKNOWN, f"{params.service} is {instance.state}, in transition to {instance.next_state}")
     if instance.state not in RUNNING_STATES:
         conditions = {smf.DISABLED: Condition.OFFLINE, smf.MAINTENANCE: Condition.FAILED}
         return State(conditions.get(instance.state, Condition.UNKNOWN), f"{params.service} is {instance.state}")
-    pids = process_contracts.stopped_pids(host.run, params.service)
+    pids = _list_stopped(host, params)
     if pids:
         return State(Condition.UNKNOWN, process_contracts.describe_stopped(pids), code=process_contracts.STOPPED)
-    degraded = f"{params.service} is degraded: svcs -x {params.service}" if instance.state == smf.DEGRADED else ""
-    return State(Condition.ONLINE, instance.state, warning=degraded)
+    degraded = (
+        f"{params.service} is degraded: {_svcs(params)} -x {params.service}" if instance.state == smf.DEGRADED else ""
+    )
+    early_start = service_control.describe_early_start(host.run, params.zone, params.service) if params.zone else ""
+    return State(Condition.ONLINE, instance.state, warning=degraded or early_start)
 
 
 def find_stopped(host: Host, params: Params) -> Optional[StoppedProcesses]:
+    if params.zone:
+        return as_all_stopped(_list_stopped(host, params))
     return as_all_stopped(platforms.current().processes.stopped_pids(host.run, params.service))
 
 
@@ -180,8 +275,8 @@ def second_look(host: Host, params: Params) -> State:
     if instance.moving:
         return State(Condition.UNKNOWN, f"{params.service} is {instance.state}, in transition to {instance.next_state}")
     if instance.state not in RUNNING_STATES:
-        return State(Condition.FAILED, f"{params.service} is {instance.state}: svcs -x {params.service}")
-    pids = process_contracts.stopped_pids(host.run, params.service)
+        return State(Condition.FAILED, f"{params.service} is {instance.state}: {_svcs(params)} -x {params.service}")
+    pids = _list_stopped(host, params)
     return (
         State(Condition.FAILED, process_contracts.describe_stopped(pids), code=process_contracts.STOPPED)
         if pids
@@ -196,10 +291,9 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
     """
     if params.unit:
         return host_unit.find_activity(host.run, params.service)
-    if params.service in STARTED_BY_OTHER_TYPES:
+    if params.zone or params.service in STARTED_BY_OTHER_TYPES:  # a zone is a stray itself
         return None
-    names = {params.service, *smf.read_property_of_instances(host.run, "sundog/fmri", SERVICE_INSTANCES).values()}
-    instance = smf.read_states(host.run, *sorted(names)).get(params.service)
+    instance = _read_shared_state(host, params)
     if instance is None or not (instance.state in RUNNING_STATES or instance.moving):
         return None
     is_persistent = smf.read_property(host.run, params.service, "general/enabled", current=True) == "true"
@@ -208,10 +302,18 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
     )
 
 
+def check_start(host: Host, params: Params, files: Mapping[str, str]) -> None:
+    """Check that the running zone has the service. Raises SundogError."""
+    if params.zone:
+        read_state(host, params)
+
+
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Check that the service exists, and that the host does not start it at boot."""
     if params.unit:
         return host_unit.preflight(host.run, params.service)
+    if params.zone:  # the service moves with its zone
+        return []
     instance = smf.read_states(host.run, params.service).get(params.service)
     if instance is None:
         return [Problem(f"there is no service {params.service} on this host", "install it, or correct its name")]

@@ -2,7 +2,8 @@
 
 ctstat(1) reports the instance of each contract, whichever session or process group its members have created. It does so
 even after svc.startd has abandoned the contract, which happens after a failed start and on `svcadm mark -I
-maintenance`.
+maintenance`. A new contract inherits the instance from its creator, so the processes that a method starts through
+zlogin(1) are found too, although svc.startd neither watches nor signals them.
 """
 
 import signal
@@ -20,34 +21,36 @@ from sundog.system.run import CommandFailed, Run
 CTSTAT = "/usr/bin/ctstat"
 PS = "/usr/bin/ps"
 QUERY_TIMEOUT_S = 20.0
+_EXEC_INSTANCES = "svc:/system/sundog/resource/exec:"
 
 
 class Contract(NamedTuple):
-    in_other_zone: bool  # True if the contract belongs to another zone
+    in_other_zone: bool  # True if the contract was created in another zone, which that of zlogin is not
     fmri: str
     members: tuple[int, ...]
     method: str = ""  # the method that created the contract: "start", "stop"
+    number: int = 0
+    zone_id: int = 0
+
+    def belongs_to(self, fmri: str, zone_id: int = 0) -> bool:
+        """Return whether the contract is of that zone's instance. A command may create further contracts in a zone."""
+        return self.fmri == fmri and (self.zone_id == zone_id or fmri.startswith(_EXEC_INSTANCES))
 
 
-def continue_stopped(run: Run, fmris: Collection[str]) -> None:
+def continue_stopped(run: Run, fmris: Collection[str], zone_id: int = 0) -> None:
     """Send SIGCONT to the processes of these instances, because a stopped process does not act on SIGTERM.
 
     Raises CommandFailed.
     """
     for contract in list_contracts(run):
-        if contract.fmri in fmris and not contract.in_other_zone:
+        if contract.fmri in fmris and contract.belongs_to(contract.fmri, zone_id):
             for pid in contract.members:
                 send_signal(pid, signal.SIGCONT)
 
 
-def list_members(run: Run, fmri: str) -> list[int]:
+def list_members(run: Run, fmri: str, zone_id: int = 0) -> list[int]:
     """Return the pids in all contracts of an instance. Raises CommandFailed."""
-    return [
-        pid
-        for contract in list_contracts(run)
-        if contract.fmri == fmri and not contract.in_other_zone
-        for pid in contract.members
-    ]
+    return [pid for contract in list_contracts(run) if contract.belongs_to(fmri, zone_id) for pid in contract.members]
 
 
 def instances_by_pid(run: Run) -> dict[int, str]:
@@ -61,7 +64,11 @@ def instances_by_pid(run: Run) -> dict[int, str]:
 
 def stopped_pids(run: Run, fmri: str) -> tuple[int, ...]:
     """Return the pids of an instance if a signal or a debugger has stopped all of them. Raises CommandFailed."""
-    pids = list_members(run, fmri)
+    return select_if_all_stopped(run, list_members(run, fmri))
+
+
+def select_if_all_stopped(run: Run, pids: Sequence[int]) -> tuple[int, ...]:
+    """Return the pids, without zombies, if all of them are stopped. Raises CommandFailed."""
     if not pids:
         return ()
     rows = _read_states(run)
@@ -97,7 +104,8 @@ def _parse_contracts(text: str) -> list[Contract]:
         key, _, value = line.strip().partition(":")
         row = line.split()
         if line[:1].isdigit() and len(row) > 1:  # CTID ZONEID TYPE …
-            parsed.append(Contract(row[1] != "0", "", ()))
+            zone_id = int(row[1]) if row[1].isdigit() else -1
+            parsed.append(Contract(zone_id != 0, "", (), number=int(row[0]), zone_id=zone_id))
         elif parsed and key == "member processes":
             parsed[-1] = parsed[-1]._replace(members=tuple(int(word) for word in value.split() if word.isdigit()))
         elif parsed and key == "service fmri":

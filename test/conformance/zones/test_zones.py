@@ -1,7 +1,9 @@
 """Zones and the rest of the host: zlogin, SMF, and the view from inside a zone (zlogin(1), svcs(1))."""
 
+import re
+
 from conformance.rows import both, illumos, row, solaris
-from conformance.target import Target
+from conformance.target import Target, duration, method
 from conformance.zone import Zone
 
 # ---- zlogin and names
@@ -224,3 +226,27 @@ def test_zones_service_boots_autoboot_zones_and_shuts_all_zones_down(
     finally:
         lone.run(f"zoneadm -z {name} halt")
         lone.do(f"zoneadm -z {name} uninstall -F; zonecfg -z {name} delete -F; svcadm enable -s svc:/system/zones")
+
+
+@illumos
+@row("ZLOGIN-CONTRACT-01", "zlogin.c, init_template; process.c, contract_process_create")
+def test_zlogin_starts_a_contract_of_the_global_zone_with_the_callers_service(host: Target, zone: Zone) -> None:
+    zone.adm("boot")
+    start = f"/usr/sbin/zlogin -S {zone.name} '/usr/bin/tail -f /etc/passwd >/dev/null 2>&1 &'"
+    fmri = host.load("enters", method("start", start) + method("stop", ":true") + duration("transient"))
+    host.until(f"pgrep -z {zone.name} -x tail")
+    pid = host.do(f"pgrep -z {zone.name} -x tail").strip()
+    contracts = re.split(r"\n(?=\d)", host.do("ctstat -v -t process"))
+    own = next(text for text in contracts if re.search(rf"member processes:.*\b{pid}\b", text))
+    number, zone_id = own.split()[:2]
+    assert zone_id == "0" and fmri in own
+    assert host.do(f"zlogin -S {zone.name} pgrep -c {number}").split()
+
+
+@illumos
+@row("ZONES-MOUNTS-01", "vplat.c, mount_one")
+def test_only_mounts_that_are_made_inside_a_zone_have_its_name(host: Target, zone: Zone) -> None:
+    zone.adm("boot")
+    lines = {line.split()[2]: line for line in host.do("mount -p").splitlines()}
+    assert "zone=" not in lines[f"{zone.path}/root/dev"]
+    assert f"zone={zone.name}" in lines[f"{zone.path}/root/proc"]

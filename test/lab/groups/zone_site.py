@@ -35,7 +35,7 @@ class ZoneSite(SingleHost):
         """Apply the configuration with these additional resources."""
         self.put("/var/tmp/web1.cfg", zone)
         self.put("/var/tmp/single.yaml", CONFIGURATION + "".join(f"      {line}\n" for line in resources))
-        self.run("sundog apply --yes /var/tmp/single.yaml")
+        self.run("sundog apply --yes /var/tmp/single.yaml || { sundog log >&2; exit 1; }")
 
     def wait_online(self):
         self.until("the group is online", lambda: self.owner("n1") == "office")

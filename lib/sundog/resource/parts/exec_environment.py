@@ -6,7 +6,7 @@ script saves them.
 
 import contextlib
 import os
-from typing import Mapping
+from typing import Mapping, Optional
 
 from sundog.directories import PRIVATE, RUN, make_directory
 from sundog.errors import SundogError
@@ -26,6 +26,19 @@ def pidfile_path(fmri: str) -> str:
 def save_pid(fmri: str, pid: int) -> None:
     """Raises SundogError."""
     _write(pidfile_path(fmri), f"{pid}\n")
+
+
+def save_zone_id(fmri: str, zone_id: int) -> None:
+    """Record the boot of its zone in which the instance starts. Raises SundogError."""
+    _write(_path(fmri, "zone-id"), str(zone_id))
+
+
+def read_zone_id(fmri: str) -> Optional[int]:
+    try:
+        with open(_path(fmri, "zone-id"), encoding="ascii") as file:
+            return int(file.read())
+    except FileNotFoundError:
+        return None
 
 
 def save_variables(fmri: str, variables: Mapping[str, str]) -> None:

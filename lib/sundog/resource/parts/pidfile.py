@@ -48,10 +48,14 @@ def read_pidfile(path: str) -> PidFileContent:
         status = os.fstat(fd)
         if not stat.S_ISREG(status.st_mode):
             return PidFileContent(0, f"pid file {path} is not a regular file")
-        first, _, rest = os.read(fd, _MAX_BYTES).lstrip().partition(b"\n")
+        data = os.read(fd, _MAX_BYTES)
     finally:
         os.close(fd)
-    version = (status.st_ino, status.st_mtime_ns)
+    return parse_pidfile(path, data, (status.st_ino, status.st_mtime_ns))
+
+
+def parse_pidfile(path: str, data: bytes, version: Optional[tuple[int, int]] = None) -> PidFileContent:
+    first, _, rest = data.lstrip().partition(b"\n")
     number = first.strip()
     if not number.isdigit() or not 0 < int(number) < 2**31:
         return PidFileContent(0, f"pid file {path} does not begin with a process id", version)
@@ -116,13 +120,17 @@ def wait_until_written(run: Run, fmri: str, path: str, stale: PidFileContent, de
             if content.pid and (content.version, content.pid) != (stale.version, stale.pid):
                 return
             if not has_processes or now >= deadline:
-                when = "and all its processes have exited" if not has_processes else "and the start timed out"
                 log_command = platforms.current().commands.show_log(fmri.rpartition("/")[2])
-                raise CommandStatus(
-                    f"{content.problem or f'pid file {path} was not rewritten'}, {when}",
-                    f"see the log of this instance ({log_command}); correct pidfile, or raise timeout",
-                )
+                raise not_written_error(path, content, has_processes, log_command)
             version = content.version
             pause_s = min(2 * pause_s, _MAX_LISTING_INTERVAL_S)
             list_at = time.monotonic() + pause_s
         time.sleep(_POLL_INTERVAL_S)
+
+
+def not_written_error(path: str, content: PidFileContent, has_processes: bool, log_command: str) -> CommandStatus:
+    when = "and all its processes have exited" if not has_processes else "and the start timed out"
+    return CommandStatus(
+        f"{content.problem or f'pid file {path} was not rewritten'}, {when}",
+        f"see the log of this instance ({log_command}); correct pidfile, or raise timeout",
+    )

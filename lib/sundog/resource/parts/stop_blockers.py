@@ -30,7 +30,7 @@ def blocking_processes(host: Host, mountpoints: Sequence[str], everybody: bool =
     blockers = fuser.find_processes(host.run, mountpoints)
     if blockers and not everybody:
         owners = process_contracts.instances_by_pid(host.run)
-        managed_services = smf.read_property_of_instances(host.run, "sundog/fmri", SERVICE_INSTANCES).values()
+        managed_services = _list_host_services(host)
         # A process in a zone stops with the zone. A process without any service was started by the kernel.
         blockers = [
             user
@@ -53,6 +53,16 @@ def blocking_processes(host: Host, mountpoints: Sequence[str], everybody: bool =
         if len(descriptions) > MAX_LISTED + 1
         else descriptions
     )
+
+
+def _list_host_services(host: Host) -> list[str]:
+    """Return the services of the global zone that are resources. Raises CommandFailed."""
+    services = smf.read_property_of_instances(host.run, "sundog/fmri", SERVICE_INSTANCES)
+    try:
+        zone_names = smf.read_property_of_instances(host.run, "sundog/zone", SERVICE_INSTANCES) if services else {}
+    except CommandFailed:  # the instances of an earlier release do not have the property
+        zone_names = {}
+    return [fmri for instance, fmri in services.items() if not zone_names.get(instance)]
 
 
 def _list_cluster_zones(host: Host) -> dict[str, zones.Zone]:

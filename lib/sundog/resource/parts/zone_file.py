@@ -106,6 +106,10 @@ class ZoneFile(ZoneDescription):
         return f"a zone of brand {name} has no ipadm to report its addresses"
 
     @classmethod
+    def has_visible_smf(cls, text: str) -> bool:
+        return get_brand(global_properties(text).get("brand", "")).smf
+
+    @classmethod
     def only_addresses(cls, text: str) -> Sequence[str]:
         allowed = [entry.get("allowed-address", "") for kind, entry in zone_resources(text) if kind in ("net", "anet")]
         # On a link without that property the zone may set any address itself.

@@ -72,6 +72,15 @@ def list_zones(run: Run) -> dict[str, Zone]:
     return by_name
 
 
+def read_running_id(run: Run, zone: str) -> Optional[int]:
+    """Return the zone's ID, which changes at each of its boots, or None if it is not running. Raises CommandFailed."""
+    result = run([ZONEADM, "list", "-cp"], timeout_s=QUERY_TIMEOUT_S)
+    if not result.ok:
+        raise CommandFailed(result)
+    rows = map(split_fields, result.out.splitlines())
+    return next((int(row[0]) for row in rows if row[1:3] == [zone, "running"]), None)
+
+
 def run_zoneadm(run: Run, zone: str, *command: str, timeout_s: float, environment: Sequence[str] = ()) -> None:
     """Run `zoneadm -z ZONE COMMAND…`. `environment` holds NAME=VALUE for the brand's scripts. Raises ZoneFailed."""
     prefix = [ENV, *environment] if environment else []

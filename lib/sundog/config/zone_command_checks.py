@@ -1,0 +1,71 @@
+"""Validates the `exec` and `service` resources that run in a zone, and those that enter a zone by themselves."""
+
+import re
+from typing import Mapping
+
+from sundog.config.group_checks import resource_values, zone_files
+from sundog.config.schema_shapes import ParsedSection, ProblemCollector
+from sundog.config.script_files import is_script, script_of
+from sundog.config.validation_errors import WARNING
+
+_COMMAND_KEYS = ("start", "stop", "probe")
+_ZLOGIN = re.compile(r"""(?m)^(?![ \t]*#).*(?<![\w.-])zlogin["']?\s""")
+
+
+def check(top: ParsedSection, files: Mapping[str, str], report: ProblemCollector) -> None:
+    """`files` has the contents of the zones' files and of the distributed scripts."""
+    described = zone_files(list(resource_values(top)), dict(files))
+    foreign = {zone for zone, (file, text) in described.items() if not file.has_visible_smf(text)}
+    for group, spec in top.record("groups").records():
+        for resource, params in spec.record("resources").records():
+            if params.value("type") not in ("exec", "service"):
+                continue
+            name = f"{group}.{resource}"
+            _check_zlogin(name, params, files, report)
+            if params.value("zone"):
+                _check_in_zone(name, params, foreign, report)
+
+
+def _check_zlogin(name: str, params: ParsedSection, files: Mapping[str, str], report: ProblemCollector) -> None:
+    for key in _COMMAND_KEYS:
+        command = params.value(key, "")
+        if not _ZLOGIN.search(command) and not _ZLOGIN.search(files.get(script_of(command), "")):
+            continue
+        if params.value("zone"):
+            report.say(
+                params[key].mark,
+                f"{name} calls zlogin, although its commands already run in the zone",
+                "write the command without zlogin",
+                WARNING,
+            )
+        else:
+            report.say(
+                params[key].mark,
+                f"{name} calls zlogin, but SMF does not watch the processes that zlogin starts",
+                "set the key zone, and write the commands as they run in that zone",
+                WARNING,
+            )
+        return
+
+
+def _check_in_zone(name: str, params: ParsedSection, foreign: set[str], report: ProblemCollector) -> None:
+    zone = params.value("zone")
+    if zone in foreign:
+        report.say(
+            params["zone"].mark,
+            f"{name} cannot run in zone {zone}, whose brand has no SMF that the host can reach",
+            "let the zone start the application, and check it with a monitor",
+        )
+    if params.value("unit"):
+        report.say(
+            params["unit"].mark,
+            f"{name} runs in a zone, which has no systemd",
+            "name the SMF instance with the key fmri",
+        )
+    for key in _COMMAND_KEYS:
+        if is_script(params.value(key, "")):
+            report.say(
+                params[key].mark,
+                f"{name} runs in zone {zone}, which cannot see the distributed scripts",
+                "install the script in the zone, and write its path there",
+            )

@@ -1,0 +1,72 @@
+"""Starts the shell for a command of an `exec` resource on the host, and interprets a command's exit status."""
+
+import contextlib
+import os
+import signal
+from typing import Mapping, Optional
+
+from sundog.errors import ConfigProblem
+from sundog.kinds import CommandAbsent, CommandRefused, CommandStatus
+from sundog.system import process
+from sundog.system.run_as_user import start_as
+
+SHELL = "/sbin/sh" if os.path.exists("/sbin/sh") else "/bin/sh"
+
+
+def make_command_error(
+    action: str, command: str, status: Optional[int], timeout_s: float, log_description: str
+) -> CommandStatus:
+    """Return the error for a command that has failed, or that has timed out if `status` is None."""
+    if status is None:
+        return CommandStatus(
+            f"{action} command {program_name(command)} timed out after {timeout_s:g} s",
+            "raise stop_timeout"
+            if action == "stop"
+            else "append '&' if it is a server that stays in the foreground, or raise timeout",
+        )
+    problem = f"was killed by signal {-status}" if status < 0 else f"failed with status {status}"
+    return error_class_for(status)(
+        f"{action} command {program_name(command)} {problem}", f"see its output in {log_description}"
+    )
+
+
+def program_name(command: str) -> str:
+    """Return the first word of a command for error messages. The arguments may contain secrets."""
+    return (command.split() or [""])[0]
+
+
+def error_class_for(status: int) -> type[CommandStatus]:
+    """Return the error class for an exit status. From 128 up, the shell reports that a signal killed its child."""
+    if status in (126, 127):
+        return CommandAbsent
+    return CommandRefused if 0 < status < 128 else CommandStatus
+
+
+def kill_process_group(pid: int) -> None:
+    """Kill a process group. illumos reports a group whose processes have all exited as missing."""
+    with contextlib.suppress(ProcessLookupError):
+        os.killpg(pid, signal.SIGKILL)
+
+
+def spawn_shell(command: str, user: Optional[str], variables: Mapping[str, str] = {}) -> int:
+    """Start a shell that runs `command`, as `user` if one is given, and return its pid. Raises ConfigProblem."""
+    argv = [SHELL, "-c", command]
+    environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTHON")}
+    environment.update(variables)
+    entry = look_up_user(user)
+    if entry is None:
+        return process.start(argv, environment)
+    environment.update(HOME=entry.pw_dir, LOGNAME=entry.pw_name, USER=entry.pw_name)
+    return start_as(entry, entry.pw_dir if os.path.isdir(entry.pw_dir) else "/", argv, environment)
+
+
+def look_up_user(user: Optional[str]):  # type: ignore[no-untyped-def]
+    """Return the user's passwd entry, or None if no user is given. Raises ConfigProblem."""
+    if user is None:
+        return None
+    import pwd
+
+    try:
+        return pwd.getpwnam(user)
+    except KeyError:
+        raise ConfigProblem(f"there is no user {user} on this host", f"useradd {user}, or correct the name") from None

@@ -1,0 +1,59 @@
+"""Controls the SMF services of a zone from the global zone, and waits for the zone's boot."""
+
+import contextlib
+import shlex
+import time
+from typing import Optional, Sequence
+
+from sundog.errors import SundogError
+from sundog.solaris import smf
+from sundog.solaris.host import Host
+from sundog.solaris.zone import services, zones
+from sundog.system.log import log
+from sundog.system.run import CommandFailed, CommandResult, Run
+
+#: How long a start waits for a booting zone to import its manifests and start its own services.
+BOOT_TIMEOUT_S = 300
+MULTI_USER = "svc:/milestone/multi-user:default"
+_POLL_INTERVAL_S = 0.3
+
+
+def make_runner(run: Run, zone: str) -> Run:
+    """Return a `Run` for the commands of solaris/smf.py, which then apply to the zone."""
+
+    def run_for_zone(argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> CommandResult:
+        # On illumos, a query needs no process in the zone. Solaris 11.4 does not have the option.
+        if argv[0] != smf.SVCADM:
+            result = run([argv[0], "-z", zone, *argv[1:]], timeout_s=timeout_s)
+            if result.rc != services.USAGE_ERROR:
+                return result
+        return run([services.ZLOGIN, "-S", zone, shlex.join(argv)], timeout_s=timeout_s)
+
+    return run_for_zone
+
+
+def wait_for_boot(host: Host, zone: str) -> None:
+    """Wait until a zone that boots or reboots has its file systems and services, at most for `BOOT_TIMEOUT_S`.
+
+    Raises SundogError if the zone has halted.
+    """
+    deadline = time.monotonic() + BOOT_TIMEOUT_S * host.stretch
+    while time.monotonic() < deadline:
+        with contextlib.suppress(CommandFailed):
+            milestone = smf.read_states(make_runner(host.run, zone), MULTI_USER).get(MULTI_USER)
+            if milestone is not None and milestone.state in (smf.ONLINE, smf.DEGRADED, smf.MAINTENANCE):
+                return
+        if not zones.has_zoneadmd(zone) and zones.read_running_id(host.run, zone) is None:
+            raise SundogError(f"zone {zone} is not running", "zoneadm list -cv")
+        time.sleep(_POLL_INTERVAL_S)
+    log(f"sundog: {MULTI_USER} is not online in zone {zone}; starting the resource anyway")
+
+
+def describe_early_start(run: Run, zone: str, fmri: str) -> str:
+    """Return a warning if the zone's own boot starts the service, or else "". Raises CommandFailed."""
+    if smf.read_property(make_runner(run, zone), fmri, "general/enabled", current=True) != "true":
+        return ""
+    return (
+        f"service {fmri} is persistently enabled in zone {zone}, so the zone starts it before the resources that it "
+        f"needs; run 'zlogin {zone} svcadm disable {fmri}', and Sundog restarts it"
+    )

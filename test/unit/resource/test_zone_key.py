@@ -1,0 +1,161 @@
+"""The key `zone` of `exec` and `service` resources: its validation, and the states of the zone."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from sundog.config.load import validate
+from sundog.console.builder.field_help import build_form_schema
+from sundog.daemon.config.version_compatibility import check_readable_by_all_nodes
+from sundog.errors import ConfigProblem
+from sundog.kinds import Condition, Permit
+from sundog.resource import exec as exec_type
+from sundog.resource import parameters, platform_problems, service
+from sundog.resource.parts import exec_environment
+from sundog.solaris import process_contracts
+from sundog.solaris.zone import service_control
+from sundog.system.run import CommandFailed
+from unit.scripted import contract, host
+
+TEXT = """cluster: shop
+mode: single
+scripts: [scripts/app/enter, scripts/app/plain]
+groups:
+  web:
+    resources:
+      one: {type: zone, zone: web1, config: native.cfg}
+      two: {type: zone, zone: web2, config: BRAND.cfg}
+"""
+FILES = {
+    "native.cfg": "create -b\n",
+    "lx.cfg": "create -b\nset brand=lx\n",
+    "scripts/app/enter": "#!/bin/sh\nzlogin web1 /opt/app\n",
+    "scripts/app/plain": "#!/bin/sh\n# needs no zlogin here\n/opt/app\n",
+}
+FMRI = "svc:/site/shop:default"
+SERVICE = f"type: service, fmri: '{FMRI}'"
+COMMAND = "type: exec, start: /opt/app"
+INSTANCE = "svc:/system/sundog/resource/exec:web,app"
+IN_ZONE = service.Params(FMRI, zone="web1")
+NOTHING = (0, "", "")
+RUNNING = (0, "4:web1:running:/tank/web1:u:sparse:shared\n", "")
+HALTED = (0, "-:web1:installed:/tank/web1:u:sparse:shared\n", "")
+
+
+def check(*resources, brand="native"):
+    lines = "".join(f"      r{number}: {{{keys}}}\n" for number, keys in enumerate(resources))
+    return validate(TEXT.replace("BRAND", brand) + lines, name="test", types=parameters(), fetch=FILES.__getitem__)
+
+
+def states(*names):
+    return [(0, f"{name} - {FMRI}\n", "") for name in names]
+
+
+@pytest.mark.parametrize("keys", [SERVICE, COMMAND])
+def test_resource_needs_its_zone_and_format_4_and_solaris(keys):
+    cluster = check(f"{keys}, zone: web2").cluster
+    added = cluster.groups["web"].resources[-1]
+    assert added.needs == ("two",)
+    assert any("key zone" in problem.what for problem in platform_problems(added.type, added.params, "linux"))
+    check_readable_by_all_nodes(cluster, SimpleNamespace(format=4))
+    with pytest.raises(ConfigProblem, match="r0.zone"):
+        check_readable_by_all_nodes(cluster, SimpleNamespace(format=3))
+
+
+def test_each_zone_and_the_host_may_have_a_service_of_the_same_name():
+    cluster = check(SERVICE, f"{SERVICE}, zone: web1", f"{SERVICE}, zone: web2").cluster
+    assert cluster.groups["web"].holds == (f"service {FMRI}", "zone web1", "zone web2")
+
+
+@pytest.mark.parametrize(
+    ("resources", "said"),
+    [
+        ([f"{SERVICE}, zone: web1"] * 2, "is already used by web.r0"),
+        ([f"{COMMAND}, zone: web3"], "which is not in group web"),
+        ([f"{SERVICE}, zone: web2"], "whose brand has no SMF"),
+        (["type: service, unit: nginx, zone: web1"], "no systemd"),
+        (["type: exec, start: scripts/app/plain, zone: web1"], "cannot see the distributed scripts"),
+    ],
+)
+def test_resource_that_cannot_run_in_the_zone_is_refused(resources, said):
+    result = check(*resources, brand="lx")
+    assert result.cluster is None and said in str(result.problems)
+
+
+@pytest.mark.parametrize(
+    ("keys", "is_warned"),
+    [
+        ("start: '/usr/sbin/zlogin web1 /opt/app &'", True),
+        ("start: /opt/app, probe: '/bin/true;zlogin web1 true'", True),
+        ("start: scripts/app/enter", True),
+        ("start: scripts/app/plain", False),
+        ("start: /opt/no-zlogin --log /var/zlogin.log", False),
+    ],
+)
+def test_command_with_zlogin_is_pointed_to_the_key(keys, is_warned):
+    result = check(f"type: exec, {keys}")
+    assert result.cluster is not None and ("set the key zone" in str(result.problems)) == is_warned
+
+
+def test_path_in_a_zone_is_not_on_the_hosts_pool_of_that_name():
+    assert "does not need it" in str(check("type: zpool, pool: opt", COMMAND).problems)
+    assert "does not need it" not in str(check("type: zpool, pool: opt", f"{COMMAND}, zone: web1").problems)
+
+
+def test_contract_that_a_command_creates_in_the_zone_belongs_to_its_resource():
+    in_zone = (contract(8, INSTANCE, 80) + contract(9, FMRI, 90)).replace("0       process", "4       process")
+    _, run = host(ctstat=(0, contract(7, INSTANCE, 70) + in_zone, ""))
+    assert process_contracts.list_members(run, INSTANCE) == [70, 80]
+    assert [process_contracts.list_members(run, FMRI, zone_id) for zone_id in (0, 4, 5)] == [[], [90], []]
+
+
+def test_command_has_ended_with_the_earlier_boot_of_its_zone(tmp_path, monkeypatch):
+    monkeypatch.setattr(exec_environment, "DIRECTORY", str(tmp_path))
+    monkeypatch.setattr(exec_type, "own_unit", lambda: INSTANCE)
+    exec_environment.save_zone_id(INSTANCE, 3)
+    params = exec_type.Params("/opt/up", stop="/opt/down", oneshot="true", zone="web1")
+    here, script = host(zoneadm=RUNNING, ctstat=NOTHING)
+    here.fmri = INSTANCE
+    assert exec_type.probe(here, params).condition is Condition.OFFLINE
+    exec_type.stop(here, params)
+    assert not any("zlogin" in line for line in script.asked)
+    # SMF would not kill what is left in a zone.
+    script.answers["ctstat"] = (1, "", "ctstat: failed")
+    with pytest.raises(CommandFailed):
+        exec_type.stop(here, params)
+
+
+def test_service_counts_as_stopped_if_its_zone_halts_during_the_stop():
+    here, _ = host(zoneadm=[RUNNING, HALTED], svcs=(1, "", "svcs: invalid zone 'web1'"))
+    service.stop(here, IN_ZONE)
+    assert service.probe(here, IN_ZONE).condition is Condition.UNKNOWN
+
+
+def test_service_that_failed_at_the_zones_boot_is_started_again_and_reported(monkeypatch):
+    monkeypatch.setattr(service_control, "wait_for_boot", lambda *_: None)
+    here, script = host(
+        zoneadm=RUNNING,
+        svcs=states("maintenance", "maintenance", "disabled", "online"),
+        svcprop=(0, "true\n", ""),
+        ctstat=NOTHING,
+        zlogin=NOTHING,
+    )
+    service.start(here, IN_ZONE, Permit(1, False, ""))
+    assert [line.split()[4] for line in script.asked if "svcadm" in line] == ["disable", "enable"]
+    assert f"zlogin web1 svcadm disable {FMRI}" in service.probe(here, IN_ZONE).warning
+
+
+def find_forms(schema, key):
+    """Yield the fields of each part of the builder's form that has this key."""
+    if isinstance(schema, dict) and {key, "needs"} <= set(schema):
+        yield schema
+    elif isinstance(schema, (dict, list)):
+        for child in schema.values() if isinstance(schema, dict) else schema:
+            yield from find_forms(child, key)
+
+
+@pytest.mark.parametrize("key", ["fmri", "pidfile"])
+def test_builder_offers_the_key_except_on_linux(key):
+    for platform in ("solaris", "linux"):
+        field = next(find_forms(build_form_schema(platform), key))["zone"]
+        assert field["title"] == "Zone" and bool(field.get("unused")) == (platform == "linux")
