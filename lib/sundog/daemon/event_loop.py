@@ -136,6 +136,7 @@ class EventLoop:
         self.listener.before_tick(now)
         if (
             late_s > _LATE_FRACTION * self.cluster.timing.timeout_s
+            and not self.cluster.single  # a single host has no lease to lose
             and now >= self._late_logged_at + _LATE_LOG_INTERVAL_S
         ):
             self._late_logged_at = now

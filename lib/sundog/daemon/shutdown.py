@@ -15,6 +15,7 @@ from sundog.daemon.handover.move_groups_at_shutdown import HandoverContext, awai
 from sundog.daemon.history_sync import HistorySync
 from sundog.daemon.standby_readiness import Readiness
 from sundog.errors import SundogError
+from sundog.system import host_speed
 
 _POLL_S = 1.0
 _FAILFAST_TIMEOUT_S = 1.0
@@ -82,7 +83,7 @@ class Shutdown:
         self._set_deadline()
         await self._hand_over()
         while await self._is_disabled():
-            await asyncio.sleep(_POLL_S)
+            await asyncio.sleep(host_speed.scale(_POLL_S))
         self.daemon.terminate(None)  # the host stays up after all, so a new daemon starts and accepts groups
 
     async def _hand_over(self) -> None:
@@ -113,4 +114,4 @@ class Shutdown:
                         "error",
                         f"cannot determine whether the coordinator must stop its groups: {last_error}",
                     )
-            await asyncio.sleep(_POLL_S)
+            await asyncio.sleep(host_speed.scale(_POLL_S))

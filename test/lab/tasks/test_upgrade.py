@@ -154,7 +154,9 @@ def test_rolling_upgrade_loses_no_client_request(old: Site, commit: str, tmp_pat
     old.sh("n1", "sundog group move tcp --node n3")
     old.until("the group is online on n3", lambda: old.owner("n1") == "n3")
     for node in NODES:
-        assert "manage/tcp" in old.sh(node, "svcprop -c -p general_ovr/modify_authorization sundog/group:tcp")
+        assert "solaris.smf.manage.sundog/tcp" in old.sh(
+            node, "svcprop -c -p general_ovr/modify_authorization sundog/group:tcp"
+        )
         assert '-c "kill ' in unquote_value(old.sh(node, "svcprop -p stop/exec sundog/coordinator:default"))
     if commit != THIRD:
         check_instance_names_of_an_added_group(old)

@@ -4,8 +4,10 @@ import time
 
 import pytest
 
+from sundog.cli.parts import package_restart
 from sundog.cli.parts.command_context import Session
 from sundog.cli.parts.package_restart import MULTIPLIER_DURATION_S, restart_with_long_leases
+from sundog.system.run import CommandResult
 from unit.cli.test_commands import coordinator  # noqa: F401 (fixture)
 from unit.coordinator import RequestHandler
 
@@ -92,3 +94,21 @@ def test_a_witness_or_console_restarts_on_a_host_without_a_coordinator(tmp_path,
     restarts = []
     restart_with_long_leases(Session(str(tmp_path / "control")), lambda: restarts.append("all"))
     assert (restarts, capfd.readouterr().err) == (["all"], "")
+
+
+def test_failfast_is_restarted_after_the_old_coordinator_has_ended(monkeypatch):
+    pids = ["7", "7", "7", "8"]
+    restarts = []
+
+    def run(argv, timeout_s):
+        if argv[1] == "restart":
+            restarts.append((argv[2].split("/")[-1], bool(pids)))
+            return CommandResult(argv, 0, "", "", False, 0)
+        group = f"{argv[-1]}/:properties/restarter"
+        return CommandResult(
+            argv, 0, f"{group}/state astring online\n{group}/start_pid count {pids.pop(0)}", "", False, 0
+        )
+
+    monkeypatch.setattr(package_restart, "run", run)
+    package_restart.restart_daemons()
+    assert restarts[:2] == [("coordinator:default", True), ("failfast:default", False)]

@@ -14,27 +14,46 @@ from sundog.cli.parts.command_context import Session
 from sundog.cli.parts.timeout_multiplier import find_multiplier, set_multiplier, timeouts_of
 from sundog.core.ledger.timeouts import MAX_MULTIPLIER
 from sundog.errors import SundogError
+from sundog.solaris import smf
 from sundog.system.log import log
 from sundog.system.run import run
 
 Status = Mapping[str, Any]
 Stretch = Mapping[str, Any]
 
-SERVICES = ("failfast", "coordinator", "monitor", "replication", "witness", "console")
+SERVICES = ("coordinator", "failfast", "monitor", "replication", "witness", "console")
 #: The shortest lease with which the daemons are restarted.
 LEASE_S = 10
 #: The multiplier expires after this time, for example if the new coordinator does not start.
 MULTIPLIER_DURATION_S = 60
 _SVCADM_S = 300.0
+_EXIT_TIMEOUT_S = 30.0
 _POLL_S = 0.1
 
 
 def restart_daemons() -> None:
-    """Ask SMF for the restarts. svcadm leaves a disabled service alone."""
+    """Ask SMF for the restarts. svcadm leaves a disabled service alone.
+
+    Failfast follows once the old coordinator has ended, because earlier releases log its restart as an error.
+    """
+    old_pid = _read_coordinator_pid()
     for name in SERVICES:
         result = run(["/usr/sbin/svcadm", "restart", f"svc:/system/sundog/{name}:default"], timeout_s=_SVCADM_S)
         if not result.ok:
             log(f"sundog-upgrade: {name} is not restarted: {result.said}")
+        elif name == "coordinator" and old_pid:
+            deadline = runtime.current().monotonic() + _EXIT_TIMEOUT_S
+            while _read_coordinator_pid() == old_pid and runtime.current().monotonic() < deadline:
+                runtime.current().sleep(_POLL_S)
+
+
+def _read_coordinator_pid() -> str:
+    """Return the process ID of the coordinator, or "" if none is known to run."""
+    with suppress(SundogError):
+        for found in smf.read_restarter_properties(run, ["svc:/system/sundog/coordinator:default"]).values():
+            if found.state == smf.ONLINE:
+                return found.start_pid
+    return ""
 
 
 def restart_with_long_leases(session: Session, restart: Callable[[], None]) -> None:

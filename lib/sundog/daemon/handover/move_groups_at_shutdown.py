@@ -18,6 +18,7 @@ from sundog.core.messages.requests import HandOverGroup
 from sundog.daemon.handover.detach_leaving_groups_running import DetachContext, can_exit_detached, detach
 from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.errors import NotPermitted
+from sundog.system import host_speed
 from sundog.system.async_wait import wait_for
 
 _REPLY_TIMEOUT_S = 5.0
@@ -39,7 +40,7 @@ async def run_unless_reenabled(
     """Run the shutdown `end`. Cancel it if the coordinator is enabled again while it waits for blocking processes."""
     task = asyncio.ensure_future(end)
     try:
-        while not (await asyncio.wait({task}, timeout=_POLL_S))[0]:
+        while not (await asyncio.wait({task}, timeout=host_speed.scale(_POLL_S)))[0]:
             if daemon.shutdown_wait_reason and not await disabled() and daemon.shutdown_wait_reason:
                 daemon.log(
                     "END-CALLED-OFF",

@@ -72,3 +72,15 @@ def test_the_reset_of_a_single_host_by_a_probe_is_an_incident(tmp_path):
         assert any(one["ended"] and "the process table is full" in one["cause"] for one in incidents)
 
     run_single(tmp_path, scene)
+
+
+def test_a_delayed_single_host_does_not_warn_of_its_timeout(tmp_path):
+    async def scene(cluster):
+        host = await wait_until_online(cluster, "n1")
+        host.pause()
+        await asyncio.sleep(3)
+        host.resume()
+        await asyncio.sleep(3)
+        assert "LOOP-LATE" not in host.codes() and not host.resets
+
+    run_single(tmp_path, scene)
