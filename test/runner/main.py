@@ -71,11 +71,13 @@ def run_full(run: Run, options: list[str], has_new_seeds: bool) -> None:
     # PyPy cannot load test/conftest.py, which needs Hypothesis, so it does not know all options either.
     pypy = ["test/pypy", "-m", "pytest", "-q", "-p", "no:cacheprovider", "--confcutdir", "test/simulation"]
     others = ["test/simulation", "test/model", *(f"--ignore={path}" for path in FOR_PYPY)]
+    seeds = ["--new-seeds"] if has_new_seeds else []
     hours = ["test/simulation/run", "--profile", "nightly", "--hours", "30", "--jobs", str(max(CORES - 2, 1))]
     run.execute(
         Stage("scenarios", [*pypy, "--timeout", "3000", *FOR_PYPY], is_pytest=True),
         build_pytest_stage("models", "", others, 1, options),
-        Stage("long-simulation", [*hours, "--new-seeds"] if has_new_seeds else hours),
+        Stage("long-simulation", [*hours, *seeds]),
+        Stage("coordinators", ["test/virtual/run", "--seeds", "300", *seeds]),
     )
     run.execute(build_pytest_stage("servers", "full", ["test/unit"], CORES + 1, options))
     run.execute(build_pytest_stage("labs", "", ["test/lab", "test/conformance"], CORES, options))
@@ -90,7 +92,8 @@ def run_pytest_alone(arguments: list[str]) -> NoReturn:
     else:
         # Tests look for their programs when they are imported, so the selection is made by an earlier process.
         with tempfile.NamedTemporaryFile("r") as file:
-            subprocess.run([*PYTEST, "--collect-only", f"--write-needs={file.name}", *arguments], capture_output=True)
+            collect = [*PYTEST, "--collect-only", f"--write-needs={file.name}", *arguments]
+            subprocess.run(collect, stdin=subprocess.DEVNULL, capture_output=True)
             if subprocess.run(["bin/bootstrap", file.read() or "unit"]).returncode:
                 sys.exit(1)
     os.execv(PYTHON, [*PYTEST, *arguments])
@@ -105,6 +108,9 @@ def main() -> int:
     chosen, options = parser.parse_known_args()
     if chosen.new_seeds and chosen.tier != "full":
         parser.error("--new-seeds needs --full")
+    # Every stage gets the options, so these would put tests into the wrong stages.
+    if chosen.tier == "full" and any(word == "test" or word.startswith(("test/", "-m")) for word in options):
+        parser.error("--full runs every test; to select tests by path or marker, leave it out")
     if chosen.tier == "full" and find_lab_obstacle():
         parser.error(f"--full cannot run its labs: {find_lab_obstacle()}")
     del os.environ["PYTHONPATH"]

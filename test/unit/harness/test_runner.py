@@ -4,6 +4,7 @@ import signal
 import subprocess
 import sys
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -78,6 +79,14 @@ def test_no_stage_runs_beside_the_labs(monkeypatch, run_tier):
     plan = Plan()
     run_tier(plan)
     assert [names for names in plan if "labs" in names] == [["labs"]]
+
+
+def test_the_full_tier_names_every_directory_with_tests():
+    words = set()
+    run = SimpleNamespace(execute=lambda *stages: [words.update(stage.argv) for stage in stages])
+    main.run_full(run, [], False)
+    directories = {"/".join(path.relative_to(TOP).parts[:2]) for path in TOP.glob("test/**/test_*.py")}
+    assert directories - words == {"test/openzfs"}
 
 
 def test_without_root_the_default_tier_installs_nothing_and_says_what_it_left_out(monkeypatch, capsys):
