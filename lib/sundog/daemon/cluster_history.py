@@ -233,7 +233,7 @@ class HistoryRecorder:
             if line.group and not late:
                 self._track_downtime(line.group, before, after, leads, silent_s)
         self._awaits_first_ledger = self._was_isolated = False
-        for name in before.maintenance.keys() - after.maintenance.keys():
+        for name in sorted(before.maintenance.keys() - after.maintenance.keys()):
             self._resumed[name] = before.maintenance[name], self.clock.reading().seconds
         self._release_withheld(after)
 

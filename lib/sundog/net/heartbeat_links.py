@@ -117,7 +117,7 @@ class HeartbeatLinks:
         for name in self._lines.keys() - lines:
             self._lines[name].open()
         for peer, peer_links in self._peers.items():
-            for link, _ in peer_links.items() - old_peers.get(peer, {}).items():
+            for link, _ in sorted(peer_links.items() - old_peers.get(peer, {}).items()):
                 for run in self.replay_filter.live_runs(peer):
                     run.sources.pop(link, None)
                 self.greet(link, peer)
@@ -129,7 +129,7 @@ class HeartbeatLinks:
                 self._retries.pop(link).cancel()
             if link in self._sockets:
                 self._unbind(link)
-        for link, endpoint in new.items() - old.items():
+        for link, endpoint in sorted(new.items() - old.items()):
             self._bind(link, endpoint)
 
     def retime(self, beat_s: float) -> None:

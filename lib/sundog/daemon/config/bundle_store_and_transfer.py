@@ -168,7 +168,7 @@ class BundleServer:
         """Listen on exactly these addresses. An address that is not configured yet is retried every second."""
         previous = self._addresses
         self._addresses = addresses
-        for obsolete in self._servers.keys() - addresses:
+        for obsolete in sorted(self._servers.keys() - addresses):
             self._servers.pop(obsolete).close()
         for address, port in addresses:
             if (address, port) not in previous and not await self._try_listen(address, port):

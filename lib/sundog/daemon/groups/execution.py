@@ -187,7 +187,7 @@ class GroupExecutor:
     def stop_suspended(self, group: str, epoch: int, resource: str) -> None:
         """Stop a suspended resource with its suspended dependents. This is a restart that leaves them stopped."""
         track = self.tracks[group]
-        for name in with_dependents(track.group, resource):
+        for name in sorted(with_dependents(track.group, resource)):
             track.withhold(name, HAS_STOPPED)
         self._begin_restart(track, epoch, resource, codes.OFFLINE_REQUESTED)
 

@@ -104,7 +104,7 @@ class QuorumDevices:
         """Close the workers of devices that neither the configuration nor the ledger names any longer."""
         if needed is not self._needed:
             self._needed = needed
-            for name in set(self._workers) - set(needed):
+            for name in sorted(set(self._workers) - set(needed)):
                 self._close_worker(name)
 
     def _is_in_use(self, name: str, holder: PassiveHolder) -> bool:

@@ -49,9 +49,9 @@ class EventListener:
     async def _listen(self) -> None:
         try:
             while endpoints := self._listen_addresses():
-                for endpoint in self._servers.keys() - endpoints:
+                for endpoint in sorted(self._servers.keys() - endpoints):
                     self._servers.pop(endpoint).close()
-                for endpoint in endpoints - self._servers.keys():
+                for endpoint in sorted(endpoints - self._servers.keys()):
                     await self._bind(endpoint)
                 await asyncio.sleep(BIND_RETRY_S)
         finally:
