@@ -38,7 +38,7 @@ class Faults:
         #: These must never reset a host.
         self.harmless = [self.command, self.command, self.command, self.query, self.apply, self.restart_monitord]
         self.of_resources = [self.end_processes, self.fail_check, self.fail_method, self.slow_method, self.svcadm]
-        self.of_daemons = [self.kill, self.restart, self.stall, self.disable, self.reboot]
+        self.of_daemons = [self.kill, self.restart, self.stall, self.disable, self.reboot, self.disturb_smf]
         self.of_hardware = [self.cut_power, self.pause, self.partition, self.degrade, self.fail_device, self.set_clock]
 
     async def _last(self):
@@ -123,6 +123,13 @@ class Faults:
         await self._last()
         if machine.is_on and not machine.monitord.is_alive:
             machine.start_monitord()
+
+    async def disturb_smf(self, machine):
+        machine.smf.failure_rate = self.random.choice((0.0, 0.3, 1.0))
+        machine.smf.definition_s = self.random.uniform(0, 6)
+        await self._last()
+        machine.smf.failure_rate = 0.0
+        machine.smf.definition_s = 0.0
 
     async def kill(self, machine):
         machine.kill()

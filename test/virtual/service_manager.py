@@ -2,7 +2,7 @@
 
 from functools import partial
 
-from sundog import method
+from sundog import method, runtime
 from sundog.errors import SundogError
 from sundog.platforms.service_manager import StartRecord
 from sundog.units import FAILED, RUNNING, STOPPED, WAITING, UnitStatus
@@ -17,6 +17,8 @@ class VirtualServiceManager(FakeManager):
     def __init__(self, machine):
         self.machine = machine
         self.command_s = 0.004  # the longest time that svcs or svcadm takes before it acts, and again after that
+        self.definition_s = 0.0
+        self.failure_rate = 0.0  # the fraction of the coordinator's commands that fail
         self.replication_enabled = []
         self.reset()
 
@@ -32,7 +34,9 @@ class VirtualServiceManager(FakeManager):
     # ---- the coordinator's calls
 
     def define_units(self, cluster):
-        self._take_time()
+        self._begin_command()
+        if self.definition_s:
+            threads.sleep(self.definition_s)
         needs = {}
         for group in cluster.groups.values():
             units = {one.name: one.unit(group.name) for one in group.resources}
@@ -44,7 +48,7 @@ class VirtualServiceManager(FakeManager):
         self._advance()
 
     def start(self, units):
-        self._take_time()
+        self._begin_command()
         for unit in units:
             if unit not in self.now:
                 raise SundogError(f"svcadm: Pattern '{self.name_of(unit)}' doesn't match any instances")
@@ -56,7 +60,7 @@ class VirtualServiceManager(FakeManager):
         self._take_time()
 
     def stop(self, units, is_permanent=False):
-        self._take_time()
+        self._begin_command()
         for unit in units:
             self._withdrawn.add(unit)
             if self.now.get(unit) == UnitStatus(FAILED):
@@ -65,13 +69,13 @@ class VirtualServiceManager(FakeManager):
         self._take_time()
 
     def states(self):
-        self._take_time()
+        self._begin_command()
         states = dict(self.now)
         self._take_time()
         return states
 
     def read_starts(self, names):
-        self._take_time()
+        self._begin_command()
         units = {name: self.unit_of(name) for name in names}
         return {
             name: self._starts.get(unit, StartRecord())._replace(status=self.now[unit])
@@ -80,7 +84,7 @@ class VirtualServiceManager(FakeManager):
         }
 
     def is_coordinator_disabled(self):
-        self._take_time()
+        self._begin_command()
         reply = self.disabled.pop(0) if len(self.disabled) > 1 else self.disabled[0]
         if isinstance(reply, SundogError):
             raise reply
@@ -89,6 +93,12 @@ class VirtualServiceManager(FakeManager):
     def set_daemon_running(self, daemon, is_running):
         assert daemon == "replication"
         self.replication_enabled.append(is_running)
+
+    def _begin_command(self):
+        self._take_time()
+        may_fail = self.failure_rate and runtime.current() is self.machine.coordinator
+        if may_fail and self.machine.scheduler.random.random() < self.failure_rate:
+            raise SundogError("repository server unavailable")
 
     def _take_time(self):
         if threads.is_in_thread():

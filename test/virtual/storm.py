@@ -55,14 +55,27 @@ class Storm:
         episodes = []
         end = self.cluster.scheduler.now + STORM_S
         while self.cluster.scheduler.now < end:
-            await asyncio.sleep(self.random.uniform(0, self.random.choice((0.1, 1.5, 8))))
-            episodes.append(asyncio.ensure_future(self._inject(self.random.choice(self.random.choice(classes)))))
+            machine = await self._wait_for_occasion()
+            fault = self.random.choice(self.random.choice(classes))
+            episodes.append(asyncio.ensure_future(self._inject(fault, machine)))
         ended, running = await asyncio.wait(episodes, timeout=_COMMANDS_END_S)
         await asyncio.gather(*ended)
         assert not running, "liveness: a command does not end"
 
-    async def _inject(self, fault):
-        machine = self.random.choice(self.cluster.machines)
+    async def _wait_for_occasion(self):
+        """Return the machine of the next fault. Races are likeliest on one that has just written to its journal."""
+        machines = self.cluster.machines
+        counts = [len(one.entries) for one in machines]
+        is_aimed = self.random.random() < 0.6
+        for _ in range(self.random.randrange(1, 150)):
+            await asyncio.sleep(0.02)
+            busy = [one for one, count in zip(machines, counts) if len(one.entries) > count]
+            if busy and is_aimed:
+                await asyncio.sleep(self.random.random() ** 2)
+                return self.random.choice(busy)
+        return self.random.choice(machines)
+
+    async def _inject(self, fault, machine):
         if machine.is_on and not machine.is_paused:
             machine.note(f"* {fault.__name__}")
             await fault(machine)
