@@ -155,7 +155,9 @@ class LayeredStop:
         if now - self._failed_since < SETTLE_S:
             return None
         # SMF drops the stop of a failed unit if a dependent was running when the request arrived.
-        older = [unit for unit in failed if unit in self._outcomes.start_errors and unit not in self._cleared]
+        # A start method may also fail, or be refused its permit, after that request. The group's unit holds nothing.
+        clearable = {*self._outcomes.start_failures(), units.group.unit}
+        older = [unit for unit in failed if unit in clearable and unit not in self._cleared]
         self._cleared.update(failed)
         return self._clean_up_killed(failed) or (
             self._order(older) if older else StopResult(False, units.describe_failure(failed[0], {}))

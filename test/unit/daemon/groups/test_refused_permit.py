@@ -1,12 +1,13 @@
 """A start without a permit has done nothing, so it gets no direct stop, whose failure could reset the host."""
 
+from dataclasses import replace
 from typing import Any, NamedTuple
 
 import pytest
 
 from sundog.config.model import Group, Resource
 from sundog.core.messages.events import Activated, Deactivated
-from sundog.daemon.groups.state_machine import DirectStop, GroupStateMachine
+from sundog.daemon.groups.state_machine import DirectStop, Disable, GroupStateMachine
 from sundog.resource import exec as exec_type
 from unit.daemon.fake_manager import parse_status
 
@@ -114,3 +115,27 @@ def test_permits_of_an_earlier_daemon_run_are_unknown() -> None:
     refuse(track)
     track.deactivate(3)
     assert directly_stopped(track) == ["app"]
+
+
+@pytest.mark.parametrize("is_reported", [True, False])
+def test_group_instance_whose_start_fails_after_the_stop_request_is_stopped_again(track, is_reported) -> None:
+    """Otherwise the stop would count as failed, and the host would be reset."""
+    track.record_outcome(APP, "start", True, "")
+    track.deactivate(3)
+    if is_reported:
+        track.record_outcome(GROUP, "start", False, "it is stopping on n1", refused=True)
+    failed = states("disabled", "disabled", "maintenance")
+    assert track.handle_poll(1, failed) == []
+    assert track.handle_poll(3, failed) == [Disable((GROUP,), "")]
+    assert track.handle_poll(4, DOWN) == [Deactivated("web", 3, True)]
+
+
+def test_pool_whose_start_is_refused_after_the_stop_request_is_stopped_again() -> None:
+    track = GroupStateMachine(replace(WEB, resources=WEB.resources[:1]))
+    track.activate(3)
+    track.deactivate(3)
+    track.record_outcome(DATA, "start", False, "it is stopping on n1", refused=True)
+    failed = states("maintenance", "disabled", "disabled")
+    assert track.handle_poll(1, failed) == []
+    assert track.handle_poll(3, failed) == [Disable((DATA,), "")]
+    assert track.handle_poll(4, DOWN) == [Deactivated("web", 3, True)]
