@@ -60,6 +60,18 @@ def test_orderly_steps_log_no_error(three: NoResetSite) -> None:
     assert [entry for node in NODES for entry in three.errors(node, skipped[node])] == []
 
 
+def test_sundog_is_disabled_although_the_stop_of_its_monitor_fails(three: NoResetSite) -> None:
+    set_timeout = "svccfg -s sundog/monitor setprop stop/timeout_seconds = {} && svcadm refresh sundog/monitor"
+    before = three.sh("n3", "svcprop -p stop/timeout_seconds sundog/monitor").strip()
+    three.sh("n3", f"{set_timeout.format(1)} && svcadm enable -rs sundog sundog/monitor")
+    three.sh("n3", "pkill -STOP -c $(svcprop -p restarter/contract sundog/monitor)")
+    three.sh("n3", "timeout 60 svcadm disable -s sundog")
+    assert three.sh("n3", f"svcs -Ho state {COORDINATOR} {FAILFAST}").split() == ["disabled"] * 2
+    assert three.sh("n3", "svcs -Ho state sundog/monitor") == "maintenance\n"
+    three.sh("n3", f"{set_timeout.format(before)} && svcadm clear sundog/monitor && svcadm enable -r sundog")
+    three.begin()
+
+
 def test_all_coordinators_are_disabled_at_once_and_any_two_can_restart_the_cluster(three: NoResetSite) -> None:
     three.disabled(*three.nodes)
     assert three.lab.init_pids() == three.inits and three.running() == []
