@@ -22,6 +22,7 @@ class Platform:
     selects_by_state = True  # svcadm -S STATE; disable -c COMMENT
     writes_comment = True  # svcadm enable and disable always write the property `comment`, also an empty one
     silent_without_pools = True  # zpool import prints nothing and fails if it finds no pool to list
+    disable_waits_in_maintenance = True  # svcadm disable -s keeps waiting after the stop method has failed
     goals = False  # svcadm goals, svcadm -s -T SECONDS, svc:/milestone/goals:default
     flock_is_fcntl = False  # there is no flock(3C), so Python emulates it with fcntl(2) locks
     multihost = True  # zpool has the multihost property, and the newer messages and columns
@@ -70,6 +71,7 @@ class Solaris(Platform):
     selects_by_state = False
     writes_comment = False
     silent_without_pools = False
+    disable_waits_in_maintenance = False
     goals = True
     flock_is_fcntl = True
     multihost = False

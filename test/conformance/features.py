@@ -48,6 +48,8 @@ GLOBAL_NIC = Feature("the zone property global-nic", succeeds("grep global-nic /
 FAULT_MANAGER = smf_service("system/fmd")
 COMSTAR = smf_service("system/stmf")
 ISCSI_TARGET = smf_service("network/iscsi/target")
+NFS_SERVER = smf_service("network/nfs/server")
+NFS_CLIENT = Feature("the NFS client", succeeds("test -x /usr/lib/fs/nfs/mount"))
 SMB_SERVER = smf_service("network/smb/server")
 # The lab provides these by hooks of its own, which no real host has.
 POWER_CONTROL = Feature("a controller that outlives its reboot", lambda host: False)

@@ -93,9 +93,8 @@ class Target:
         )
 
     def reaches(self, name: str, state: str) -> None:
-        """Wait until the service is in `state` and not in transition."""
-        states = f"svcprop -t -p restarter/state -p restarter/next_state {fmri(name)} | sort | tr '\\n' ' '"
-        self.until(f'[ "`{states}`" = "restarter/next_state astring none restarter/state astring {state} " ]')
+        """Wait until the service is in `state` and not in transition, which svcs would mark with an asterisk."""
+        self.until(f'state=$(svcs -Ho state {fmri(name)}); echo "$state"; [ "$state" = {state} ]')
 
     def state(self, name: str) -> str:
         return self.do(f"svcs -Ho state {fmri(name)}").strip()

@@ -64,6 +64,7 @@ def test_commands_are_where_scripts_look_for_them(host: Target, path: str) -> No
 @illumos
 @row("HOST-HOSTID-02", "hostid(5), svc:/system/hostid")
 def test_the_hostid_of_illumos_is_kept_in_a_file(host: Target) -> None:
+    features.require(host, features.smf_service("system/hostid"))
     host.do("test -s /etc/hostid")
 
 
@@ -167,7 +168,8 @@ def test_notifications_are_kept_listed_and_deleted(host: Target, service: Make) 
         f"    Event: to-maintenance (source: {fmri(name)})\n        Notification Type: smtp\n"
         "            Active: true\n            to: root@localhost\n\n"
     )
-    assert "Event: from-online" in host.do(f"svcs -n {fmri(name)}")
+    if features.has_feature(host, features.FAULT_MANAGER):  # svcs -n also reads the parameters of its events
+        assert "Event: from-online" in host.do(f"svcs -n {fmri(name)}")
     host.do(f"svccfg -s {fmri(name)} delnotify from-online,to-maintenance")
     assert host.do(f"svccfg -s {fmri(name)} listnotify") == ""
 

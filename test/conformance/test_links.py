@@ -158,9 +158,11 @@ def test_route_monitor_reports_an_added_and_a_deleted_address(host: Target, inte
     # The kernel sets the address and takes the logical interface down before it brings it up.
     assert output.index("RTM_CHGADDR") < output.index("RTM_NEWADDR")
     assert kinds[0] == kinds[-1] == ("RTM_DELADDR", "down") and ("RTM_NEWADDR", "up") in kinds
+    # A 64-bit route(8) misreads the addresses that follow the link's, so take the address from its route.
+    assert "<DST,NETMASK>\n 192.0.2.10 255.255.255.0\n" in output
     assert re.search(
         r"^RTM_DELADDR: .*\nsockaddrs: <NETMASK,IFP,IFA,BRD>\n"
-        rf" 255\.255\.255\.0 {interface}:[0-9a-f.]+ 192\.0\.2\.10 ",
+        rf" 255\.255\.255\.0 {interface}:[0-9a-f.]+ ",
         output,
         re.M,
     )

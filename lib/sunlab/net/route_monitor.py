@@ -80,7 +80,7 @@ def change_message(family: int, raw: bytes, prefix: int, interface: str) -> str:
     return format_message(
         "RTM_CHGADDR: address being changed on iface",
         IFA_MSGHDR_SIZE + SOCKADDR_DL_SIZE + 3 * SOCKADDR_SIZES[family],
-        "metric 0, flags:<UP>",
+        "metric 0, flags:",
         "NETMASK,IFP,IFA,BRD",
         format_netmask(family, prefix),
         interface,

@@ -312,14 +312,17 @@ def test_a_child_service_is_online_while_its_process_lives_and_started_again_wit
 def test_a_child_service_ends_as_a_whole_when_one_of_its_process_group_is_killed(
     host: Target, service: Make, number: str
 ) -> None:
-    # env runs the command sleep, which is also built into ksh93.
     name = service(
-        method("start", "sh -c '(env sleep 100001 &); exec sleep 100000'") + method("stop", ":kill") + duration("child")
+        method("start", "sh -c '(exec sleep 100001 &); exec sleep 100000'")
+        + method("stop", ":kill")
+        + duration("child")
     )
     host.reaches(name, "online")
     old = value(host, name, "restarter/start_pid")
-    host.until(f"pgrep -g {old} -f '^sleep 100001'")
-    host.do(f"pkill -{number} -g {old} -f '^sleep 100001'")
+    # Without startd/need_session, the process group is that of svc.startd.
+    process_group = host.do(f"ps -o pgid= -p {old}").strip()
+    host.until(f"pgrep -g {process_group} -f '^sleep 100001'")
+    host.do(f"pkill -{number} -g {process_group} -f '^sleep 100001'")
     host.until(f'[ "`svcprop -p restarter/start_pid {fmri(name)}`" != {old} ]')
     host.reaches(name, "online")
 

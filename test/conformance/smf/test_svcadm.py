@@ -312,16 +312,18 @@ def test_disable_s_waits_until_it_is_disabled(host: Target, service: Make) -> No
     assert host.do(f"svcadm disable -s {fmri(name)}; svcs -Ho state {fmri(name)}").strip() == "disabled"
 
 
+@illumos
 @row("SVCADM-SYNC-05", "svcadm.c, wait_fmri_disabled")
-def test_disable_s_exits_3_if_the_stop_fails(host: Target, service: Make) -> None:
-    name = service(daemon(stop="sh -c 'exit 95'"))
+def test_disable_s_keeps_waiting_if_the_stop_fails(host: Target, service: Make) -> None:
+    name = service(method("start", ":true") + method("stop", "sh -c 'exit 95'") + duration("transient"))
     host.reaches(name, "online")
-    pid = host.do(f"svcs -Hp {fmri(name)}").split("\n")[1].split()[1]
-    assert (
-        host.fails(f"svcadm disable -s {fmri(name)}", 3)
-        == f'svcadm: Instance "{fmri(name)}" is in maintenance state.\n'
-    )
-    host.do(f"kill -9 {pid}")
+    status = folder(name)
+    host.do(f"(svcadm disable -s {fmri(name)}; echo $? >{status}) >/dev/null 2>&1 &")
+    host.reaches(name, "maintenance")
+    host.do(f"sleep 4; test ! -f {status}")  # svcadm checks at least every 3 s
+    host.do(f"svcadm disable {fmri(name)}")
+    host.until(f"test -s {status}")
+    assert host.do(f"cat {status}; rm {status}") == "0\n"
 
 
 @row("SVCADM-SYNC-06", "synch.c, file_has_potential")

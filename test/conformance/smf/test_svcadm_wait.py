@@ -76,5 +76,7 @@ def test_capital_t_accepts_a_leading_space_and_requires_s(host: Target, service:
 @row("WAIT-ILLUMOS-01", "illumos svcadm(8)")
 def test_illumos_waits_only_for_enable_and_disable(host: Target, service: Make) -> None:
     name = service(QUIET)
-    for verb in ("restart", "refresh", "clear", "mark"):
+    for verb in ("restart", "mark"):
         host.fails(f"svcadm {verb} -s {fmri(name)} {fmri(name)}", 2)
+    for verb in ("refresh", "clear"):  # they parse no options
+        assert "Pattern '-s' doesn't match any instances" in host.fails(f"svcadm {verb} -s {fmri(name)}")

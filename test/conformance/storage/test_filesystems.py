@@ -4,6 +4,7 @@ from typing import Iterator
 
 import pytest
 
+from conformance import features
 from conformance.rows import both, illumos, row, solaris
 from conformance.target import Target
 
@@ -311,6 +312,7 @@ def test_df_counts_blocks_and_files(host: Target, ufs: Ufs) -> None:
 @both
 @row("NFS-MOUNT-01", "nfs/mount/mount.c")
 def test_nfs_mount_reports_an_unknown_host(host: Target, ufs: Ufs) -> None:
+    features.require(host, features.NFS_CLIENT)
     assert host.fails(f"mount -F nfs conf-nobody.invalid:/x {MOUNT_POINT}", 33).endswith(
         "nfs mount: conf-nobody.invalid: Unknown host\n"
     )
@@ -319,6 +321,7 @@ def test_nfs_mount_reports_an_unknown_host(host: Target, ufs: Ufs) -> None:
 @both
 @row("NFS-MOUNT-02", "nfs/mount/mount.c")
 def test_nfs_mount_requires_a_server_name(host: Target, ufs: Ufs) -> None:
+    features.require(host, features.NFS_CLIENT)
     assert host.fails(f"mount -F nfs -o purple=1 {MOUNT_POINT} {MOUNT_POINT}", 33).endswith(
         "nfs mount: nfs file system; use [host:]path\n"
     )
@@ -327,6 +330,7 @@ def test_nfs_mount_requires_a_server_name(host: Target, ufs: Ufs) -> None:
 @both
 @row("SHARE-01", "share(8), unshare(8), sharetab(5)")
 def test_directory_is_in_sharetab_until_it_is_unshared(host: Target) -> None:
+    features.require(host, features.NFS_SERVER)
     path = "/var/tmp/conf-share"
     host.do(f"mkdir -p {path}; share -F nfs -o ro {path}")
     assert host.do("cat /etc/dfs/sharetab").partition(f"{path}\t")[2].split("\t")[1:2] == ["nfs"]

@@ -38,6 +38,7 @@ def pool(host: Target) -> Iterator[str]:
 @illumos
 @row("SHARE-02", "libshare.c, checksubdirgroup and sa_add_share; issubdir.c")
 def test_nfs_refuses_nested_shares_in_one_file_system(host: Target, pool: str) -> None:
+    features.require(host, features.NFS_SERVER)
     host.do(f"share -F nfs {TOP}")
     assert host.fails(f"share -F nfs {TOP}/sub", 32) == f"Could not share: {TOP}/sub: path is a subpath of share\n"
     assert host.fails(f"share -F nfs /{pool}", 32) == f"Could not share: /{pool}: path is parent of a share\n"

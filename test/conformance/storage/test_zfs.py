@@ -5,6 +5,7 @@ from typing import Callable, Iterator
 
 import pytest
 
+from conformance import features
 from conformance.rows import both, illumos, row, solaris
 from conformance.target import Target
 
@@ -156,6 +157,7 @@ def test_a_busy_pool_is_not_exported(host: Target, pool: str) -> None:
 @both
 @row("ZPOOL-SHARES-01", "libzfs_mount.c, zpool_disable_datasets; zpool_main.c, do_import")
 def test_failed_export_leaves_the_pool_unshared(host: Target, pool: str) -> None:
+    features.require(host, features.NFS_SERVER)
     mount_point = host.do(f"zfs get -H -o value mountpoint {pool}").strip()
     host.do(f"zfs set sharenfs=on {pool}; zfs share {pool} || true; grep '^{mount_point}' /etc/dfs/sharetab")
     pid = host.do(f"cd {mount_point}; sleep 100 > /dev/null 2>&1 & echo $!").strip()

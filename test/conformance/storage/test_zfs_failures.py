@@ -162,7 +162,8 @@ def test_full_pool_refuses_writes_but_allows_a_removal(host: Target, pool: str) 
         assert result.status in (1, 2) and re.search("No space left on device|unexpected short write", result.err)
     # ZFS holds back at least 32 MB of a pool.
     host.until(f"[ `zpool list -H -o capacity {pool} | tr -d %` -gt 40 ]")
-    assert host.do(f"zfs list -H -p -o available {pool} || zfs list -H -o available {pool}").strip() in ("0", "0B")
+    # A write is refused by an estimate of its size, so a little space may be left.
+    assert int(host.do(f"zfs get -Hp -o value available {pool}")) < 1 << 20
     host.do(f"zpool export {pool}; zpool import -o cachefile=none {pool}; rm /{pool}/all")
 
 

@@ -66,7 +66,7 @@ def run(startd: "Startd", request: "Request", reply: "Reply") -> int:
         outer = options_by_letter(pairs)
         if not rest or rest[0] not in known:
             raise UsageError()
-        pairs, operands = parse_options(rest[1:], known[rest[0]])
+        pairs, operands = parse_options(rest[1:], known[rest[0]]) if known[rest[0]] else ([], rest[1:])
         options = options_by_letter(pairs)
         check_arguments(rest[0], options, operands, outer)
     except UsageError as error:

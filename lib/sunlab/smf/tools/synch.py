@@ -36,6 +36,8 @@ def run(startd: "Startd", request: "Request", reply: "Reply") -> int:
         for instance in find_instances(startd.repository, pattern):
             unit = startd.machine.units.get(str(instance.fmri))
             moving = unit is not None and unit.in_transition
+            # wait_fmri_disabled of illumos takes maintenance for one more state on the way.
+            moving = moving or (wanted == "disable" and startd.platform.disable_waits_in_maintenance)
             status, message = check_progress(Potential(startd.repository), instance, wanted, moving)
             if message:
                 reply.err("svcadm: " + message.replace("%", f'"{instance.fmri}"'))
