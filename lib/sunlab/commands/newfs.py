@@ -94,9 +94,10 @@ def ask_confirmation(device: str) -> bool:
 def make_filesystem(device: str, size: int, opts: dict[str, str]) -> int:
     """Create a file system of `size` sectors, unless -N is given, and print its summary. Return the exit status."""
     block = f"/dev/dsk/{os.path.basename(device)}"
-    if mount_table.find_newest(mount_table.read(), special=block) and "-N" not in opts:
-        sys.stderr.write(f"{block} is mounted, can't mkfs\n")
-        return 32
+    mount = mount_table.find_newest(mount_table.read(), special=block)
+    if mount and "-N" not in opts:
+        sys.stderr.write(f"{block} is currently mounted on {mount.point}. Please see umount(8).\n")
+        return 2
     bytes_per_inode = opts.get("-i", "8192")
     min_free = opts.get("-m", "10" if size < 1310720 else "1")
     if "-v" in opts:

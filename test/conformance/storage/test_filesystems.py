@@ -56,10 +56,10 @@ def test_newfs_dry_run_leaves_the_file_system_unchanged(host: Target, ufs: Ufs) 
 
 
 @both
-@row("UFS-NEWFS-03", "ufs/mkfs/mkfs.c")
+@row("UFS-NEWFS-03", "ufs/newfs/newfs.c; libdiskmgt, dm_inuse")
 def test_newfs_refuses_a_mounted_device(host: Target, ufs: Ufs) -> None:
     ufs.mount()
-    assert host.fails(f"newfs {ufs.raw}", 32).endswith("is mounted, can't mkfs\n")
+    assert host.fails(f"newfs {ufs.raw}", 2).startswith(f"{ufs.block} is currently mounted on {MOUNT_POINT}. ")
 
 
 @both

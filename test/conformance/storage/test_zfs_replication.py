@@ -5,6 +5,7 @@ from typing import Iterator
 
 import pytest
 
+from conformance import features
 from conformance.rows import both, illumos, row, solaris
 from conformance.target import Target
 
@@ -66,6 +67,7 @@ def test_receive_u_does_not_outlast_an_import_unless_that_has_the_option_n(host:
 @illumos
 @row("ZFS-SEND-04", "libzfs_changelist.c, changelist_postfix; libzfs_dataset.c, zfs_prop_set_list")
 def test_a_new_mount_point_or_share_mounts_a_file_system_but_canmount_does_not(host: Target, data: str) -> None:
+    features.require(host, features.NFS_SERVER)
     host.do(f"zfs set mountpoint=legacy {COPY} && zfs inherit mountpoint {COPY}")
     assert is_mounted(host, COPY)
     host.do(f"zfs unmount {COPY} && zfs set canmount=noauto {COPY} && zfs set sharenfs=on {COPY}")
