@@ -114,11 +114,7 @@ def mount_one(opts: dict[str, str], operands: list[str]) -> int:
             point = ""
             entry = vfstab.match(entries, special, "", kind)
             if entry is None:
-                if not os.path.exists(special):
-                    raise MountError(f"mount: cannot stat {special}\n", 2)
-                if special.startswith("/dev/"):
-                    raise MountError("mount: mount point cannot be determined\n")
-                raise MountError("mount: special cannot be determined\n")
+                raise MountError("mount: Invalid argument\n")  # mount.c passes no mount point to realpath()
         if entry is not None:
             kind = kind or entry.kind
             special = special or entry.special
@@ -134,10 +130,8 @@ def resolve_mount_point(kind: str, point: str) -> str:
         raise MountError(f"mount: FSType {kind} exceeds 8 characters\n")
     if not point:
         raise MountError("mount: Mount point cannot be determined\n")
-    if not point.startswith("/"):
-        raise MountError(f"mount: Mount point {point} is not an absolute pathname.\n")
     if not os.path.exists(point):
-        raise MountError(f"mount: Mount point {point} does not exist.\n")
+        raise MountError(f"mount: {point}: No such file or directory\n")
     return os.path.realpath(point)
 
 

@@ -144,16 +144,12 @@ def test_mount_of_an_empty_disk_fails_with_wrong_fstype(host: Target, ufs: Ufs) 
 
 
 @both
-@row("UFS-MOUNT-08", "cmd/fs.d/mount.c")
-@pytest.mark.parametrize(
-    ("place", "message"),
-    [
-        ("var/tmp", "mount: Mount point var/tmp is not an absolute pathname.\n"),
-        ("/var/tmp/conf-none", "mount: Mount point /var/tmp/conf-none does not exist.\n"),
-    ],
-)
-def test_mount_point_must_be_an_existing_absolute_path(host: Target, ufs: Ufs, place: str, message: str) -> None:
-    assert host.fails(f"cd / && mount -F ufs {ufs.block} {place}") == message
+@row("UFS-MOUNT-08", "cmd/fs.d/mount.c, realpath()")
+def test_mount_point_must_exist_and_may_be_relative(host: Target, ufs: Ufs) -> None:
+    missing = "/var/tmp/conf-none"
+    assert host.fails(f"mount -F ufs {ufs.block} {missing}") == f"mount: {missing}: No such file or directory\n"
+    host.do(f"cd / && mount -F ufs {ufs.block} .{MOUNT_POINT}")
+    assert f"{ufs.block} - {MOUNT_POINT} ufs " in host.do("mount -p")
 
 
 @both
@@ -192,7 +188,7 @@ def test_mount_looks_up_a_single_operand_in_vfstab(host: Target, ufs: Ufs) -> No
 @both
 @row("UFS-VFSTAB-02", "cmd/fs.d/mount.c")
 def test_mount_by_mount_point_fails_without_a_vfstab_entry(host: Target, ufs: Ufs) -> None:
-    assert host.fails(f"mount {MOUNT_POINT}") == "mount: special cannot be determined\n"
+    assert host.fails(f"mount {MOUNT_POINT}") == "mount: Invalid argument\n"
 
 
 @both

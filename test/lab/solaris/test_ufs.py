@@ -125,7 +125,7 @@ def test_fsck_and_newfs_refuse_a_mounted_file_system(lab: Lab) -> None:
     sh(lab, "n1", f"mount -F ufs {DSK} /u")
     assert f"{DSK} IS CURRENTLY MOUNTED READ/WRITE." in sh(lab, "n1", f"fsck -F ufs -n {RDSK}", 33)
     assert "already mounted" in sh(lab, "n1", f"fsck -F ufs -m {RDSK}", 33)
-    assert sh(lab, "n1", f"newfs {RDSK}", 32) == f"{DSK} is mounted, can't mkfs\n"
+    assert sh(lab, "n1", f"newfs {RDSK}", 2).startswith(f"{DSK} is currently mounted on ")
     assert sh(lab, "n1", f"mount -F ufs {DSK} /mnt", 32) == f"mount: {DSK} is already mounted or /mnt is busy\n"
 
 
