@@ -56,3 +56,20 @@ def test_first_crash_counts_in_a_group_that_started_before_its_first_poll(tmp_pa
         assert [method for method, _ in two.resource("mail", "mta").runs].count("start") == 1
 
     run_cluster(tmp_path, SOURCE, scene)
+
+
+def test_restart_between_a_change_of_timing_and_its_rollback_is_not_taken_for_a_manual_edit(tmp_path):
+    async def scene(cluster):
+        await wait_for_groups(cluster)
+        one, two, _ = cluster.machines
+        two.smf.definition_s = 30.0
+        for source in (cluster.source.replace("timeout: 4s", "timeout: 5s"), cluster.source):
+            asyncio.ensure_future(one.ask(op="apply", source=source, files={}))
+            await asyncio.sleep(1)
+        assert two.run.node.ledger.config_version == 3
+        two.smf.definition_s = 0.0
+        two.kill()
+        await asyncio.sleep(3)
+        assert two.run.node.cluster.source == cluster.source and "CONFIG-NOT-TAKEN" not in two.codes()
+
+    run_cluster(tmp_path, SOURCE, scene)

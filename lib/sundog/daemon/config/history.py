@@ -109,6 +109,14 @@ class ConfigHistory:
             return {key: record[key] for key in ("version", "time", "change", "source", "files")}
         return None
 
+    def is_behind(self, version: int, cluster: Cluster) -> bool:
+        """Return whether this node has yet to install `version`, and `cluster` is the last one that it did install."""
+        for number in range(version, max(version - MAX_VERSIONS, 0), -1):
+            record = self.get(number)
+            if record is not None:
+                return number < version and record["source"] == cluster.source
+        return False
+
     def versions(self, newest: int) -> list[VersionRecord]:
         """Return the summaries, oldest first.
 

@@ -93,14 +93,16 @@ class ConfigRollout:
         self.log = tell
         self.server = BundleServer(loop, shelf, key, Bundle(cluster.source, cluster.files), tell)
         self.link_states: LinkStates = lambda peer: {}
-        # A manual edit of links or timing is a repair, so the configuration that it replaces must not come back.
-        named = ledger().config_digest
-        self._replaced_version = (
-            ledger().config_version if named not in ("", cluster.digest) and shelf.get(named) else 0
-        )
         self.history = ConfigHistory(
             os.path.join(os.path.dirname(shelf.directory), "configurations"), self._superseded_by
         )
+        # A manual edit of links or timing is a repair, so the configuration that it replaces must not come back.
+        named = ledger().config_digest
+        version = ledger().config_version
+        is_edited = (
+            named not in ("", cluster.digest) and shelf.get(named) and not self.history.is_behind(version, cluster)
+        )
+        self._replaced_version = version if is_edited else 0
         self._tasks = TaskSet(loop, "a new configuration")
         self._order: Optional[FetchConfig] = None
         self._task: "Optional[asyncio.Task[None]]" = None
