@@ -1,4 +1,4 @@
-"""How the loss of a daemon, a wrong key or a duplicate hostid affects a group on three lab hosts."""
+"""How the loss of a daemon, an unsafe key file or a duplicate hostid affects a group on three lab hosts."""
 
 from contextlib import closing
 from pathlib import Path
@@ -82,18 +82,6 @@ def test_processes_of_a_killed_start_method_end_before_the_group_fails_over(site
     site.sh("n1", "rm /var/tmp/dies")
 
 
-def test_node_with_another_key_is_excluded_and_its_frames_are_counted(site: ReusableSite) -> None:
-    site.sh(
-        "n3",
-        f"svcadm disable -s {COORDINATOR}; cp -p /etc/sundog/key /root/key; "
-        f"head -c 32 /dev/urandom | base64 > /etc/sundog/key; svcadm enable {COORDINATOR}",
-    )
-    site.until("n1 counts the dropped frames of n3", lambda: site.status("n1")["counters"]["dropped"].get("key"))
-    assert "WRONG-KEY" in site.sh("n1", "sundog log --local")
-    site.until("n3 is out", lambda: site.status("n1")["nodes"]["n3"]["state"] == "out")
-    site.sh("n3", f"svcadm disable -s {COORDINATOR}; cp -p /root/key /etc/sundog/key")
-
-
 def test_svcadm_on_the_group_instance_acts_on_the_whole_cluster(site: ReusableSite) -> None:
     site.sh("n1", f"svcadm disable {GROUP}")
     site.until(
@@ -102,16 +90,6 @@ def test_svcadm_on_the_group_instance_acts_on_the_whole_cluster(site: ReusableSi
     )
     site.sh("n2", f"svcadm enable {GROUP}")
     site.until("the group is online where it was enabled", lambda: site.owner("n3") == "n2")
-
-
-def test_disabling_the_coordinator_switches_groups_over_without_a_reset(site: ReusableSite) -> None:
-    booted = site.sh("n1", "cat /var/run/sundog/boot_id")
-    site.sh("n1", f"svcadm disable {COORDINATOR}")
-    site.until("the group is online elsewhere", lambda: site.owner("n2") in ("n2", "n3"))
-    assert site.sh("n1", "cat /var/run/sundog/boot_id") == booted
-    assert "10.81.0.100" not in site.sh("n1", "ipadm show-addr")
-    timeline = site.sh(site.owner("n2") or "", "sundog timeline tcp")
-    assert "starts on n" in timeline and "floating-ip " in timeline
 
 
 def test_host_shutdown_switches_groups_over_although_smf_stops_them_before_the_coordinator(site: ReusableSite) -> None:

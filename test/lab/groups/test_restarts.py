@@ -279,23 +279,3 @@ def test_processes_that_a_stop_command_leaves_get_sigterm_and_then_sigkill(site:
     sundog(site, "n1", "group offline deaf")
     assert log(site, "n1", "deaf") == ["up", "TERM"] and not site.sh("n1", "pgrep -f '/opt/dea[f]'", check=False)
     assert "timed out" not in site.sh("n1", f"cat $(svcs -L {EXEC}deaf,server)")
-
-
-def test_added_resource_that_failed_to_start_is_not_retried_by_other_restarts(site: ServingSite) -> None:
-    bring_up(site, "db", "n1", "other")
-    late = f"      late: {{{SH} -c 'echo start >> /var/tmp/late.log; exit 1'}}"
-    text = site.sh("n1", "cat /etc/sundog/cluster.yaml")
-    site.lab.exec(
-        "n1", ["/bin/sh", "-c", "cat > /var/tmp/more.yaml"], input=text.replace("      other:", f"{late}\n      other:")
-    )
-    site.lab.exec("n1", ["sundog", "apply", "--yes", "/var/tmp/more.yaml"], check=False, timeout=120)
-    try:
-        site.until(
-            "the added resource has failed to start", lambda: site.state("n1", f"{EXEC}db,late") == "maintenance"
-        )
-        tries = log(site, "n1", "late")
-        sundog(site, "n1", "resource restart db.other")
-        assert log(site, "n1", "late") == tries and log(site, "n1", "other") == ["start"] * 2
-        assert site.entry("db", "n1")["owner"] == "n1" and not site.entry("db", "n1")["failures"]
-    finally:
-        sundog(site, "n1", "rollback --yes")

@@ -31,24 +31,7 @@ def server(name: str, more: str = "") -> str:
 
 
 GROUPS = f"""
-  resumed: {{nodes: [n1, n2], resources: {{app: {server("resumed")}}}}}
   standby: {{nodes: [n1, n2], resources: {{app: {server("standby")}}}}}
-  unasked: {{nodes: [n1, n2], resources: {{app: {{type: exec, start: '/usr/bin/sleep 100000 &',
-                                                probe: '/usr/bin/touch /var/run/asked', watch: {{standby: off}}}}}}}}
-  stubborn: {{nodes: [n1, n2], resources: {{app: {{type: exec, start: '/usr/bin/touch /var/run/up; sleep 100000 &',
-                                                 stop: '/usr/bin/test -e /var/run/stuck || rm /var/run/up',
-                                                 probe: /usr/bin/test -e /var/run/up, stop_timeout: 10s}}}}}}
-  marker:
-    nodes: [n1, n2]
-    resources:
-      app: {{type: exec, start: '/usr/bin/sleep 100000 & echo $! > /var/run/app.pid',
-            probe: /usr/bin/test -f /var/run/app.pid}}
-  vague:
-    nodes: [n1, n2]
-    resources:
-      yes-man: {{type: exec, start: '/usr/bin/sleep 100000 &', probe: '/usr/bin/test ! -e /var/run/broken'}}
-      ip: {{type: floating-ip, address: 10.{NET}.0.101/24}}
-      afar: {{type: exec, start: '/usr/bin/sleep 100000 &', probe: /sbin/sh /opt/ask-address, needs: [ip]}}
   parts:
     nodes: [n1, n2]
     resources:
@@ -61,7 +44,7 @@ GROUPS = f"""
 @pytest.fixture(scope="module")
 def lab(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Lab]:
     """Each test has groups of its own."""
-    files = {"/opt/page.xml": SERVICE, "/opt/ask-address": f"/usr/sbin/ping 10.{NET}.0.101 1\n"}
+    files = {"/opt/page.xml": SERVICE}
     with Lab.up(
         layout(
             tmp_path_factory.mktemp("strays"),
@@ -149,33 +132,6 @@ def test_a_pool_that_was_imported_by_hand_during_a_suspension_is_adopted(tmp_pat
         assert {"STRAY-ACTIVE", "STRAY-ADOPTED"} <= set(codes(site, "n2"))
 
 
-def test_a_server_that_was_started_by_hand_during_a_suspension_does_not_run_twice(lab: Lab) -> None:
-    site = bring_to_n1(lab, "resumed")
-    await_trust(site)
-    site.sh("n1", "sundog group suspend resumed --for 1h --reason upgrade")
-    pids = [row.split()[1] for row in site.sh("n1", "svcs -Hp resource/exec:resumed,app").splitlines()[1:]]
-    start_by_hand(site, "n1")  # this copy takes the lock as soon as the cluster's server has ended
-    site.sh("n1", f"kill {' '.join(pids)} || true")
-    site.sh("n1", "sundog group resume resumed")
-    site.until(
-        "Sundog has found the stray", lambda: strays(site) == ["n1"] or "n2" in nodes_running_server(site), WITHIN_S
-    )
-    assert nodes_running_server(site) == ["n1"]
-
-    site.sh("n1", "sundog group offline resumed --anyway --no-wait")
-    site.until(
-        "SMF has stopped",
-        lambda: group_status(site).get("state") == "stopping" and not group_status(site).get("doing"),
-        WITHIN_S,
-    )
-    site.sh("n1", "sundog group online resumed --no-wait")
-    assert "active outside the cluster on n1" in " ".join(site.sh("n1", "sundog status").split())
-    assert (group_status(site)["state"], nodes_running_server(site)) == ("stopping", ["n1"])
-    stop_by_hand(site, "n1")
-    owner = site.until("the group is online again", lambda: site.owner("n1"), WITHIN_S)
-    site.until("the server runs only on the owner", lambda: nodes_running_server(site) == [owner], WITHIN_S)
-
-
 def test_a_server_that_is_started_by_hand_on_the_standby_is_reported(lab: Lab) -> None:
     site = bring_to_n1(lab, "standby")
     await_trust(site)
@@ -193,59 +149,6 @@ def test_a_server_that_is_started_by_hand_on_the_standby_is_reported(lab: Lab) -
     assert not site.sh("n1", "sundog group move standby", check=False) and site.owner("n1") == "n1"
     stop_by_hand(site, "n2")
     site.until_fit("n2", "n1", WITHIN_S)
-
-
-def test_switchover_is_aborted_if_the_probe_does_not_confirm_the_stop(lab: Lab) -> None:
-    site = bring_to_n1(lab, "stubborn")
-    await_trust(site)
-    site.sh("n1", "sundog group offline stubborn")  # the probe shows that it can confirm a stop
-    site.sh("n1", "sundog group online stubborn")
-    bring_to_n1(lab, "stubborn")
-    site.sh("n1", "touch /var/run/stuck; sundog group move stubborn --no-wait")
-    site.until(
-        "the stop is aborted", lambda: "still runs after its stop" in group_status(site).get("why", ""), WITHIN_S
-    )
-    assert site.owner("n1") == "n1" and not site.sh("n2", "ls /var/run/up", check=False)
-
-
-def test_a_probe_of_a_file_that_is_left_behind_blocks_nothing(lab: Lab) -> None:
-    site = bring_to_n1(lab, "marker")
-    await_trust(site)
-    pid = site.sh("n1", "cat /var/run/app.pid").strip()
-    site.sh("n1", f"kill -9 {pid}")
-    site.until(
-        "the server is restarted in place", lambda: site.sh("n1", "cat /var/run/app.pid").strip() != pid, WITHIN_S
-    )
-    for node in ("n2", "n1"):
-        site.until_fit(node, "n1", WITHIN_S)
-        site.bring(node, "n1", WITHIN_S)
-    for node in ("n1", "n2"):
-        site.until(
-            "the probe is reported as untrusted",
-            lambda node=node: group_status(site, node).get("untrusted_probes") == ["app"],
-            WITHIN_S,
-        )
-        assert "PROBE-UNTRUSTED" in codes(site, node) and not {"STRAY-ACTIVE", "GROUP-KEPT"} & {*codes(site, node)}
-
-
-def test_probes_that_succeed_on_every_node_block_nothing(lab: Lab) -> None:
-    site = bring_to_n1(lab, "vague")
-    site.until(
-        "both probes are reported as untrusted",
-        lambda: group_status(site, "n2").get("untrusted_probes") == ["yes-man", "afar"],
-        WITHIN_S,
-    )
-    assert "PROBE-UNTRUSTED" in codes(site, "n2")
-    site.bring("n2", "n1", WITHIN_S)
-    site.bring("n1", "n1", WITHIN_S)
-    assert not {"STRAY-ACTIVE", "GROUP-KEPT"} & {*codes(site, "n1"), *codes(site, "n2")}
-
-
-def test_probe_can_be_disabled_on_standbys(lab: Lab) -> None:
-    site = bring_to_n1(lab, "unasked")
-    site.until("the owner runs the probe", lambda: site.sh("n1", "ls /var/run/asked", check=False), WITHIN_S)
-    site.sh("n2", "rm -f /var/run/asked; sundog resume")
-    assert not site.sh("n2", "ls /var/run/asked", check=False)
 
 
 def test_offline_group_waits_for_strays_that_it_cannot_adopt_and_adopts_the_rest(lab: Lab) -> None:

@@ -5,12 +5,10 @@ from pathlib import Path
 from typing import Iterator
 
 from lab.shared_pool import service_state
-from lab.site import COORDINATOR, RESTARTS_WITHIN_S, Site
+from lab.site import COORDINATOR, Site
 from sunlab.lab import Lab
 
 NET = 94
-#: Well below the 150 s for which a coordinator waits while others need its vote.
-ENDS_WITHIN_S = 5 * RESTARTS_WITHIN_S
 
 
 class NoResetSite(Site):
@@ -35,25 +33,6 @@ class NoResetSite(Site):
 
     def has_ended(self, node: str) -> bool:
         return service_state(self.lab, node, COORDINATOR) == "disabled"
-
-    def disabled(self, *nodes: str) -> None:
-        for node in nodes:
-            self.sh(node, f"svcadm disable {COORDINATOR}")
-        for node in nodes:
-            self.until(f"the coordinator of {node} has ended", partial(self.has_ended, node), ENDS_WITHIN_S)
-
-    def one_after_the_other(self) -> None:
-        """Disable the coordinators one by one. The owner comes last, and must keep the group until then."""
-        last = self.owner(self.nodes[0]) or ""
-        for node in self.nodes:
-            if node != last:
-                self.disabled(node)
-                assert self.owner(last) == last
-        self.disabled(last)
-        assert self.lab.init_pids() == self.inits and self.running() == []
-
-    def running(self) -> list[str]:
-        return [node for node in self.nodes if f"10.{NET}.0.100" in self.sh(node, "ipadm show-addr")]
 
 
 def boot_site(file: Path, nodes: tuple[str, ...]) -> Iterator[NoResetSite]:

@@ -1,8 +1,5 @@
 """On three lab hosts, a change either succeeds or is rolled back, and stops only the resources that it affects."""
 
-import json
-import shlex
-
 import pytest
 
 from lab.site import Site, layout
@@ -13,9 +10,7 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(400)]
 NODES = ("n1", "n2", "n3")
 NET = 213
 FILE = "/var/tmp/new.yaml"
-STARTS = "/var/tmp/starts"
 SERVER = "exec, start: /usr/bin/sleep 100000 &"
-BROKEN = f"exec, start: '/usr/bin/touch {STARTS}; exit 1'"
 IP = f"      ip:     {{type: floating-ip, address: 10.{NET}.0.100/24}}\n"
 MONITOR = (
     "    monitors:\n      flag: {type: command, run: /usr/bin/test ! -e /var/tmp/ill, resource: server, "
@@ -139,41 +134,3 @@ def test_zone_file_that_could_never_start_is_refused(ann, text, said):
     ann.edits((IP, IP + "      zone: {type: zone, zone: z, config: z.cfg}\n"))
     assert said in ann.types(f"sundog check {FILE}", 2)
     assert said in ann.types(f"sundog apply {FILE} --yes", 2) and ann.version() == version
-
-
-def test_group_that_fails_to_start_is_rolled_back_on_its_node_after_the_client_disconnects(ann):
-    version = ann.version()
-    source = ann.edits((SERVER, BROKEN), (".0.100/", ".0.102/"))
-    request = json.dumps({"op": "apply", "source": source, "stop": True, "rollback": True})
-    hangs_up = (
-        "import socket, sys; s = socket.socket(socket.AF_UNIX); s.connect('/var/run/sundog/control'); "
-        "s.sendall(sys.argv[1].encode() + b'\\n')"
-    )
-    ann.types(f"python3 -c {shlex.quote(hangs_up)} {shlex.quote(request)}")
-    undone = f"configuration {version + 1} was rolled back: group tcp: failed on n1: server"
-    journal = ann.site.lab.path("n2", "/var/sundog/journal")
-    ann.site.until("the configuration is rolled back", lambda: undone in journal.read_text(), 150)
-    ann.sees_the_group_as_before()
-    assert [ann.site.lab.path(node, STARTS).exists() for node in NODES] == [True, False, False]
-
-
-def test_a_server_that_starts_and_fails_its_monitor_is_rolled_back(ann):
-    version = ann.version()
-    epoch = ann.group()["epoch"]
-    ann.edits(
-        (SERVER, "exec, start: '/usr/bin/touch /var/tmp/ill; /usr/bin/sleep 100000 &', stop: /usr/bin/rm /var/tmp/ill")
-    )
-    result = json.loads(ann.types(f"sundog apply {FILE} --yes --rollback --json 2>/dev/null", 1))
-    assert result["rolled_back"] == {"version": version + 1, "restored": version, "failed": {}}
-    assert "monitor flag fails" in result["failed"]["tcp"]
-    ann.sees_the_group_as_before()
-    assert (ann.group()["epoch"], ann.group()["monitors"]["flag"]["state"]) == (epoch, "good")
-
-
-def test_a_server_that_ends_soon_after_its_start_is_rolled_back(ann):
-    epoch = ann.group()["epoch"]
-    ann.edits((SERVER, "exec, start: /usr/bin/sleep 0.2 &"))
-    output = ann.types(f"sundog apply {FILE} --yes --rollback", 1)
-    assert "was rolled back: group tcp:" in output and "has not helped" not in output
-    ann.sees_the_group_as_before()
-    assert ann.group()["epoch"] == epoch

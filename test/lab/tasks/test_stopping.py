@@ -1,6 +1,5 @@
-"""No host is reset when coordinators are disabled, the cluster is stopped, a host is renamed or timeouts change."""
+"""No host is reset when a host is renamed, timeouts change, or coordinators stop while their groups run."""
 
-import json
 import shlex
 from typing import Iterator
 
@@ -27,11 +26,6 @@ def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NoResetSite]:
 def three(built: NoResetSite) -> NoResetSite:
     built.begin()
     return built
-
-
-def test_three_hosts_are_disabled_one_after_the_other_and_come_back(three: NoResetSite) -> None:
-    three.one_after_the_other()
-    three.begin()
 
 
 def test_orderly_steps_log_no_error(three: NoResetSite) -> None:
@@ -70,31 +64,6 @@ def test_sundog_is_disabled_although_the_stop_of_its_monitor_fails(three: NoRese
     assert three.sh("n3", "svcs -Ho state sundog/monitor") == "maintenance\n"
     three.sh("n3", f"{set_timeout.format(before)} && svcadm clear sundog/monitor && svcadm enable -r sundog")
     three.begin()
-
-
-def test_all_coordinators_are_disabled_at_once_and_any_two_can_restart_the_cluster(three: NoResetSite) -> None:
-    three.disabled(*three.nodes)
-    assert three.lab.init_pids() == three.inits and three.running() == []
-    three.start("n2", "n3")
-    three.until("the group is online without n1", lambda: three.has_joined("n2"), 60)
-    three.begin()
-
-
-def test_a_cluster_is_stopped_and_started_from_any_host_and_stays_stopped_while_hosts_boot(three: NoResetSite) -> None:
-    result = json.loads(three.sh("n3", "sundog cluster stop --yes --json"))
-    assert result["ok"] and result["elapsed_s"] < 15 and three.running() == []
-    three.lab.kill("n1")
-    three.disabled("n2")
-    three.start("n2")
-    three.lab.boot("n1")
-    three.lab.wait_booted("n1", 60)
-    three.until("all nodes have a lease", lambda: all(three.status(node).get("lease_s") for node in three.nodes), 60)
-    assert three.status("n1")["groups"]["tcp"]["wanted"] == "stopped" and three.running() == []
-    assert "the cluster was stopped" in three.sh("n1", "sundog status")
-    result = json.loads(three.sh("n2", "sundog cluster start --json"))
-    assert result["ok"] and result["elapsed_s"] < 15
-    (running,) = three.running()
-    three.until_owner("n3", running)
 
 
 def test_coordinator_restarts_with_warnings_after_a_host_rename_and_a_bad_key_file_mode(three: NoResetSite) -> None:

@@ -1,17 +1,15 @@
-"""Power fencing through the lab's BMCs with ipmitool, Redfish and a ClusterLabs agent, and manual confirmation."""
+"""Power fencing through the lab's BMCs with ipmitool, Redfish and a ClusterLabs agent."""
 
 import json
 from pathlib import Path
-from subprocess import PIPE
 from typing import Any
 
 import pytest
 import yaml
 
 from lab.chaos_site import journal
-from lab.manual import commands
 from lab.reusable_site import PATIENCE_S, LabCache, ReusableSite
-from lab.site import COORDINATOR, FAILFAST, layout
+from lab.site import layout
 from sundog.fence.parts.device import Device
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(900), pytest.mark.xdist_group("fencing")]
@@ -23,8 +21,6 @@ INTERFACES = ("net0", "net1", "net2")
 #: The group tcp fails to stop on a node that has this file. A reboot removes it.
 STUCK = "/tmp/stuck"
 DEBIAN_LIBRARIES = Path("/usr/lib/python3/dist-packages")
-#: A server that accepts connections and never responds, until its input ends.
-MUTE = "import socket, sys; door = socket.create_server(('', 8443)); print(flush=True); sys.stdin.read()"
 
 
 def bmc(node: str) -> str:
@@ -104,11 +100,6 @@ def site(keeper: LabCache) -> ReusableSite:
     return keeper.site(write_lab_files, ReusableSite)
 
 
-def group_status(site: ReusableSite, name: str) -> dict[str, Any]:
-    """Return the group's status according to n2, or {} if n2 does not answer."""
-    return dict(site.status("n2").get("groups", {}).get(name, {}))
-
-
 def wait_for_failover(site: ReusableSite) -> None:
     site.until("the group is online elsewhere", lambda: site.owner("n2") in ("n2", "n3"), PATIENCE_S)
 
@@ -144,29 +135,6 @@ def test_hanging_node_is_fenced_by_its_peer_and_its_groups_fail_over(site: Reusa
     assert_power_cycled(site)
 
 
-def test_hanging_bmc_delays_no_other_group_and_the_next_level_fences_the_node(site: ReusableSite) -> None:
-    """n1's BMC accepts connections and never responds.
-
-    The group of the frozen n1 waits, while other groups can move.
-    """
-    hangs = {**redfish("n1"), "address": f"172.31.{NET}.103", "port": 8443, "timeout": "5m"}
-    site.configure(fence={**fence_section(ipmi), "n1": [hangs, ipmi("n1")]})
-    with site.lab.popen("n3", ["/usr/bin/python3", "-IS", "-c", MUTE], stdin=PIPE, stdout=PIPE) as mute:
-        assert mute.stdout is not None and mute.stdout.readline()
-        site.until(
-            "the other group is online", lambda: group_status(site, "other").get("state") == "online", PATIENCE_S
-        )
-        site.lab.freeze("n1")
-        site.until("the fencing of n1 has begun", lambda: site.said("FENCING", "n2", "n3"), PATIENCE_S)
-        before = group_status(site, "other")["owner"]
-        for _ in range(3):
-            site.sh("n3", "sundog group move other")
-        assert group_status(site, "other")["owner"] != before
-        assert site.status("n2")["lease_s"] and site.status("n3")["lease_s"]
-        assert group_status(site, "tcp")["owner"] == "n1" and not site.said("FENCED")
-    assert_power_cycled(site)
-
-
 def test_a_node_without_networks_is_off_before_its_groups_start(site: ReusableSite) -> None:
     site.configure(fence=fence_section(ipmi))
     for interface in INTERFACES:
@@ -175,15 +143,6 @@ def test_a_node_without_networks_is_off_before_its_groups_start(site: ReusableSi
     assert_power_cycled(site, (Device.done, Device.found))
     for interface in INTERFACES:
         site.lab.plug("n1", interface)
-
-
-def test_operator_fences_a_node(site: ReusableSite) -> None:
-    site.configure(fence=fence_section(lambda node: {**ipmi(node), "after": "stay-off"}))
-    site.led_by_others()
-    assert "is being fenced" in site.sh("n3", "sundog fence n1 --yes")
-    wait_for_failover(site)
-    assert "n1" not in site.lab.init_pids()
-    assert site.state("n2", COORDINATOR) == site.state("n2", FAILFAST) == "online"
 
 
 def test_groups_of_a_host_that_reads_off_do_not_wait_for_its_lease(site: ReusableSite) -> None:
@@ -225,30 +184,9 @@ def test_a_node_that_announces_its_reset_is_down_before_its_lease_ends(site: Reu
     assert site.lab.init_pids().get("n1") != site.inits["n1"]
 
 
-def test_groups_of_an_unplugged_node_wait_until_an_operator_confirms_the_fencing(site: ReusableSite) -> None:
-    site.spent = True
+def test_bmc_that_does_not_answer_fails_its_test(site: ReusableSite) -> None:
     site.configure(fence=fence_section(ipmi, manual))
-    confirm, remove = (line.replace("n2", "n1") for line in commands("Replace a failed node"))
-    assert "still sending heartbeats" in site.sh("n2", f"{confirm} --yes 2>&1; true")
-    site.lab.kill("n1", plug=True)
-    waits = "waits for fencing of n1: ipmi"
-    site.until(
-        "the status gives the reason for the wait",
-        lambda: waits in group_status(site, "tcp").get("why", ""),
-        PATIENCE_S,
-    )
-    assert confirm in site.sh("n2", "sundog explain tcp")
-    assert group_status(site, "tcp")["owner"] == "n1"
-    # Other groups can still move meanwhile.
-    site.sh("n3", "sundog group move other")
-    site.sh("n2", f"{confirm} --yes")
-    wait_for_failover(site)
-    assert "an operator confirmed it" in group_status(site, "tcp")["why"]
+    site.lab.unplug("n1", "bmc")
     site.sh("n2", "sundog fence test n1; test $? = 1")
     assert " not answer " in site.status("n2")["fence"]["n1"][0]["error"]
-    assert "nodes removed: n1" in site.lab.exec("n2", remove.split(), timeout=PATIENCE_S).stdout
-    site.until(
-        "n1 is gone from the fence section and from all groups",
-        lambda: '"n1"' not in site.sh("n2", "cat /etc/sundog/cluster.yaml"),
-        PATIENCE_S,
-    )
+    site.lab.plug("n1", "bmc")

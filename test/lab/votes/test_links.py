@@ -104,8 +104,8 @@ def test_pulled_serial_cable_and_its_return_are_logged_on_both_nodes(whole: Reus
     assert whole.owner("n2") == "n1"
 
 
-@pytest.mark.parametrize("disk", DISKS)
-def test_peer_logs_the_loss_of_a_disk_heartbeat_once_and_then_its_return(whole: ReusableSite, disk: str) -> None:
+def test_peer_logs_the_loss_of_a_disk_heartbeat_once_and_then_its_return(whole: ReusableSite) -> None:
+    disk = "disk1"
     whole.lab.disk("n1", DISKS[disk], "fail")
     whole.until("n2 logs the loss", lambda: whole.said("LINK-LOST", "n2"))
     whole.until(

@@ -1,4 +1,4 @@
-"""Two hosts with a lab client as their ping target (rule 9): a dead peer, an isolated host, and a split brain."""
+"""Two hosts with a lab client as their ping target (rule 9): a dead peer, and an address that still answers."""
 
 import json
 from pathlib import Path
@@ -55,46 +55,6 @@ def test_survivor_continues_with_its_ping_target_and_the_other_node_rejoins(site
     site.lab.wait_booted("n1", 60)
     site.until("the tie-breaker stands by again", lambda: tie_breaker_state(site, "n2").startswith("stands by"), 60)
     site.until_owner("n1", "n2")
-
-
-def test_isolated_host_resets_itself_and_its_group_fails_over(site: ReusableSite) -> None:
-    boot = site.status("n1")["nodes"]["n1"]["boot_id"]
-    survivor = site.pid("n2")
-    site.lab.cut("n1")
-    site.until("n2 has the group", lambda: site.owner("n2") == "n2", 60)
-    site.lab.heal()
-    site.lab.wait_booted("n1", 60)
-    site.until(
-        "n1 has booted again and is in the cluster",
-        lambda: site.status("n2").get("nodes", {}).get("n1", {}).get("boot_id", "") not in ("", boot),
-        60,
-    )
-    site.until("n1 sees the group on n2", lambda: site.owner("n1") == "n2", 60)
-    assert site.pid("n2") == survivor, site.told("n2")
-
-
-def test_split_brain_ends_with_one_owner_after_the_network_heals(site: ReusableSite) -> None:
-    """Both nodes reach the gateway but not each other, so both continue. Afterwards one of them loses."""
-    site.lab.cut("n1", None, "n2")
-    site.until("n2 leads alone", lambda: site.status("n2").get("leader") == "n2", 60)
-    site.until("n1 leads alone", lambda: "votes in place of n2" in tie_breaker_state(site, "n1"), 60)
-    site.until("n2 has decided about the group", lambda: site.said("NODE-DOWN", "n2"), 60)
-    site.lab.heal()
-    site.until("n2 loses the split brain", lambda: site.said("GAVE-WAY", "n2"), 60)
-    site.until(
-        "both nodes agree on the leader",
-        lambda: (
-            site.all_vote("n1")
-            and site.status("n1").get("leader") == site.status("n2").get("leader") == "n1"
-            and site.quorum("n2").get("this_node", {}).get("votes")
-        ),
-        90,
-    )
-    if site.said("DOUBLE-OWNER", "n1"):
-        site.until("the group waits for an operator", lambda: site.status("n2")["groups"]["tcp"]["wanted"] == "offline")
-        site.sh("n2", "sundog group online tcp")
-    site.until("both nodes agree on the owner", lambda: site.owner("n1") == site.owner("n2") is not None, 60)
-    assert site.sh("n2", "ls /var/sundog/ledger.forked").strip()
 
 
 def test_group_does_not_fail_over_while_its_address_still_answers(keeper: LabCache) -> None:

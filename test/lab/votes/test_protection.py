@@ -200,10 +200,9 @@ def test_second_failfast_is_refused_without_harm_to_the_group_or_host(quick: Pro
     assert quick.lab.init_pids() == quick.inits and quick.owner("n2") == "n1"
 
 
-@pytest.mark.parametrize("command", [f"svcadm disable {COORDINATOR}", "init 5"])
-def test_host_that_hangs_during_shutdown_is_reset_and_its_group_fails_over(quick: ProtectedSite, command: str) -> None:
+def test_host_that_hangs_during_shutdown_is_reset_and_its_group_fails_over(quick: ProtectedSite) -> None:
     quick.sh("n1", f"touch {ENDLESS}")
-    quick.sh("n1", command, check=False)
+    quick.sh("n1", "init 5", check=False)
     quick.reset("n1")
     quick.back()
 

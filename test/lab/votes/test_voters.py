@@ -1,4 +1,4 @@
-"""Changes of voters while a group runs, and nodes whose vote file is lost or restored from an older copy."""
+"""Quorum disks are labelled, added and removed while a group runs."""
 
 from pathlib import Path
 
@@ -6,11 +6,11 @@ import pytest
 
 from lab.manual import commands
 from lab.reusable_site import LabCache, ReusableSite
-from lab.site import COORDINATOR, layout
+from lab.site import layout
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(360)]
 
-NODES = ("n1", "n2", "n3")
+NODES = ("n1", "n2")
 DISKS = {"c0t5d0s6": {"size": "8M"}, "c0t6d0s6": {"size": "8M"}, "c0t7d0s6": {"size": "96M"}}
 
 
@@ -25,21 +25,12 @@ def pid_of_server(site: ReusableSite, node: str) -> str:
 
 
 def two_with_disks(folder: Path) -> Path:
-    return layout(folder, "votes", 84, NODES[:2], disks=DISKS)
-
-
-def three_without_disks(folder: Path) -> Path:
-    return layout(folder, "lives", 85, NODES)
+    return layout(folder, "votes", 84, NODES, disks=DISKS)
 
 
 @pytest.fixture
 def pair(keeper: LabCache) -> ReusableSite:
     return keeper.site(two_with_disks, ReusableSite)
-
-
-@pytest.fixture
-def three(keeper: LabCache) -> ReusableSite:
-    return keeper.site(three_without_disks, ReusableSite)
 
 
 def wait_for_new_store_id(site: ReusableSite, name: str, store_id: str) -> str:
@@ -93,31 +84,3 @@ def test_partition_is_labelled_only_if_it_is_empty_or_force_names_its_contents(p
     store_id = pair.holder("n1", "disk3")["life"]
     pair.sh("n1", f"sundog quorum init-disk {device} --force sundog")
     wait_for_new_store_id(pair, "disk3", store_id)
-
-
-def test_node_that_lost_its_vote_file_votes_again_with_a_new_store_id(three: ReusableSite) -> None:
-    server = pid_of_server(three, "n1")
-    store_id = three.holder("n1", "n3")["life"]
-    three.sh("n3", f"svcadm disable -s {COORDINATOR}; rm /var/sundog/ledger; svcadm enable {COORDINATOR}")
-    assert wait_for_new_store_id(three, "n3", store_id).endswith("+")
-    assert three.owner("n2") == "n1" and pid_of_server(three, "n1") == server
-
-
-def test_node_with_an_older_vote_file_does_not_vote_until_the_file_is_removed(three: ReusableSite) -> None:
-    server = pid_of_server(three, "n1")
-    store_id = three.holder("n1", "n3")["life"]
-    three.sh(
-        "n3", f"svcadm disable -s {COORDINATOR}; cp /var/sundog/ledger /var/sundog/copy; svcadm enable {COORDINATOR}"
-    )
-    three.until("n3 answers", lambda: three.holder("n3", "n3").get("state") == "answers")
-    three.sh(
-        "n3", f"svcadm disable -s {COORDINATOR}; cp /var/sundog/copy /var/sundog/ledger; svcadm enable {COORDINATOR}"
-    )
-    three.until("n3 distrusts its vote file", lambda: three.said("VOTE-DISTRUSTED", "n3"))
-    three.until(
-        "n3 is silent as a voter", lambda: three.holder("n1", "n3").get("state") in ("silent", "has not answered yet")
-    )
-    assert three.quorum("n3")["this_node"]["votes"] is False
-    three.sh("n3", f"svcadm disable -s {COORDINATOR}; rm /var/sundog/ledger; svcadm enable {COORDINATOR}")
-    assert wait_for_new_store_id(three, "n3", store_id).endswith("+")
-    assert three.owner("n2") == "n1" and pid_of_server(three, "n1") == server

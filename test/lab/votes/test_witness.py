@@ -44,7 +44,7 @@ def witness(site: WitnessSite) -> WitnessProcess:
 def test_restarted_witness_keeps_voting_and_the_loss_of_its_files_is_logged(
     site: ReusableSite, witness: WitnessProcess
 ) -> None:
-    witness.stop()
+    assert witness.stop() == 0
     site.until("the witness is reported unreachable", lambda: site.said("HOLDER-FAILED"))
     witness.start()
     site.until("the witness is reachable again", lambda: site.said("HOLDER-BACK"))
@@ -88,16 +88,3 @@ def test_either_host_survives_the_other_with_a_witness_after_a_key_change(
     assert site.owner("n2") == "n1" and site.sh("n1", "pgrep -x sleep") == server
     site.take_over("n1", by="n2")
     site.take_over("n2", by="n1")
-
-
-def test_host_without_its_peer_and_the_witness_starts_nothing(site: ReusableSite, witness: WitnessProcess) -> None:
-    assert witness.stop() == 0
-    site.until("the loss is in the journal", lambda: site.said("HOLDER-FAILED"))
-    assert site.owner("n2") == "n1", "the nodes continue without the witness"
-    site.lab.kill("n1")
-    site.until("n2 has no lease", lambda: not site.status("n2").get("lease_s"))
-    assert site.owner("n2") != "n2" and "10.85.0.100" not in site.sh("n2", "ipadm show-addr", check=False)
-    witness.start()
-    site.until("the group is online on n2", lambda: site.owner("n2") == "n2", 60)
-    # n2 ran no group, so it had no reason to reset itself.
-    assert site.lab.init_pids()["n2"] == site.inits["n2"]

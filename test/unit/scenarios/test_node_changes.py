@@ -1,47 +1,25 @@
 """`node add` and `node remove` either succeed completely, as one version, or are refused without any change."""
 
 import json
-from pathlib import Path
-from typing import Any, Iterator
 
 import pytest
 
-from lab.site import Site, layout
 from sundog.config.size_limits import EARLIER_FILE_BYTES
-from sundog.core.ledger import formats
-from sunlab.lab import Lab
+from virtual.site import NET, VirtualSite, scenario
 
-pytestmark = [pytest.mark.lab, pytest.mark.timeout(600)]
+pytestmark = pytest.mark.slow
 
-NET = 187
 NODES = ("n1", "n2", "n3")
 WITHIN_S = 90
-FILE = "/etc/sundog/cluster.yaml"
 ADD = f"node add n4 --address 10.{NET}.0.4 --address 192.168.{NET}.4"
+FENCE = f"fence: {json.dumps({node: [{'type': 'manual'}] for node in NODES})}"
 
 
-@pytest.fixture
-def site(tmp_path: Path) -> Iterator[Site]:
-    fence = f"fence: {json.dumps({node: [{'type': 'manual'}] for node in NODES})}"
-    with Lab.up(layout(tmp_path, "whole", NET, NODES, more=fence, timeout_s=5)) as lab:
-        for node in NODES:
-            lab.wait_booted(node, WITHIN_S)
-        site = Site(lab, NODES)
-        site.start()
-        site.until(
-            "all nodes use the newest format",
-            lambda: all(site.owner(node) and site.control(node).quorum()["format"] == formats.NEWEST for node in NODES),
-            WITHIN_S,
-        )
-        yield site
+def sundog(site, node, words):
+    return json.loads(site.run(node, f"sundog {words} --json").out)
 
 
-def sundog(site: Site, node: str, words: str) -> dict[str, Any]:
-    done = site.lab.exec(node, ["/bin/sh", "-c", f"sundog {words} --json"], check=False, timeout=WITHIN_S)
-    return dict(json.loads(done.stdout))
-
-
-def wait_until_active(site: Site, version: int, *nodes: str) -> None:
+def wait_until_active(site, version, *nodes):
     site.until(
         f"configuration {version} is active",
         lambda: all(site.control(node).ask(op="versions", here=True)["here"] == version for node in nodes),
@@ -49,17 +27,20 @@ def wait_until_active(site: Site, version: int, *nodes: str) -> None:
     )
 
 
-def history(site: Site, node: str) -> list[dict[str, Any]]:
+def history(site, node):
     return list(sundog(site, node, "rollback --list")["versions"])
 
 
-def apply_padded(site: Site, size: int) -> None:
-    text = site.sh("n1", f"cat {FILE}")
-    site.lab.exec("n1", ["/bin/sh", "-c", "cat > /tmp/new.yaml"], input=text + "#" * (size - len(text) - 1) + "\n")
-    wait_until_active(site, sundog(site, "n1", "apply /tmp/new.yaml --no-check")["version"], *NODES)
+def apply_padded(site, size):
+    text = site.configuration("n1")
+    file = site.folder / "new.yaml"
+    file.write_text(text + "#" * (size - len(text) - 1) + "\n")
+    wait_until_active(site, sundog(site, "n1", f"apply {file} --no-check")["version"], *NODES)
 
 
-def test_every_node_boots_with_whatever_node_add_has_accepted(site: Site) -> None:
+@scenario
+def test_every_node_boots_with_whatever_node_add_has_accepted(tmp_path):
+    site = VirtualSite(tmp_path, NODES, more=FENCE, timeout_s=5).boot()
     apply_padded(site, EARLIER_FILE_BYTES - 10)
     wait_until_active(site, sundog(site, "n1", ADD)["version"], *NODES)
     standby = "n2" if site.owner("n1") == "n3" else "n3"
@@ -69,9 +50,11 @@ def test_every_node_boots_with_whatever_node_add_has_accepted(site: Site) -> Non
     site.until("the node is back", lambda: site.status(standby).get("lease_s"), WITHIN_S)
 
 
-def test_a_dead_node_is_removed_only_once_it_is_fenced_and_rollback_brings_it_back(site: Site) -> None:
+@scenario
+def test_a_dead_node_is_removed_only_once_it_is_fenced_and_rollback_brings_it_back(tmp_path):
+    site = VirtualSite(tmp_path, NODES, more=FENCE, timeout_s=5).boot()
     site.bring("n3", "n1", WITHIN_S)
-    before = site.sh("n1", f"cat {FILE}")
+    before = site.configuration("n1")
     site.lab.kill("n3")
     site.until("the group waits", lambda: "waits for fencing" in site.status("n1")["groups"]["tcp"]["why"], WITHIN_S)
     for _ in range(2):
@@ -95,15 +78,17 @@ def test_a_dead_node_is_removed_only_once_it_is_fenced_and_rollback_brings_it_ba
 
     assert sundog(site, "n2", "rollback")["restored"] == 1
     wait_until_active(site, 3, "n1", "n2")
-    assert site.sh("n1", f"cat {FILE}") == before
+    assert site.configuration("n1") == before
 
 
-def test_rollback_undoes_the_whole_removal_of_a_node_that_ran_a_group(site: Site) -> None:
+@scenario
+def test_rollback_undoes_the_whole_removal_of_a_node_that_ran_a_group(tmp_path):
+    site = VirtualSite(tmp_path, NODES, more=FENCE, timeout_s=5).boot()
     site.bring("n3", "n1", WITHIN_S)
-    before = site.sh("n1", f"cat {FILE}")
+    before = site.configuration("n1")
     wait_until_active(site, sundog(site, "n1", "node remove n3")["version"], "n1", "n2")
     wait_until_active(site, sundog(site, "n1", "rollback")["version"], "n1", "n2")
-    assert site.sh("n1", f"cat {FILE}") == before
+    assert site.configuration("n1") == before
     assert [one["version"] for one in history(site, "n1")] == [1, 2, 3]
     site.until("n3 votes again", lambda: site.control("n1").quorum()["holders"]["n3"]["votes"], WITHIN_S)
     site.until_fit("n3", "n1", WITHIN_S)
