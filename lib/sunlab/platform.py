@@ -59,7 +59,7 @@ class Platform:
     zone_links = False  # dladm show-link also lists a link that is assigned to a zone as ZONE/LINK
     edits_lists = False  # usermod -A and -P take +NAME and -NAME
     smb_names = False  # sharetab has the name of an SMB share, which survives a restart of the server
-    df_posix = False  # df -h and -k have XPG4's headers and widths
+    df_posix = True  # df -h and -k have XPG4's headers and widths
 
 
 class Solaris(Platform):
@@ -105,7 +105,6 @@ class Solaris(Platform):
     zone_links = True
     edits_lists = True
     smb_names = True
-    df_posix = True
 
 
 ILLUMOS = Platform()

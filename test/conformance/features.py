@@ -45,6 +45,10 @@ CREATE_IPMP = Feature("ipadm create-ipmp", succeeds("! ipadm create-ipmp 2>&1 | 
 BARE_IPADM = Feature("a default subcommand of ipadm", succeeds("! ipadm 2>&1 | grep '^usage'"))
 IPS = Feature("the package system pkg(7)", succeeds("command -v pkg && command -v pkgrepo"))
 GLOBAL_NIC = Feature("the zone property global-nic", succeeds("grep global-nic /usr/share/lib/xml/dtd/zonecfg.dtd.1"))
+SHORT_TEMPLATE_NAMES = Feature(
+    "zone templates that are named after a brand",
+    succeeds("! zonecfg -z conf-probe 'create -t sparse; exit -F' 2>&1 | grep '^sparse: No such zone'"),
+)
 FAULT_MANAGER = smf_service("system/fmd")
 COMSTAR = smf_service("system/stmf")
 ISCSI_TARGET = smf_service("network/iscsi/target")

@@ -171,7 +171,7 @@ def test_notifications_are_kept_listed_and_deleted(host: Target, service: Make) 
     if features.has_feature(host, features.FAULT_MANAGER):  # svcs -n also reads the parameters of its events
         assert "Event: from-online" in host.do(f"svcs -n {fmri(name)}")
     host.do(f"svccfg -s {fmri(name)} delnotify from-online,to-maintenance")
-    assert host.do(f"svccfg -s {fmri(name)} listnotify") == ""
+    host.until(f'listed=$(svccfg -s {fmri(name)} listnotify) && [ -z "$listed" ]')  # after the refresh
 
 
 @row("NOTIFY-02", "svccfg_libscf.c, uri_split")

@@ -67,7 +67,7 @@ def main(arguments: Optional[list[str]] = None) -> int:
 
 def run_service(settings: ServiceSettings) -> NoReturn:
     """Raises SundogError if the service cannot start."""
-    with contextlib.suppress(PermissionError):  # svc.startd has already made this process a leader
+    with contextlib.suppress(PermissionError):  # the process may already be a leader
         os.setsid()  # a takeover finds the service's commands by their session
     _raise_descriptor_limit()
     spawner.enable()

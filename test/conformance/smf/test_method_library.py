@@ -30,7 +30,7 @@ def test_smf_clear_env_unsets_the_variables(host: Target, service: Make) -> None
 def test_smf_kill_contract_reports_an_invalid_contract_and_a_timeout(host: Target, service: Make) -> None:
     include = ". /lib/svc/share/smf_include.sh; "
     host.fails(include + "smf_kill_contract ghost TERM 1 1", 1)
-    name = service(method("start", "sh -c 'trap \"\" TERM; sleep 100000' &") + method("stop", ":kill -9"))
+    name = service(method("start", "sh -c 'trap \"\" TERM; exec sleep 100000' &") + method("stop", ":kill -9"))
     host.reaches(name, "online")
     host.until(f"svcs -Hp {fmri(name)} | grep sleep")
     contract = host.do(f"svcprop -p restarter/contract {fmri(name)}").strip()

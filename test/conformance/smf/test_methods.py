@@ -327,7 +327,9 @@ def test_without_timeout_retry_the_first_timeout_leads_to_maintenance(host: Targ
 @both
 @row("METHOD-TIME-03", "method.c, assured_kill")
 def test_daemon_that_ignores_the_stop_is_killed_and_enters_maintenance(host: Target, service: Make) -> None:
-    name = service(method("start", "sh -c 'trap \"\" TERM; sleep 100000' &") + method("stop", ":kill", timeout_s=1))
+    name = service(
+        method("start", "sh -c 'trap \"\" TERM; exec sleep 100000' &") + method("stop", ":kill", timeout_s=1)
+    )
     host.reaches(name, "online")
     host.until(f"svcs -Hp {fmri(name)} | grep sleep")
     host.do(f"svcadm disable {fmri(name)}")

@@ -68,7 +68,8 @@ def pooled(host: Target) -> Iterator[ZoneOnPool]:
     zone.adm("install")
     yield zone
     for one in filter(None, (host, host.second())):
-        one.run("zoneadm -z conf-pooled halt")
+        # A halt of a halted zone would leave a zoneadmd behind.
+        one.run("zoneadm list | grep conf-pooled && zoneadm -z conf-pooled halt")
         one.run("zoneadm -z conf-pooled detach")
         one.run("zonecfg -z conf-pooled delete -F")
         one.run("zpool destroy -f conf-zp")

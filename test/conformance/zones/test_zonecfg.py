@@ -87,7 +87,7 @@ def test_a_byte_order_mark_is_a_syntax_error(host: Target, zone_name: str) -> No
 @illumos
 @row("ZONECFG-TEMPLATE-01", "omniosorg/pkg5, src/brand/etc")
 def test_the_template_of_a_brand_has_an_exclusive_ip_stack(host: Target, zone_name: str) -> None:
-    features.require(host, features.brand("sparse"))
+    features.require(host, features.SHORT_TEMPLATE_NAMES)
     host.do(f"zonecfg -z {zone_name} 'create -t sparse; set zonepath={host.zones}/{zone_name}'")
     exported = host.do(f"zonecfg -z {zone_name} export")
     assert "set brand=sparse\n" in exported and "set ip-type=exclusive\n" in exported
