@@ -4,7 +4,7 @@ import pytest
 
 from conformance import features
 from conformance.rows import both, illumos, row, solaris
-from conformance.target import Make, Target, daemon, duration, fmri, folder, group, method
+from conformance.target import Make, Target, daemon, duration, fmri, folder, group, manifest, method
 
 
 def transient(start: str, inside: str = "", more: str = "") -> str:
@@ -380,12 +380,10 @@ def test_unknown_user_leads_to_maintenance(host: Target, service: Make) -> None:
 @both
 @row("METHOD-CONTEXT-05", "smf_method(7), environment")
 def test_context_adds_variables_but_cannot_override_those_of_smf(host: Target, service: Make) -> None:
-    inside = (
-        "<method_context><method_environment><envvar name='CONF_WORD' value='a b'/>"
-        "<envvar name='SMF_FMRI' value='lie'/></method_environment></method_context>"
-    )
-    name = service(transient("env", inside))
+    inside = "<method_context><method_environment><envvar name='{}' value='a b'/></method_environment></method_context>"
+    name = service(transient("env", inside.format("CONF_WORD")))
     host.reaches(name, "online")
-    assert "CONF_WORD=a b" in read_method_output(host, name) and f"SMF_FMRI={fmri(name)}" in read_method_output(
-        host, name
-    )
+    assert "CONF_WORD=a b" in read_method_output(host, name)
+    path = f"/var/tmp/conf-{name}.xml"
+    host.put(path, manifest(name, transient("env", inside.format("SMF_FMRI"))))
+    assert '"SMF_" prefix is reserved.' in host.fails(f"svccfg import {path}")

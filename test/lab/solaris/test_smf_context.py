@@ -90,11 +90,18 @@ def test_a_methods_own_environment_replaces_the_instances_and_smf_names_are_drop
     host.manifest(
         "a",
         context(environment=variables(ONE="1", TWO="2"))
-        + context_printing_service(context(environment=variables(TWO="3", SMF_FMRI="x"))),
+        + context_printing_service(context(environment=variables(TWO="3"))),
     )
     host.boot().until_state("a", "online")
     lines = host.log("a").splitlines()
-    assert "TWO=3" in lines and "ONE=1" not in lines and "SMF_FMRI=svc:/site/a:default" in lines
+    assert "TWO=3" in lines and "ONE=1" not in lines
+    # A manifest cannot have such a name, but setprop accepts it.
+    host.do("svccfg", "-s", "svc:/site/a", 'setprop start/environment = ("TWO=4" "SMF_FMRI=x")')
+    host.do("svcadm", "refresh", "a")
+    host.do("svcadm", "restart", "a")
+    host.until(lambda: "TWO=4" in host.log("a"), "the second start")
+    host.until_state("a", "online")
+    assert host.log("a").count("SMF_FMRI=svc:/site/a:default") == 2
 
 
 @pytest.mark.parametrize("number", [35, 63])

@@ -258,15 +258,15 @@ def _parse_context(group: GroupDef, element: Element) -> None:
             group.put("use_profile", "boolean", "true")
             group.put("profile", "astring", _require_attribute(child, "name"))
         elif child.tag == "method_environment":
-            group.put(
-                "environment",
-                "astring",
-                *[
-                    f"{_require_attribute(v, 'name')}={_require_attribute(v, 'value')}"
-                    for v in child
-                    if v.tag == "envvar"
-                ],
-            )
+            group.put("environment", "astring", *map(_parse_variable, child.findall("envvar")))
+
+
+def _parse_variable(element: Element) -> str:
+    """Return an envvar element as NAME=VALUE. Raise `ManifestInvalid` if its name is reserved."""
+    name = _require_attribute(element, "name")
+    if name.startswith("SMF_"):
+        raise ManifestInvalid(f'Invalid environment variable "{name}"; "SMF_" prefix is reserved.')
+    return f"{name}={_require_attribute(element, 'value')}"
 
 
 def _parse_loctexts(element: Element) -> list[tuple[str, str]]:
