@@ -112,11 +112,14 @@ def host_boots_with_active_group() -> None:
 
 
 def owner_is_suspended() -> None:
-    """The owner is paused past its lease during a start. The next method asks for its permit when the host resumes."""
+    """The owner is paused past its lease during a start. The next method asks for its permit when the host resumes.
+
+    The host is cut off, so that only its clock can reveal the pause.
+    """
     world = three_nodes().settle().run(5)
     world.ask("move", "web", "n2")
     world.run(until=lambda: world.smf("n2").groups["web"].states == {"data": "on", "ip": "starting"})
-    world.suspend("n2").run(15).thaw("n2").run(10)
+    world.suspend("n2").cut("n2").run(15).thaw("n2").run(10)
 
 
 def owner_is_suspended_unnoticed() -> None:
