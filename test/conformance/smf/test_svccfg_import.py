@@ -173,11 +173,16 @@ def test_directory_import_counts_manifests_and_skips_unchanged_ones(host: Target
     path = folder("import14")
     host.do(f"mkdir -p {path}; cp /var/tmp/conf-{name}.xml {path}/a.xml; : >{path}/note")
     first = host.run(f"SVCCFG_CHECKHASH=1 svccfg import {path}")
-    assert first == (0, "", "svccfg: Loaded 1 smf(7) service descriptions\n")
+    # Older releases have the manual page in section 5.
+    assert first._replace(err=first.err.replace("(5)", "(7)")) == (
+        0,
+        "",
+        "svccfg: Loaded 1 smf(7) service descriptions\n",
+    )
     assert host.run(f"SVCCFG_CHECKHASH=1 svccfg import {path}") == (0, "", "")
     host.put(f"{path}/b.xml", "<x/>")
     result = host.run(f"svccfg import {path}; rm -r {path}")
-    assert result.err.splitlines() == [
+    assert result.err.replace("(5)", "(7)").splitlines() == [
         "svccfg: document has no DTD",
         "svccfg: Loaded 2 smf(7) service descriptions",
         "svccfg: 1 smf(7) service descriptions failed to load",

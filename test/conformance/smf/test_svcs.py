@@ -145,6 +145,7 @@ def test_p_lists_the_processes_of_the_contract(host: Target, service: Make) -> N
 @row("SVCS-LOG-01", "svcs(1), -L")
 def test_l_capital_prints_the_path_of_the_log(host: Target, service: Make) -> None:
     name = service(daemon())
+    host.reaches(name, "online")
     assert host.do(f"svcs -L {fmri(name)}") == f"/var/svc/log/site-conf-{name}:default.log\n"
 
 

@@ -38,6 +38,9 @@ def test_forced_attach_skips_the_checks(host: Target, zone: Zone) -> None:
     zone.adm("detach")
     zone.adm("attach -F")
     assert zone.state() == "installed"
+    if host.platform == "illumos":
+        # The brand's script has not run, so a sparse zone is unusable until the fixture attaches it properly.
+        zone.adm("mark -F configured")
 
 
 @both
