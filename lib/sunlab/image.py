@@ -42,6 +42,8 @@ CACHE = Path(sys.prefix, "var/cache/sunlab") if INSTALLED else PARTS / ".cache"
 PROTO = CACHE / "proto"
 #: Debian's own Python libraries, which a Solaris or illumos host does not have.
 DEBIAN_PACKAGES = "usr/lib/python3/dist-packages"
+#: This machine may run Sundog itself. A node must not inherit its configuration or its state.
+SUNDOG_STATE = ("etc/sundog", "var/sundog")
 SITE_PACKAGES = "usr/local/lib/python{}.{}/dist-packages".format(*sys.version_info)
 
 #: Path of each lab command on a node -> the module of sunlab.commands that implements it.
@@ -137,8 +139,17 @@ def build(image: Path, preinstalled: bool = True) -> None:
     image.mkdir(parents=True, exist_ok=True)
     archive = _archive(install_product if preinstalled else None)
     subprocess.run(["tar", "-xp", "-C", str(image)], input=archive, check=True)
-    (image / DEBIAN_PACKAGES).parent.mkdir(parents=True, exist_ok=True)
-    os.mknod(image / DEBIAN_PACKAGES, stat.S_IFCHR, os.makedev(0, 0))  # An overlayfs whiteout.
+    for name in (DEBIAN_PACKAGES, *SUNDOG_STATE):
+        hide_lower_layer(image / name)
+
+
+def hide_lower_layer(path: Path) -> None:
+    """Hide what this machine has at the place of `path`, a place in an image (the kernel's overlayfs.rst)."""
+    if path.is_dir():
+        os.setxattr(path, "trusted.overlay.opaque", b"y")
+    else:
+        path.parent.mkdir(parents=True, exist_ok=True)
+        os.mknod(path, stat.S_IFCHR, os.makedev(0, 0))
 
 
 @functools.lru_cache(maxsize=None)

@@ -4,11 +4,10 @@ The server has the machine's packages, but none of their services is enabled.
 """
 
 import os
-import stat
 import uuid
 from pathlib import Path
 
-from sunlab.image import HERE, ImageError
+from sunlab.image import HERE, SUNDOG_STATE, ImageError, hide_lower_layer
 from sunlab.linux_node.boot import SYSTEMD
 
 #: This file exists from the time that multi-user.target is reached until the node shuts down.
@@ -59,9 +58,8 @@ def build_image(image: Path) -> None:
         for unit in units:
             (wants / unit).symlink_to(f"../{unit}")
     (image / "etc/systemd/system/default.target").symlink_to(f"/{_UNITS}/multi-user.target")
-    for name in _ABSENT:
-        (image / name).parent.mkdir(parents=True, exist_ok=True)
-        os.mknod(image / name, stat.S_IFCHR, os.makedev(0, 0))  # An overlayfs whiteout.
+    for name in (*_ABSENT, *SUNDOG_STATE):
+        hide_lower_layer(image / name)
     for name in _SYSV_COMMANDS:
         (image / "usr/sbin" / name).symlink_to("/bin/systemctl")
     (image / "usr/sbin/init").symlink_to(SYSTEMD)
@@ -78,6 +76,6 @@ def add_identity(layer: Path, node: str, hosts: str) -> None:
 
 
 def _make_opaque(directory: Path) -> None:
-    """Create a directory that hides the machine's directory of the same name (the kernel's overlayfs.rst)."""
+    """Create a directory that hides the machine's directory of the same name."""
     directory.mkdir(parents=True)
-    os.setxattr(directory, "trusted.overlay.opaque", b"y")
+    hide_lower_layer(directory)

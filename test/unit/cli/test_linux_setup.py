@@ -87,6 +87,7 @@ def test_check_names_each_type_that_linux_lacks_and_keeps_its_exit_status(sundog
 def test_check_validates_the_settings_of_a_pacemaker_agent(sundog, tmp_path, monkeypatch):
     file = tmp_path / "pacemaker.yaml"
     monkeypatch.setattr(check, "PACEMAKER_FILE", str(file))
+    monkeypatch.setattr(check, "ACTIVE_CONFIG", str(tmp_path / "cluster.yaml"))
     file.write_text("cluster: legacy\n")
     assert sundog("check")[0] == sundog("check", file)[0] == 0
     file.write_text("cluster: legacy\nalert: {}\n")
