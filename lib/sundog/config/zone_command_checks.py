@@ -7,6 +7,7 @@ from sundog.config.group_checks import resource_values, zone_files
 from sundog.config.schema_shapes import ParsedSection, ProblemCollector
 from sundog.config.script_files import is_script, script_of
 from sundog.config.validation_errors import WARNING
+from sundog.resource import trait
 
 _COMMAND_KEYS = ("start", "stop", "probe")
 _ZLOGIN = re.compile(r"""(?m)^(?![ \t]*#).*(?<![\w.-])zlogin["']?\s""")
@@ -18,7 +19,7 @@ def check(top: ParsedSection, files: Mapping[str, str], report: ProblemCollector
     foreign = {zone for zone, (file, text) in described.items() if not file.has_visible_smf(text)}
     for group, spec in top.record("groups").records():
         for resource, params in spec.record("resources").records():
-            if params.value("type") not in ("exec", "service"):
+            if not trait(params.value("type", ""), "USES_ZONE_SMF"):
                 continue
             name = f"{group}.{resource}"
             _check_zlogin(name, params, files, report)
