@@ -113,7 +113,9 @@ def test_method_timeouts_match_those_of_the_type(type_name: str) -> None:
 def test_a_wrapper_is_a_short_script_that_can_be_run(path: Path) -> None:
     lines = path.read_text().splitlines()
     assert lines[0] == "#!/sbin/sh"
-    assert len(lines) < 10
+    # The stop method of svc:/system/sundog wraps no program: it must work even if Python does not.
+    assert len(lines) < 10 or path.name == "sundog"
+    assert subprocess.run(["sh", "-n", path]).returncode == 0
     assert path.stat().st_mode & 0o111
 
 
