@@ -113,7 +113,8 @@ def test_an_owner_whose_process_table_is_full_resets_itself_without_a_new_proces
         quick.reset("n1")
         quick.back()
     assert quick.said("LAST-WORDS", "n2")
-    assert "n1 resets itself" in quick.sh("n2", "sundog log --local --code LAST-WORDS").splitlines()[-1]
+    announcement = quick.sh("n2", "sundog log --local --code LAST-WORDS").splitlines()[-1]
+    assert all(part in announcement for part in ("[n1]", "no process can be started", "resets itself"))
     quick.until("n3 answers", lambda: "reported by n3" in quick.sh("n2", "sundog status --from n3", check=False))
 
 
