@@ -3,12 +3,12 @@
 import asyncio
 import gc
 import threading
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any, Callable, NamedTuple
 
 import pytest
 
+from sundog import runtime
 from sundog.config.load import parse
 from sundog.config.membership_edits import without_node
 from sundog.core.ledger.ledger import Ledger, Member
@@ -19,6 +19,8 @@ from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config_changes.plan import make_plan, submit
 from sundog.errors import ConfigProblem, SundogError
 from sundog.platforms.service_manager import UnitSetupFailed
+from virtual import threads
+from virtual.process import run_in_virtual_time
 
 OLD = """
 cluster: shop
@@ -60,7 +62,7 @@ class RolloutFixture:
         self.shelf = BundleStore(str(tmp_path / "kept"), str(tmp_path / "etc"))
         self.settlement = ConfigRollout(
             self.loop,
-            ThreadPoolExecutor(1),
+            runtime.current().create_pool(1, "units"),
             parse(OLD, name="cluster.yaml", types={"task": Task}, files={}),
             "n1",
             bytes(32),
@@ -110,7 +112,7 @@ def quick(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def play(scene: Callable[[], Any]) -> None:
-    asyncio.run(asyncio.wait_for(scene(), 20))
+    run_in_virtual_time(scene(), within_s=20)
 
 
 def test_write_error_is_logged_and_retried(tmp_path: Path) -> None:
@@ -187,7 +189,7 @@ def test_bundle_proposed_during_another_rollout_is_not_pruned(tmp_path: Path) ->
     async def scene() -> None:
         (tmp_path / "etc").mkdir()
         began = asyncio.Event()
-        goes_on = threading.Event()
+        goes_on = threads.Event()
 
         def does() -> None:
             one.loop.call_soon_threadsafe(began.set)
@@ -272,7 +274,7 @@ def test_voting_quorum_device_cannot_be_renamed(tmp_path: Path) -> None:
 
 
 def test_older_configuration_is_never_written_after_newer(tmp_path: Path) -> None:
-    goes_on = threading.Event()
+    goes_on = threads.Event()
     written = []
 
     def does() -> None:
@@ -283,7 +285,7 @@ def test_older_configuration_is_never_written_after_newer(tmp_path: Path) -> Non
     async def scene() -> None:
         (tmp_path / "etc").mkdir()
         one = RolloutFixture(tmp_path, does)
-        one.settlement.pool = ThreadPoolExecutor(4)
+        one.settlement.pool = runtime.current().create_pool(4, "units")
         one.settlement.start_rollout(one.order)
         await one.until(lambda: written)
         newest = Bundle(NEW + "# and again\n", {"a.sh": "exit 0"})
@@ -301,18 +303,19 @@ def test_older_configuration_is_never_written_after_newer(tmp_path: Path) -> Non
 def test_close_waits_for_file_installation_but_not_for_smf(
     tmp_path: Path,
 ) -> None:
+    """This needs a real thread: `close` blocks the event loop on a lock."""
     began = threading.Event()
     goes_on = threading.Event()
     hangs = threading.Event()
 
     async def scene() -> None:
         (tmp_path / "etc").mkdir()
-        one = RolloutFixture(tmp_path, lambda: hangs.wait(10) and None)
+        one = RolloutFixture(tmp_path, lambda: hangs.wait() and None)
         install = one.shelf.install
 
         def slowly(bundle: Bundle) -> None:
             began.set()
-            goes_on.wait(10)
+            goes_on.wait()
             install(bundle)
 
         one.shelf.install = slowly  # type: ignore[method-assign]
@@ -321,9 +324,12 @@ def test_close_waits_for_file_installation_but_not_for_smf(
         threading.Timer(0.1, goes_on.set).start()
         await one.settlement.close()
         assert (tmp_path / "etc/cluster.yaml").read_text() == NEW and not hangs.is_set()
-        hangs.set()
 
-    play(scene)
+    try:
+        asyncio.run(scene())
+    finally:
+        goes_on.set()
+        hangs.set()
 
 
 def test_groups_without_instances_stay_held_during_next_rollout(
@@ -334,7 +340,7 @@ def test_groups_without_instances_stay_held_during_next_rollout(
     async def scene() -> None:
         (tmp_path / "etc").mkdir()
         held: list[list[str]] = []
-        goes_on = threading.Event()
+        goes_on = threads.Event()
 
         def makes() -> None:
             held.append(here.held)
@@ -426,8 +432,8 @@ def test_failing_layout_overtaken_by_new_configuration_does_not_end_daemon(tmp_p
         overtaken.wait(20)
         raise UnitSetupFailed.for_groups("SMF instances", {"old": "svccfg has failed"})
 
-    begun = threading.Event()
-    overtaken = threading.Event()
+    begun = threads.Event()
+    overtaken = threads.Event()
 
     async def scene() -> None:
         (tmp_path / "etc").mkdir()
