@@ -38,12 +38,13 @@ def pytest_configure(config: pytest.Config) -> None:
 
     from lab import isolation
     from lab.journals import JournalReporter
-    from runner import selection
+    from runner import selection, workers
 
     disable_aliases()
     config.pluginmanager.register(isolation)
     config.pluginmanager.register(JournalReporter())
     config.pluginmanager.register(selection)
+    config.pluginmanager.register(workers)
     # The duration of an example depends more on the machine's load than on the code.
     settings.register_profile("explore", deadline=None, suppress_health_check=[HealthCheck.too_slow])
     # Every run tries the same examples, unless `--hypothesis-profile explore` asks for new ones.

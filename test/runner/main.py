@@ -18,6 +18,8 @@ from runner.stages import Run, Stage
 
 PYTHON = ".venv/bin/python"
 PYTEST = [PYTHON, "-m", "pytest"]
+#: The replacement of a crashed worker would repeat the test that crashed it.
+XDIST_OPTIONS = ["--dist", "loadfile", "--no-loadscope-reorder", "--max-worker-restart", "0"]
 CORES = min(len(os.sched_getaffinity(0)), 6)
 FORMATTED = ["lib", "test", "pkg", "pkg/build", "pkg/generate", "setup.py"]
 #: These tests only compute, and PyPy runs them twice as fast.
@@ -26,7 +28,7 @@ SHORT_SIMULATION = Stage("simulation", ["env", f"SUNDOG_SIM_PYTHON={PYTHON}", "t
 
 
 def build_pytest_stage(name: str, markers: str, paths: list[str], workers: int, options: list[str]) -> Stage:
-    parallel = ["-n", str(workers), "--dist", "loadfile", "--no-loadscope-reorder"] if workers > 1 else []
+    parallel = ["-n", str(workers), *XDIST_OPTIONS] if workers > 1 else []
     argv = [*PYTEST, "-q", *parallel, "-m", markers, *paths, *options]
     return Stage(name, argv, is_pytest=True, may_be_empty=bool(options))
 

@@ -23,8 +23,10 @@ def read_junit(path: Path) -> list[Result]:
         outcome = "skipped" if "skipped" in tags else "passed"
         if tags & {"failure", "error"}:
             outcome = "failed"
-        # A test that fails, and whose teardown fails too, is listed twice.
+        # A test that fails, and whose teardown fails too, is listed twice. So is one that xdist repeats after a crash.
         key = (case.get("classname"), case.get("name"))
+        if key in results and results[key].outcome == "failed":
+            continue
         results[key] = Result(f"{case.get('file')}::{case.get('name')}", outcome, float(case.get("time", 0)))
     return list(results.values())
 

@@ -9,7 +9,7 @@ from types import SimpleNamespace
 import pytest
 
 from runner import main
-from runner.results import format_summary
+from runner.results import format_summary, read_junit
 from runner.stages import Run, Stage
 from source_tree import TOP, list_files
 
@@ -24,6 +24,28 @@ def broken():
 def test_passes(): pass
 def test_fails_twice(broken): assert False
 def test_skips(): pytest.skip()
+"""
+CRASHES_ONCE = """
+import os
+
+def test_crashes():
+    if not os.path.exists("crashed"):
+        os.mkdir("crashed")
+        os._exit(1)
+    os.mkdir("repeated")
+"""
+SLOW_CLEANUP = """
+import os, signal, time, pytest
+
+@pytest.fixture
+def server():
+    yield
+    time.sleep(11)  # longer than xdist waits
+    os.mkdir("cleaned")
+
+def test_is_interrupted(server):
+    os.killpg(0, signal.SIGINT)
+    time.sleep(60)
 """
 
 
@@ -46,6 +68,12 @@ def test_the_last_line_counts_the_results_of_pytest(tmp_path, monkeypatch, sourc
     assert format_summary("default", run.results).splitlines()[-1] == f"default: {counts}"
 
 
+def test_a_later_pass_does_not_hide_a_failure(tmp_path):
+    report = tmp_path / "unit.xml"
+    report.write_text('<testsuite><testcase name="a"><error/></testcase><testcase name="a"/></testsuite>')
+    assert [result.outcome for result in read_junit(report)] == ["failed"]
+
+
 def test_a_failed_command_counts_as_a_failure_and_shows_its_output(tmp_path, capfd):
     run = Run(tmp_path)
     assert not run.execute(Stage("lint", ["true"]), Stage("types", ["sh", "-c", "echo $((3 + 4)) errors; exit 1"]))
@@ -65,6 +93,37 @@ def test_an_interrupted_stage_cleans_up_and_no_other_begins(tmp_path, monkeypatc
     run.execute(Stage("second", ["touch", "began"]))
     assert [path.name for path in tmp_path.iterdir()] == ["cleaned"]
     assert "FAILED interrupted by SIGTERM" in format_summary("default", run.results)
+
+
+@pytest.fixture
+def run_with_workers(tmp_path, monkeypatch):
+    """Return a function that runs a test file as a parallel stage, and returns the summary."""
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
+    monkeypatch.setenv("PYTEST_PLUGINS", "xdist.plugin,runner.workers")
+    monkeypatch.setenv("PYTHONPATH", str(TOP / "test"))
+    monkeypatch.setattr(main, "PYTEST", [sys.executable, "-m", "pytest", "--basetemp=temporary"])
+
+    def run_file(source):
+        (tmp_path / "test_it.py").write_text(source)
+        run = Run(tmp_path)
+        run.execute(main.build_pytest_stage("unit", "", ["test_it.py"], 2, []))
+        return format_summary("default", run.results)
+
+    return run_file
+
+
+@pytest.mark.slow
+def test_a_test_that_ends_its_worker_is_named_and_not_repeated(run_with_workers, tmp_path):
+    summary = run_with_workers(CRASHES_ONCE)
+    assert not (tmp_path / "repeated").exists()
+    assert summary.endswith("::test_crashes\ndefault: 0 passed, 1 failed, 0 skipped")
+
+
+@pytest.mark.full
+def test_an_interrupted_worker_finishes_a_slow_cleanup(run_with_workers, tmp_path):
+    run_with_workers(SLOW_CLEANUP)
+    assert (tmp_path / "cleaned").exists()
 
 
 class Plan(list):
