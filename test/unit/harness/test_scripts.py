@@ -72,6 +72,16 @@ def test_another_system_is_named_in_the_refusal(run, command):
     assert "this is Darwin" in result.stderr
 
 
+@pytest.mark.parametrize("directory", [".venv", ".cache", "build/test"])
+def test_a_directory_that_root_has_left_is_named_with_the_remedy(tmp_path, directory):
+    (tmp_path / "test").mkdir()
+    script = shutil.copy(TOP / "test/run", tmp_path / "test")
+    (tmp_path / directory).mkdir(0o555, parents=True)
+    unprivileged = ["setpriv", "--bounding-set=-all", "--inh-caps=-all"] if os.geteuid() == 0 else []
+    result = subprocess.run([*unprivileged, script], capture_output=True, text=True)
+    assert result.returncode == 2 and directory in result.stderr and "chown" in result.stderr
+
+
 def test_a_lab_gets_only_the_packages_that_its_file_needs(run):
     sets = list_package_sets(read(TOP / "test/lab/scenario-lab.yaml"))
     packages = set(run(f"lib/sunlab/packages --list {','.join(sets)}").stdout.split())
