@@ -1,6 +1,7 @@
 """Programs that run as root import nothing from the current directory, a home directory or the environment."""
 
 import os
+import shlex
 import subprocess
 import sys
 from pathlib import Path
@@ -24,13 +25,16 @@ def install_launchers(top: Path) -> Path:
         ("yaml", Path(yaml.__file__).parent),
     ):
         (top / "usr/lib/sundog/lib" / name).symlink_to(source)
+    python = top / "interpreter"  # the launcher expects a path without spaces
+    python.write_text(f'#!/bin/sh\nexec {shlex.quote(sys.executable)} "$@"\n')
+    python.chmod(0o755)
     for source, target in (
         ("pkg/python", "usr/lib/sundog/python"),
         ("pkg/bin/sundog", "sundog"),
         ("smf/sundog-resource", "sundog-resource"),
     ):
         text = (TOP / source).read_text(encoding="utf-8").replace("/usr/lib/sundog", f"{top}/usr/lib/sundog")
-        text = text.replace("#!/sbin/sh", "#!/bin/sh").replace("/usr/bin/python3.14", sys.executable)
+        text = text.replace("#!/sbin/sh", "#!/bin/sh").replace("/usr/bin/python3.14", str(python))
         (top / target).write_text(text, encoding="utf-8")
         (top / target).chmod(0o755)
     return top

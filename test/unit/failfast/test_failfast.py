@@ -296,10 +296,11 @@ class Host:
 def test_a_reset_that_waits_for_a_device_becomes_a_panic_at_once(monkeypatch):
     host = Host(monkeypatch)
     ready = host_reset.ResetChild()
-    began = now()
+    waited = []
+    monkeypatch.setattr(host_reset.time, "sleep", waited.append)
     monkeypatch.setattr(host_reset, "_RETRY_DELAY_S", 0.0)
     host_reset.reset_host("reset", ready)
-    assert host.calls == [(5, 1), ("uadmin", 5, 1)] and now() - began < 0.5
+    assert host.calls == [(5, 1), ("uadmin", 5, 1)] and sum(waited) < 0.5
     os.kill(ready.pid, 9)
     os.waitpid(ready.pid, 0)
 

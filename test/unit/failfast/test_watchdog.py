@@ -5,11 +5,12 @@ import subprocess
 import sys
 import time
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
 from sundog.failfast import server
-from sundog.failfast.server import BmcWatchdog, FailfastState, _wait_ms, listen, now, serve
+from sundog.failfast.server import BmcWatchdog, FailfastState, _wait_ms, listen, serve
 from unit.failfast.test_failfast import Clock, kept
 
 __all__ = ["kept"]  # fixtures
@@ -122,18 +123,27 @@ def test_time_spent_starting_a_child_is_deducted_from_the_wait(tmp_path, kept, m
     sock.close()
 
 
-def test_host_is_reset_in_time_while_ipmitool_hangs(tmp_path, kept):
+def test_host_is_reset_in_time_while_ipmitool_hangs(tmp_path, kept, monkeypatch):
+    """The clock advances by the waits that failfast asks for, so a busy machine adds nothing."""
+    waits_s = []
+
+    def now():
+        return 100.0 + sum(waits_s)
+
+    poller = SimpleNamespace(register=lambda *_: None, poll=lambda wait_ms: waits_s.append(wait_ms / 1000))
+    monkeypatch.setattr(server, "select", SimpleNamespace(poll=lambda: poller, POLLIN=1))
+    monkeypatch.setattr(server, "time", SimpleNamespace(sleep=waits_s.append))
     sock = listen(str(tmp_path / "failfast"))
     keeper = FailfastState(kept)
     late_s = []
-    keeper.watchdog.configure(20.0, 0, ["sh", "-c", "exec sleep 5"])
+    keeper.watchdog.configure(20.0, 0, ["sh", "-c", "exec sleep 300"])
     at = now() + 0.23
     keeper.lease.set(at)
-    serve(sock, keeper, lambda how: late_s.append(now() - at), once=True)
+    serve(sock, keeper, lambda how: late_s.append(now() - at), now, once=True)
     os.kill(keeper.watchdog._pid, 9)
     os.waitpid(keeper.watchdog._pid, 0)
-    # A regression would delay the reset by the rest of a 100 ms poll, here 70 ms. A busy machine gets some leeway.
-    assert 0 <= late_s[0] < 0.05
+    # A regression would delay the reset by the rest of a 100 ms poll, here 70 ms.
+    assert 0 <= late_s[0] < 0.002
     sock.close()
 
 

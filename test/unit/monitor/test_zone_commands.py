@@ -36,7 +36,9 @@ def until_empty(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Wai
     fifo = tmp_path / "alive"
     zlogin = tmp_path / "zlogin"
     os.mkfifo(fifo)
-    zlogin.write_text(ZLOGIN.format(python=sys.executable, fifo=fifo))
+    python = tmp_path / "python"  # the path after #! cannot contain a space
+    python.symlink_to(sys.executable)
+    zlogin.write_text(ZLOGIN.format(python=python, fifo=fifo))
     zlogin.chmod(0o755)
     monkeypatch.setattr(zone_shell, "ZLOGIN", str(zlogin))
     end = os.open(fifo, os.O_RDONLY | os.O_NONBLOCK)

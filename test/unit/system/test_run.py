@@ -35,8 +35,12 @@ def test_a_command_that_does_not_read_its_input_is_no_error() -> None:
     assert run(["/bin/true"], timeout_s=10, input="x" * 300_000).rc == 0
 
 
-def test_command_is_killed_with_its_children_on_timeout() -> None:
-    done = run(["/bin/sh", "-c", "sleep 100 & echo $!; wait"], timeout_s=0.3)
+def test_command_is_killed_with_its_children_on_timeout(tmp_path: Path) -> None:
+    ready = tmp_path / "ready"
+    os.mkfifo(ready)
+    wait = module.start_command(["/bin/sh", "-c", 'sleep 100 & echo $!; : > "$0"; wait', str(ready)], timeout_s=0.3)
+    ready.read_text()
+    done = wait()
     assert done.timed_out
     assert done.rc < 0
     assert done.took_s < 5

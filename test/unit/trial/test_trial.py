@@ -68,7 +68,7 @@ def test_ctrl_c_kills_the_running_command_and_starts_no_other() -> None:
         step("pool", "more", lambda: recorder(["/bin/true"], timeout_s=30)),
     ]
     begun = time.monotonic()
-    threading.Timer(0.1, recorder.end).start()
+    recorder.hopeless = lambda: bool(recorder.end())  # this is asked only while a command runs
     found = run_steps(steps, [], [], lambda outcome: None)
     assert time.monotonic() - begun < 5
     assert [one.verdict for one in found] == ["failed", "skipped"]
@@ -77,7 +77,7 @@ def test_ctrl_c_kills_the_running_command_and_starts_no_other() -> None:
         recorder(["/bin/true"], timeout_s=1)
     recorder.finish()
     recorder.end()
-    assert recorder(["/bin/true"], timeout_s=1).ok, "what takes things away is not ended"
+    assert recorder(["/bin/true"], timeout_s=30).ok, "what takes things away is not ended"
 
 
 def test_missing_command_appears_in_the_report() -> None:

@@ -1,6 +1,7 @@
 """Shell completion: click's own mechanism, with names from the coordinator."""
 
 import os
+import shlex
 import subprocess
 import sys
 from pathlib import Path
@@ -48,10 +49,10 @@ def test_names_are_completed(coordinator, words, expected):  # noqa: F811
 
 def test_bash_loads_the_packaged_completion_script(tmp_path):
     command = tmp_path / "sundog"
-    command.write_text(f'#!/bin/sh\nexec {sys.executable} -m sundog.cli.main "$@"\n')
+    command.write_text(f'#!/bin/sh\nexec {shlex.quote(sys.executable)} -m sundog.cli.main "$@"\n')
     command.chmod(0o755)
     done = subprocess.run(
-        ["bash", "-c", f". {TOP}/pkg/completion/sundog && complete -p sundog"],
+        ["bash", "-c", '. "$0" && complete -p sundog', TOP / "pkg/completion/sundog"],
         capture_output=True,
         text=True,
         check=False,
