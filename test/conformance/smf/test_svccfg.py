@@ -368,6 +368,8 @@ def test_exported_manifest_recreates_the_same_service(host: Target, service: Mak
 @row("SVCCFG-EXPORT-02", "lscf_service_export")
 def test_an_instance_in_exports_operand_is_ignored_with_a_warning(host: Target, service: Make) -> None:
     name = service(QUIET)
+    # svcadm writes this property, and an instance that has properties is exported in the long form.
+    host.run(f"svccfg -s {fmri(name)} delprop general/comment")
     result = host.run(f"svccfg export {fmri(name)}")
     assert (result.status, result.err) == (
         0,
