@@ -1,6 +1,7 @@
 """Redirects the calls that would examine or change the real host to the virtual machine that makes them."""
 
 import json
+import os
 import sys
 from contextlib import ExitStack, contextmanager
 from functools import lru_cache
@@ -9,6 +10,8 @@ from types import SimpleNamespace
 from unittest.mock import patch
 
 from sundog import platforms, runtime
+from sundog.cli.apply import is_installed
+from sundog.config.install import DIRECTORY, install
 from sundog.errors import SundogError
 from sundog.fence.parts.power_control import create_device
 from sundog.monitord.health_state import INSPECT, UNKNOWN, ProbeResult
@@ -64,6 +67,21 @@ def _refuse_real_socket(sock, *arguments):
     raise AssertionError(f"a real socket is used in virtual time, for {arguments[-1]}")
 
 
+def _refuse_real_state(function):
+    """Keep a function of `os` away from the directories of a Sundog that runs on the real host."""
+
+    def guarded(path, *arguments, **keywords):
+        is_real = os.fsdecode(path).startswith(("/etc/sundog", "/var/sundog", "/var/run/sundog"))
+        assert not is_real, f"the real {path} is used in virtual time"
+        return function(path, *arguments, **keywords)
+
+    return guarded
+
+
+def _on_machine(directory):
+    return _machine().paths.etc if directory == DIRECTORY else directory
+
+
 def _write_log(lines):
     getattr(_machine(), "service_log", []).append(lines.decode())
 
@@ -71,9 +89,14 @@ def _write_log(lines):
 _REPLACEMENTS = {
     "os.fsync": _nothing,
     "os.fdatasync": _nothing,
+    "os.mkdir": _refuse_real_state(os.mkdir),
+    "os.open": _refuse_real_state(os.open),
+    "os.unlink": _refuse_real_state(os.unlink),
     "socket.socket.connect": _refuse_real_socket,
     "socket.socket.connect_ex": _refuse_real_socket,
     "socket.socket.sendto": _refuse_real_socket,
+    "sundog.cli.apply.install": lambda source, files, into: install(source, files, _on_machine(into)),
+    "sundog.cli.apply.is_installed": lambda cluster, into: is_installed(cluster, _on_machine(into)),
     "sundog.daemon.config.bundle_store_and_transfer.create_certificate": lru_cache(None)(create_certificate),
     "sundog.daemon.fencing.create_device": _create_fence_device,
     "sundog.daemon.fencing.find_bmc_address": lambda run: "",

@@ -8,6 +8,8 @@ from pathlib import Path
 import pytest
 
 from sundog.daemon.protection.failfast_deadline import DeadlineKeeper
+from virtual.cluster import run_cluster
+from virtual.shapes import SHAPES
 from virtual.storm import Storm
 
 pytestmark = pytest.mark.slow
@@ -35,3 +37,19 @@ def test_coordinator_that_extends_its_deadline_violates_an_invariant(tmp_path, m
     monkeypatch.setattr(DeadlineKeeper, "set", lambda keeper, at: set_deadline(keeper, at and at + 1.0))
     with pytest.raises(AssertionError, match="^I2: .* beyond its lease"):
         Storm(0).run(tmp_path)
+
+
+def test_apply_without_a_coordinator_installs_on_the_virtual_host_and_not_on_the_real_one(tmp_path):
+    async def scene(cluster):
+        machine = cluster["n1"]
+        await machine.status()
+        cluster.restarts_coordinators = False
+        machine.kill()
+        installed = Path(machine.paths.etc, "cluster.yaml")
+        (tmp_path / "new.yaml").write_text(installed.read_text() + "# changed\n")
+        assert (await machine.sundog("apply", tmp_path / "new.yaml")).status == 0
+        assert installed.read_text().endswith("# changed\n")
+        with pytest.raises(AssertionError, match="the real /etc/sundog"):
+            os.mkdir("/etc/sundog/no/such/directory")
+
+    run_cluster(tmp_path, next(iter(SHAPES.values())), scene)
