@@ -42,5 +42,5 @@ SHAPES = {
     "two nodes, a disk and fencing": build_source(2, _DISK, has_fencing=True),
     "two nodes and a witness": build_source(2, _WITNESS),
     "three nodes and fencing": build_source(3, has_fencing=True),
-    "four nodes and a disk": build_source(4, _DISK),
+    "four nodes and a disk": build_source(4, _DISK).replace("  web:\n", "  web:\n    apart: [db]\n"),
 }

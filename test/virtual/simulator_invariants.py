@@ -40,6 +40,7 @@ class MachineView:
     deadline = property(lambda self: self._machine.deadline.lease.at)
     timing = property(lambda self: self._machine.run.node.cluster.timing)
     pace = timing
+    is_on = property(lambda self: self._machine.is_on)
     frozen = property(lambda self: self._machine.is_paused)
     stalled = property(lambda self: self._machine.coordinator.is_stopped)
     can_write = property(lambda self: self._machine.is_on and not self._machine.failfast.has_expired)
@@ -80,7 +81,7 @@ class _Checker(simulator.Invariants):
         is_forced = new.force and not old.force and old.state != OFFLINE
         if is_forced and old.owner in config.fence and config.recovery.fencing == "required":
             owner = self.world.machines[old.owner]
-            if owner.can_write and owner.boot_id == old.boot_id:
+            if owner.is_on and owner.boot_id == old.boot_id:
                 self.fail("I10", f"the ledger takes {name} from {old.owner} ({new.reason}), which is still on")
 
 

@@ -3,7 +3,7 @@
 Each forced quorum begins a new generation of the ledger, with its own chain of versions.
 
 * F1: A node does not start a group or fence a node on the basis of a superseded generation.
-* F2: A generation begins with the ledger of the best-informed survivor, and keeps the operators' settings.
+* F2: A generation begins with the ledger of the best-informed survivor, and keeps its settings and failures.
 
 A node cannot know of a later generation until one of its frames arrives, and nothing protects against that. In a storm,
 the simulated operator therefore powers such a host off before it acts, as docs/disaster-recovery.md requires.
@@ -106,6 +106,13 @@ class ForcedQuorums:
             and set_by_operators(new) != set_by_operators(known)
         ):
             self.invariants.fail("F2", "the forced ledger has lost the operators' settings")
+        # R2 forgets the failovers that the new ledger lacks, so it would not notice this loss.
+        if (
+            new.version == known.version + 1
+            and not self._skips_a_generation(new, known)
+            and any(new.groups[name].failures != entry.failures for name, entry in known.groups.items())
+        ):
+            self.invariants.fail("F2", "the forced ledger has lost the failures that a survivor knew")
 
     def _skips_a_generation(self, new: Ledger, known: Ledger) -> bool:
         """Return whether `new` may continue from a later generation than any survivor has entered."""
