@@ -13,6 +13,7 @@ class VirtualFailfast:
         self._machine = machine
         self.state = FailfastState(os.path.join(machine.paths.run, "deadline"))
         self.ignores = lambda datagram: False  # which requests are lost, as during a restart of failfast
+        self.reply_s = 0.0  # the delay of each reply
         self._process = Process(machine)
         self._socket = self._process.create_socket(socket.AF_UNIX, socket.SOCK_DGRAM)
         self._socket.bind(os.path.join(machine.paths.run, "failfast"))
@@ -26,11 +27,18 @@ class VirtualFailfast:
         if self.has_expired or self.ignores(datagram):
             return
         before = self.state.at
-        with contextlib.suppress(ConnectionRefusedError):
-            self._socket.sendto(self.state.handle_request(datagram), sender)
+        reply = self.state.handle_request(datagram)
+        if self.reply_s:
+            self._process.call_later(self.reply_s, lambda: self._send(reply, sender))
+        else:
+            self._send(reply, sender)
         self._machine.cluster.invariants.check_deadline(self._machine)
         if self.state.at != before:
             self._set_timer(self.state.at)
+
+    def _send(self, reply, receiver):
+        with contextlib.suppress(ConnectionRefusedError):
+            self._socket.sendto(reply, receiver)
 
     def _set_timer(self, at):
         if at is not None:

@@ -44,6 +44,12 @@ class Host:
         for process in self.processes:
             process.release()
 
+    def resume_unnoticed(self):
+        """Continue after a pause that no clock shows, as illumos does by default."""
+        if self.is_paused:
+            self.clock.step(self._paused_at - self.clock.monotonic())
+        self.resume(has_clock_stopped=True)
+
     def cut_power(self):
         self.is_on = False
         self.is_paused = False

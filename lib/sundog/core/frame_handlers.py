@@ -183,7 +183,7 @@ class FrameHandlers:
         """Return whether a refusal has overtaken the ledger that decides between a stop and a reset (rule 12)."""
         return (
             self._following.lease_until is None
-            and self._agent.has_online_group
+            and self._state.has_earlier_lease
             and join.is_member(self.name, self.boot.boot_id, self._state.ledger)
         )
 

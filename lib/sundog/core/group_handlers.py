@@ -85,6 +85,7 @@ class GroupHandlers:
         self._out.append(self._agent.handle_restart_request(now, event, self._state.ledger))
 
     def on_adopted(self, now: float, event: events.Adopted) -> None:
+        self._state.inherited_deadline = event.deadline
         self._agent.adopt(event.groups, self._state.ledger)
         if event.groups:
             listed = ", ".join(f"{group} ({state})" for group, state in sorted(event.groups.items()))

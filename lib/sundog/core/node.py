@@ -2,7 +2,7 @@
 
 This module only dispatches; the modules beside it make the decisions. Every step ends in the same way, whichever event
 began it. The node applies the newly chosen ledger, the leader plans, the local groups follow the ledger, and the
-failfast deadline follows the lease. State that must be durable is stored by the first effect, before any frame is sent.
+failfast deadline follows the lease. State that must be durable is stored before any frame is sent.
 """
 
 from dataclasses import replace
@@ -25,7 +25,16 @@ from sundog.core.ledger_generation_filter import GenerationFilter
 from sundog.core.member import clock_jumps
 from sundog.core.member.power_readings import Verification
 from sundog.core.messages import events
-from sundog.core.messages.effects import AnnounceReset, DiscardVoteFile, Effect, Send, Store, VoteState
+from sundog.core.messages.effects import (
+    AnnounceReset,
+    DiscardVoteFile,
+    Effect,
+    JournalMessage,
+    Send,
+    SetDeadline,
+    Store,
+    VoteState,
+)
 from sundog.core.messages.frames import Ask, Heartbeat
 from sundog.core.messages.replicas import ReplicaBeat
 from sundog.core.messages.requests import OfflineGroup, OnlineGroup, RequestEnvelope
@@ -237,6 +246,9 @@ class Node:
                 distrust=self._stored.distrust if voting.roll.distrust else "",
             )
             effects.insert(0, Store(self._stored))
+        if self._state.is_evicted:
+            # The groups write until the reset, so it must not wait for the root disk.
+            effects.sort(key=lambda effect: not isinstance(effect, (JournalMessage, SetDeadline)))
         return effects
 
     def _describe_lost_leadership(self, now: float, event: events.Event) -> str:

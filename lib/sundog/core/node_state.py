@@ -39,6 +39,7 @@ class NodeState:
         self.leadership: Optional[Leadership] = None
         self.now = float("-inf")  # time of the last step
         self.is_evicted = False  # the host resets itself, because the cluster has continued without it
+        self.inherited_deadline: Optional[float] = None  # as in `Adopted`
         self.out: list[Effect] = []
         self.links = LinkMonitor(name, cluster)
         self.peers = Membership(cluster.nodes, cluster.timing.timeout_s)
@@ -62,6 +63,15 @@ class NodeState:
         if self.voting.is_leading(self.now):
             return self.name
         return self.following.current_leader(self.now)
+
+    @property
+    def has_earlier_lease(self) -> bool:
+        """Whether the groups that this coordinator has adopted run under the lease of an earlier run.
+
+        A partly active group looks like the remains of a finished stop, but such a stop would have disarmed failfast.
+        """
+        is_armed = self.inherited_deadline is not None and self.now < self.inherited_deadline
+        return is_armed or self.agent.has_online_group
 
     def log(self, code: str, severity: str, text: str, group: str = "", node: str = "") -> None:
         """Add a journal entry to the effects of this step."""
@@ -108,9 +118,9 @@ class NodeState:
         if not self.agent.active or join.is_member(self.name, self.boot.boot_id, chosen):
             return
         # An outdated vote file may hold an eviction after which this boot has joined again.
-        has_online_group = not self.agent.unsure and self.agent.has_online_group
+        has_earlier_lease = not self.agent.unsure and self.has_earlier_lease
         if eviction.has_outlived_lease(
-            self.now, self.name, self.boot.boot_id, chosen, self.following, has_online_group
+            self.now, self.name, self.boot.boot_id, chosen, self.following, has_earlier_lease
         ):
             self.is_evicted = True
             self.out += self.agent.self_fence("it was paused past its lease, and the cluster has continued without it")

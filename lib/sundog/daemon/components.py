@@ -224,7 +224,7 @@ class Daemon(LocalNode):
         self.reservations.adopt(adopted)
         self.start_task(self.reservations.check_periodically())
         self._unknown_groups.start()
-        self.submit(events.Adopted(adopted))
+        self.submit(events.Adopted(adopted, self.deadline.inherited))
         self.submit(events.Tick())
 
     async def close(self) -> None:

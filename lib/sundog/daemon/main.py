@@ -73,6 +73,7 @@ from sundog.daemon.tasks import is_abandoned_error
 from sundog.daemon.vote_store import VoteStore
 from sundog.directories import PRIVATE, make_directory, make_files_private, make_run_directory
 from sundog.errors import ConfigProblem, SundogError
+from sundog.failfast.server import read_lease_deadline
 from sundog.journal.audit_journal import AuditedJournal
 from sundog.monitord import check_fingerprints
 from sundog.net.heartbeat_links import HeartbeatLinks
@@ -366,11 +367,12 @@ class DaemonRun:
             daemon.log,
             lambda: reset_host(daemon.rollout.cluster.protection.expiry),
         )
+        deadline.inherited = read_lease_deadline(os.path.join(paths.run, "deadline"))
         failfast_settings = FailfastSettings(loop, self.name, deadline.send, daemon.log)
         failfast_settings.configure(cluster.protection)
         deadline.on_other_reply = failfast_settings.handle_reply
         final_log = daemon.final_log = FinalLog(lan, self.journal, lambda: self.node.ledger.format >= formats.SECOND)
-        daemon.start_task(final_log.watch(lambda: deadline.at))
+        daemon.start_task(final_log.watch(lambda: deadline.enforced_at))
         reset = functools.partial(announce_and_reset, daemon)
         reset_if_unhealthy = final_log.with_announcement(reset, lambda: daemon.host_health.unready_reason)
         reset_if_fenced = final_log.with_announcement(

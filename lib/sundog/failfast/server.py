@@ -81,6 +81,16 @@ class MappedDeadline:
         self.at = at
 
 
+def read_lease_deadline(path: str) -> float | None:
+    """Return the lease's deadline from the mapped file, or None if it is not armed or cannot be read."""
+    try:
+        with open(path, "rb") as file:
+            at, crc = _RECORD.unpack_from(file.read(), LEASE * _STRIDE)
+    except (OSError, struct.error):
+        return None
+    return float(at) if at and zlib.crc32(struct.pack(">d", at)) == crc else None
+
+
 class BmcWatchdog:
     """Drives the BMC's watchdog (IPMI 2.0, 27) through ipmitool. It counts and gets keepalives while a deadline is
     armed.

@@ -168,14 +168,15 @@ class Invariants:
             self.fail("I9", f"{machine.smf.active} is active on {machine.key} L after its pause, without a new lease")
 
     def check_stop(self, machine: "Machine", group: str) -> None:
-        """Check I13. A coordinator without a lease cannot tell a partly active group from the remains of a stop."""
+        """Check I13. A coordinator without a lease or a complete vote file cannot tell how old an eviction is."""
         node = machine.node
         if node is None or not machine.is_paused_past_lease or machine not in self.world.active_on(group):
             return
         member = node.ledger.members.get(machine.name)
         is_evicted = member is None or not member.joined
         is_taken = not node.ledger.groups.get(group, GroupEntry()).is_assigned_to(machine.name, machine.boot_id)
-        if (is_evicted or is_taken) and node.lease_until is not None and not self._is_detached(machine):
+        is_leased = node.lease_until is not None or (machine.deadline is not None and not node.unsure)
+        if (is_evicted or is_taken) and is_leased and not self._is_detached(machine):
             self.fail("I13", f"{machine.key} stops {group}, although it knows that it was evicted during its pause")
 
     def check_pool_import(self, machine: "Machine", pool: Pool, permit: Permit) -> None:

@@ -128,7 +128,7 @@ class Machine(SimulatedHost):
         self._clocks = ClockJumpDetector(self.pace.guard_s, self.pace.timeout_s)
         self.world.invariants.daemon_started(self)
         self.rechecker = Rechecker(self)
-        self.handle_event(events.Adopted(self.smf.adopted()))
+        self.handle_event(events.Adopted(self.smf.adopted(), self.deadline))
         if self.world.pings is not None:
             self.world.pings.start(self)
         if self.unfit:

@@ -77,7 +77,7 @@ MUTATIONS: tuple[Mutation, ...] = (
         ("or ledger.version < following.granted_version", ""),
         ("return following.has_lease(now)", "return False"),
         ("if ledger.is_detached(node, boot_id):", "if False:"),
-        ("return has_online_group and", "return False and"),
+        ("return has_earlier_lease and", "return False and"),
         ("known = ledger", "pass"),
     ),
     *of(

@@ -14,11 +14,11 @@ from sundog.core.messages.frames import Block
 
 
 def has_outlived_lease(
-    now: float, node: str, boot_id: str, ledger: Ledger, following: FollowerState, has_online_group: bool
+    now: float, node: str, boot_id: str, ledger: Ledger, following: FollowerState, has_earlier_lease: bool
 ) -> bool:
     """Return whether this chosen ledger has evicted a boot that still relies on a lease (rule 12).
 
-    A restarted coordinator has no lease yet, but a group that it found online runs under the lease of an earlier run.
+    A restarted coordinator has no lease yet, but its groups may run under the lease of an earlier run.
     """
     if join.is_member(node, boot_id, ledger) or ledger.version < following.granted_version:
         return False  # a grant can overtake the ledger that admits the node
@@ -29,7 +29,7 @@ def has_outlived_lease(
     if following.lease_until is not None:
         return following.has_lease(now)
     member = ledger.members.get(node)
-    return has_online_group and member is not None and member.boot_id == boot_id
+    return has_earlier_lease and member is not None and member.boot_id == boot_id
 
 
 def newest_chosen_ledger(blocks: Iterable[Block], known: Ledger) -> Ledger:

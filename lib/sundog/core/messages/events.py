@@ -112,6 +112,7 @@ class Adopted:
     """The groups that already run when the coordinator starts: group -> "online", "partial" or "stop-failed"."""
 
     groups: Mapping[str, str]
+    deadline: Optional[float] = None  # the end of an earlier run's lease, if failfast still enforces it
 
 
 @dataclass(frozen=True)

@@ -41,6 +41,7 @@ class DeadlineKeeper:
         self.log = log
         self.expire = expire
         self.at: Optional[float] = None
+        self.inherited: Optional[float] = None  # an earlier run's deadline, until this run replaces it
         self.acknowledged = False
         self.on_other_reply: Callable[[list[bytes]], None] = lambda words: None
         self._condemned = False
@@ -55,6 +56,11 @@ class DeadlineKeeper:
         sockets.remove_if_exists(own)  # an earlier release bound the socket there
         sockets.hide_legacy_socket(peer)
 
+    @property
+    def enforced_at(self) -> Optional[float]:
+        """The deadline of the lease, whichever run of the coordinator has set it."""
+        return self.inherited if self.at is None else self.at
+
     def set(self, at: Optional[float]) -> None:
         """Move the deadline (seconds on the loop's clock), or disarm it with None.
 
@@ -65,6 +71,7 @@ class DeadlineKeeper:
             self.loop.remove_reader(self._sock.fileno())
             self._is_listening = False
         self.at = self.at if self._condemned else at
+        self.inherited = None
         self._id += 1
         self.acknowledged = False
         self._send()

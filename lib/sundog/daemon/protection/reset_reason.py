@@ -59,12 +59,12 @@ class ResetReasonRecorder:
             while True:
                 timing = self._cluster().timing
                 due_at, reason = min(
-                    ((self._deadline.at or _NEVER) - timing.beat_s, "no leader renewed its lease"),
+                    ((self._deadline.enforced_at or _NEVER) - timing.beat_s, "no leader renewed its lease"),
                     ((shutdown_deadline() or _NEVER) - WRITE_TIMEOUT_S, "its shutdown exceeded protection.shutdown"),
                 )
                 now = self._loop.time()
                 wanted = reason if now >= due_at else ""
-                is_resetting = now >= (self._deadline.at or _NEVER)
+                is_resetting = now >= (self._deadline.enforced_at or _NEVER)
                 if wanted != saved and not is_resetting:
                     saved = wanted
                     await self._run_in_thread(partial(self._save, wanted) if wanted else self._discard)
@@ -73,7 +73,7 @@ class ResetReasonRecorder:
                 else:
                     await asyncio.sleep(timing.beat_s if wanted else due_at - now)
         finally:
-            if saved and self._deadline.at is None:
+            if saved and self._deadline.enforced_at is None:
                 self._discard()  # the shutdown has finished at the last moment
 
     async def _report_previous(self, log: Callable[..., None]) -> None:

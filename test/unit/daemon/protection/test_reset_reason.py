@@ -22,6 +22,7 @@ class DirectKeeper(DeadlineKeeper):
     def __init__(self, loop, failfast):
         self.loop = loop
         self.at = None
+        self.inherited = None
         self.send = failfast.handle_request
 
 
