@@ -135,3 +135,23 @@ def test_a_shutdown_that_the_zone_has_lost_is_requested_again(site: Site) -> Non
     with site.lab.popen("n1", ["timeout", "60", "sh", "-c", late_start]):
         is_down = evaluate(site, "n1", "zone.shut_down(host, 'app', zone.Brand(stop_timeout_s=60))")
     assert is_down == "True"
+
+
+def test_zone_restarts_if_its_attach_fails_only_in_pkg_for_lack_of_space(site: Site) -> None:
+    """On a full pool of illumos, `zfs set` still works from reserved space, while a write to a file fails."""
+    install(site, "n1", "create -t sparse\nset zonepath=/tank/app\n")
+    start(site, "n1")
+    assert site.method("n1", f"zone stop {METHOD_ARGS}") == 0
+    site.sh("n1", "test -c /dev/full && ln -sf /dev/full /tank/app/root/var/pkg/lock")
+    start(site, "n1")
+    assert "No space left" in site.sh("n1", "cat /var/tmp/app.attach_log.*")
+    properties = site.sh("n1", "zfs list -H -o mountpoint,canmount,zoned tank/app/ROOT/zbe")
+    assert properties.split() == ["legacy", "noauto", "on"]
+
+
+def test_zone_starts_after_a_crash_in_the_middle_of_its_attach(site: Site) -> None:
+    install(site, "n1", "create -t sparse\nset zonepath=/tank/app\n")
+    # The brand's script sets canmount before it makes the mount point legacy.
+    site.sh("n1", "zfs set canmount=noauto tank/app/ROOT/zbe && zpool export tank")
+    site.sh("n1", "zpool import -o cachefile=none tank && test ! -e /tank/app/root/etc")
+    start(site, "n1")

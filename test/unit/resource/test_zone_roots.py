@@ -60,6 +60,23 @@ def test_nothing_is_listed_or_written_that_is_already_so() -> None:
     assert changing_commands(run) == []
 
 
+@pytest.mark.parametrize(
+    ("last", "mountpoint", "is_bootable", "changes"),
+    [
+        ("be1", "/shop/web1/root", True, ["set canmount=noauto", "inherit mountpoint", "inherit zoned"]),
+        ("be1", "legacy", True, []),
+        ("be2", "/shop/web1/root", False, []),
+    ],
+)
+def test_root_with_unchecked_packages_boots_only_where_it_last_ran(
+    last: str, mountpoint: str, is_bootable: bool, changes: list[str]
+) -> None:
+    run = script(f"{ABOVE}shop/web1/ROOT/zbe\t{mountpoint}\n", TOP + USED, last)
+    run.answers.update({"zfs list -H -o mountpoint": (0, f"{mountpoint}\n", ""), "zfs inherit": (0, "", "")})
+    assert root_datasets.reclaim_mounted_root(run, "/shop/web1") == is_bootable
+    assert changing_commands(run) == [f"zfs {change} shop/web1/ROOT/zbe" for change in changes]
+
+
 def test_a_zonepath_without_a_file_system_of_its_own_has_no_such_roots() -> None:
     """The parent's ROOT dataset may be the host's own."""
     assert root_datasets.list_roots(script("rpool\t/rpool\n", "rpool/ROOT/be1\ton\tbe1\t-\n"), "/rpool/web1") == []

@@ -48,8 +48,10 @@ def attach_zone(host: Host, name: str, permit: Permit, listed: Optional[zones.Zo
         except ZoneFailed as failed:
             failed.said = failed.said or zones.read_attach_log(name)
             if failed.is_pool_full and rules.roots:
-                # The pool is full. Either the zone root is as this host left it, or the boot finds none, because only
-                # the last root is active (see `root_datasets.record_mounted_root`).
+                # pkg cannot check the packages on a full pool, so the zone may boot only where it last ran. If the
+                # script could not even claim the root, a boot elsewhere finds none, because only that root is active.
+                if not root_datasets.reclaim_mounted_root(host.run, zone.path):
+                    raise
                 zones.run_zoneadm(host.run, name, "mark", "-F", "installed", timeout_s=MARK_TIMEOUT_S)
                 return
             if rules.files and not has_files(zone.path):

@@ -97,8 +97,30 @@ def mount_last_root(run: Run, zonepath: str) -> str:
             "off for "
             "the others",
         )
-    _run_checked(run, MOUNT, "-F", "zfs", chosen[0].name, f"{zonepath}/root")
+    try:
+        _run_checked(run, MOUNT, "-F", "zfs", chosen[0].name, f"{zonepath}/root")
+    except CommandFailed as failed:
+        if failed.done.timed_out or _read_mountpoint(run, chosen[0].name) != f"{zonepath}/root":
+            raise
+        # An interrupted attach has set canmount=noauto, but has not made the mount point legacy yet.
+        _run_checked(run, ZFS, "mount", chosen[0].name)
     return zonepath_dataset
+
+
+def reclaim_mounted_root(run: Run, zonepath: str) -> bool:
+    """After a failed attach, make the root bootable. Return False if it last ran in another boot environment.
+
+    The attach script claims the root before it checks the packages. If it then fails, it gives the root a mount point
+    of its own (trap_exit), with which the `mount -F zfs` of a boot is refused. Raises CommandFailed.
+    """
+    for root in [root for root in list_roots(run, zonepath) if root.mounted]:
+        if root.parent_be != root.last_parent_be:
+            return False
+        if _read_mountpoint(run, root.name) != "legacy":
+            _run_checked(run, ZFS, "set", "canmount=noauto", root.name)
+            _run_checked(run, ZFS, "inherit", "mountpoint", root.name)
+            _run_checked(run, ZFS, "inherit", "zoned", root.name)
+    return True
 
 
 def record_mounted_root(run: Run, zonepath: str) -> None:
@@ -113,6 +135,13 @@ def record_mounted_root(run: Run, zonepath: str) -> None:
             _run_checked(run, ZFS, "set", f"{LAST_PARENT_BE_PROPERTY}={mounted_root.parent_be}", parent)
         for other in [root for root in all_roots if root.active and root != mounted_root]:
             _run_checked(run, ZFS, "set", f"{ACTIVE_PROPERTY}=off", other.name)
+
+
+def _read_mountpoint(run: Run, dataset: str) -> str:
+    result = run([ZFS, "list", "-H", "-o", "mountpoint", dataset], timeout_s=QUERY_TIMEOUT_S)
+    if not result.ok:
+        raise CommandFailed(result)
+    return result.out.strip()
 
 
 def _run_checked(run: Run, *argv: str) -> None:

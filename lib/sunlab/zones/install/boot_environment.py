@@ -121,7 +121,12 @@ def attach(zonepath: str, options: list[str]) -> list[list[str]]:
     run_checked(ZFS, "inherit", "zoned", name)
     if not root.dataset_at(f"{zonepath}/root"):
         run_checked("/usr/sbin/mount", "-F", "zfs", name, f"{zonepath}/root")
-    return []
+    # After a failure the script leaves the root as a detach would, but this node keeps its claim (trap_exit).
+    return _release_commands(name, zonepath)
+
+
+def _release_commands(name: str, zonepath: str) -> list[list[str]]:
+    return [[ZFS, "set", value, name] for value in ("zoned=off", "canmount=on", f"mountpoint={zonepath}/root")]
 
 
 def detach(zonepath: str) -> None:
@@ -131,9 +136,8 @@ def detach(zonepath: str) -> None:
         if root.dataset_at(f"{zonepath}/root"):
             run_checked("/usr/sbin/umount", f"{zonepath}/root")
     elif parent_dataset:
-        name = active_root(parent_dataset)
-        for value in ("zoned=off", "canmount=on", f"mountpoint={zonepath}/root"):
-            run_checked(ZFS, "set", value, name)
+        for command in _release_commands(active_root(parent_dataset), zonepath):
+            run_checked(*command)
 
 
 def destroy(zonepath: str) -> None:

@@ -116,6 +116,7 @@ def sync_packages(zone: IndexEntry, update: bool) -> None:
     if root.is_linked_to_other_host(zone.path):
         raise report_error(zone, "pkg: what the zone's image knows of its host is another host's\n")
     if not here().zone_unavailable:
+        lock_image(zone)
         publishers.refresh()
     zone_version = root.release(zone.path)
     host_version = here().version
@@ -127,6 +128,16 @@ def sync_packages(zone: IndexEntry, update: bool) -> None:
         root.set_release(zone.path)
     if zone_config.get("brand") in root.LINKED_BRANDS:
         root.link_image(zone.path)
+
+
+def lock_image(zone: IndexEntry) -> None:
+    """Write the lock file of the zone's image, as pkg does even for a dry run. Raises ZoneadmError."""
+    try:
+        os.makedirs(f"{zone.path}/root/var/pkg", exist_ok=True)
+        with open(f"{zone.path}/root/var/pkg/lock", "w") as file:
+            file.write(f"{os.getpid()}\n")
+    except OSError as error:
+        raise report_error(zone, f"pkg: {error}\n") from error
 
 
 def version_numbers(version: str) -> list[int]:
