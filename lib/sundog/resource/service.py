@@ -27,6 +27,7 @@ USES_ZONE_SMF = True
 
 #: Longer than any method of the service should take; the resource's own method has 600 s.
 TRANSITION_TIMEOUT_S = 570.0
+ZONE_HALT_TIMEOUT_S = 120.0
 POLL_INTERVALS_S = (0.02, 0.05, 0.1, 0.2)
 RUNNING_STATES = (smf.ONLINE, smf.DEGRADED)
 SERVICE_INSTANCES = "svc:/system/sundog/resource/service:*"
@@ -156,21 +157,29 @@ def stop(host: Host, params: Params) -> None:
     if params.unit:
         host_unit.stop(host.run, params.service)
     elif params.zone:
-        _stop_in_zone(host, params)
+        _stop_in_zone(host, params, params.zone)
     else:
         _disable(host, params)
 
 
-def _stop_in_zone(host: Host, params: Params) -> None:
-    """Disable the service, unless it has ended with its zone. A zone that boots or halts does not respond."""
-    deadline = time.monotonic() + service_control.BOOT_TIMEOUT_S * host.stretch
+def _stop_in_zone(host: Host, params: Params, zone: str) -> None:
+    """Disable the service, unless it has ended with its zone. A zone that boots or halts does not respond.
+
+    A zone that stays silent for longer than a boot is halted. That ends the service too, while a failed stop would
+    reset the host with all its other groups.
+    """
+    deadline: Optional[float] = None
     while _read_zone_id(host, params) is not None:
         try:
             _disable(host, params)
             return
-        except CommandFailed:
+        except CommandFailed as error:
+            if deadline is None:
+                deadline = time.monotonic() + service_control.BOOT_TIMEOUT_S * host.stretch
             if time.monotonic() >= deadline:
-                raise
+                log(f"sundog: halting zone {zone}, whose SMF does not respond: {error}")
+                zones.run_zoneadm(host.run, zone, "halt", timeout_s=ZONE_HALT_TIMEOUT_S)
+                return
         time.sleep(POLL_INTERVALS_S[-1])
 
 

@@ -14,6 +14,7 @@ from sundog.resource import parameters, platform_problems, service
 from sundog.resource.parts import exec_environment
 from sundog.solaris import process_contracts
 from sundog.solaris.zone import service_control
+from sundog.solaris.zone.zones import ZoneFailed
 from sundog.system.run import CommandFailed
 from unit.scripted import contract, host
 
@@ -129,6 +130,22 @@ def test_service_counts_as_stopped_if_its_zone_halts_during_the_stop():
     here, _ = host(zoneadm=[RUNNING, HALTED], svcs=(1, "", "svcs: invalid zone 'web1'"))
     service.stop(here, IN_ZONE)
     assert service.probe(here, IN_ZONE).condition is Condition.UNKNOWN
+
+
+def test_zone_whose_smf_stays_silent_is_halted_so_that_its_host_is_not_reset(monkeypatch):
+    monkeypatch.setattr(service_control, "BOOT_TIMEOUT_S", 0)
+    here, script = host(zoneadm_list=RUNNING, zoneadm=NOTHING, svcs=(1, "", "svcs: Could not bind to repository"))
+    service.stop(here, IN_ZONE)
+    assert script.asked[-1] == "zoneadm -z web1 halt"
+    script.answers["zoneadm -z web1 halt"] = (1, "", "unable to destroy zone")
+    with pytest.raises(ZoneFailed):
+        service.stop(here, IN_ZONE)
+
+
+def test_zone_whose_smf_responds_again_is_not_halted():
+    here, script = host(zoneadm=RUNNING, svcs=[(1, "", "svcs: Could not bind to repository"), *states("disabled")])
+    service.stop(here, IN_ZONE)
+    assert "zoneadm -z web1 halt" not in script.asked
 
 
 def test_service_that_failed_at_the_zones_boot_is_started_again_and_reported(monkeypatch):
