@@ -72,6 +72,14 @@ def test_restart_ends_everything_that_the_start_began(site):
     assert list_servers(site)[7003] == before[7003]
 
 
+def test_stop_ends_everything_without_the_help_of_a_later_start(site):
+    site.configure(*(line for line in LINES if not line.startswith("daemon:")))
+    remaining = list_servers(site)
+    site.configure(*LINES)
+    wait_until_replaced(site, {})
+    assert [number for number in SERVERS if remaining[number]] == [7000, 7003]
+
+
 def test_dead_main_process_and_failed_probe_are_recovered(site):
     before = list_servers(site)
     site.run(f"kill -9 {before[7002][0]}; zlogin web1 touch /tmp/bad")
