@@ -25,6 +25,8 @@ sys.dont_write_bytecode = False
 if "LC_ALL" in os.environ:
     os.environ["LC_CTYPE"] = os.environ.pop("LC_ALL")
 os.environ["LC_MESSAGES"] = "C"
+# Sundog warns of files that a group may write, which is the default for users of Ubuntu.
+os.umask(0o022)
 
 # Most objects that tests create are freed by reference counting, so the garbage collector can run rarely.
 gc.set_threshold(20000)
