@@ -82,7 +82,7 @@ setup(
         "odbc": ["pyodbc>=5.0"],
         "test": [
             "pytest",
-            "pytest-xdist",
+            "pytest-xdist>=3.8",
             "pytest-timeout",
             "greenlet",
             "hypothesis",
