@@ -347,6 +347,8 @@ class ZoneDaemon:
             if arguments.init:
                 exec_alternative_init(arguments.init, f"{path}/root")
             if brand in GUESTS:
+                # Process 1 loses a signal that it neither handles nor blocks, and the interpreter starts slowly.
+                signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
                 os.execve("/usr/bin/python3", [GUESTS[brand], "-IS", "-c", GUEST, self.zone], processes.ENVIRONMENT)
             os.execve(
                 "/usr/bin/python3",
