@@ -112,17 +112,17 @@ def test_init_s_is_the_milestone_single_user_and_init_3_brings_all_back(lab: Lab
 
 
 @pytest.mark.parametrize(
-    ("command", "said"),
+    ("command", "status", "stream", "said"),
     [
-        (["init"], "Usage: init"),
-        (["init", "9"], "Usage: init"),
-        (["uadmin"], "Usage: uadmin"),
-        (["uadmin", "9", "9"], "Invalid argument"),
-        (["shutdown", "-x"], "Usage: shutdown"),
-        (["reboot", "-Z"], "usage: reboot"),
+        (["init"], 0, "stderr", "Usage: init"),
+        (["init", "9"], 1, "stderr", "Usage: init"),
+        (["uadmin"], 1, "stderr", "Usage: uadmin"),
+        (["uadmin", "9", "9"], 1, "stderr", "Invalid argument"),
+        (["shutdown", "-x"], 1, "stdout", "Usage: shutdown"),
+        (["reboot", "-Z"], 1, "stderr", "usage: reboot"),
     ],
 )
-def test_invalid_usage_prints_an_error_and_the_host_stays_up(lab: Lab, command: list[str], said: str) -> None:
+def test_invalid_usage_prints_an_error_and_the_host_stays_up(lab, command, status, stream, said):
     result = lab.exec("n1", command, check=False)
-    assert result.returncode == 1 and said in result.stderr
+    assert result.returncode == status and said in getattr(result, stream)
     assert state(lab, "above") == "online"

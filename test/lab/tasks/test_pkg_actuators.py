@@ -176,7 +176,8 @@ def test_property_value_is_printed_on_one_line_quoted_for_the_shell(app: Image) 
 def test_synchronous_actuators_are_complete_when_they_return(app: Image) -> None:
     """pkg passes -T and its number as one argument. illumos has neither -s nor -T for refresh and restart."""
     if app.platform == "illumos":
-        assert [app.call("/usr/sbin/svcadm", verb, "-s", APP).returncode for verb in ("refresh", "restart")] == [2, 2]
+        assert app.call("/usr/sbin/svcadm", "refresh", "-s", APP).returncode == 1  # -s is taken for a pattern
+        assert app.call("/usr/sbin/svcadm", "restart", "-s", APP).returncode == 2
         return
     starts = app.lines("/var/tmp/starts")
     refreshed = app.lines("/var/tmp/refreshed")
