@@ -35,6 +35,8 @@ class Faults:
     def __init__(self, cluster, random):
         self.cluster = cluster
         self.random = random
+        #: The nodes on which `apply` found no coordinator, and only installed its file.
+        self.configured_locally = set()
         #: These must never reset a host.
         self.harmless = [self.command, self.command, self.command, self.query, self.apply, self.restart_monitord]
         self.of_resources = [self.end_processes, self.fail_check, self.fail_method, self.slow_method, self.svcadm]
@@ -73,7 +75,9 @@ class Faults:
         name = self.random.choice(list(changes))
         path = self.cluster.tmp_path / f"{name}-{number}.yaml"
         path.write_text(changes[name])
-        await self.run_command(machine, f"apply {path} --yes")
+        ran = await self.run_command(machine, f"apply {path} --yes --json")
+        if ran.status == 0 and ran.json().get("installed"):
+            self.configured_locally.add(machine.name)
 
     async def svcadm(self, machine):
         groups = [unit for unit in machine.smf.now if not unit.resource]

@@ -12,6 +12,7 @@ Besides the invariants of simulator_invariants.py, these must hold:
 import asyncio
 import random
 
+from sundog.config.install import install
 from virtual.cluster import run_cluster
 from virtual.faults import Faults
 from virtual.shapes import SHAPES
@@ -109,7 +110,16 @@ class Storm:
             if not machine.is_running or machine.is_shutting_down or node.leader is None or node.lease_until is None:
                 yield f"{machine.name} is not in the cluster"
             elif node.cluster.digest != ledger.config_digest:
+                self._repair_local_configuration(machine, ledger.config_digest)
                 yield f"{machine.name} lacks configuration {ledger.config_version}"
+
+    def _repair_local_configuration(self, machine, digest):
+        """Follow the advice of a node that was started with another timeout, and so refuses the configuration."""
+        sources = [one.run.node.cluster for one in self.cluster.machines if one.run.node.cluster.digest == digest]
+        if sources and machine.name in self.faults.configured_locally and "CONFIG-NOT-TAKEN" in machine.codes():
+            self.faults.configured_locally.remove(machine.name)
+            install(sources[0].source, sources[0].files, machine.paths.etc)
+            machine.terminate()
 
     def _find_unserved_groups(self):
         for name, group in self.cluster["n1"].run.node.cluster.groups.items():
