@@ -7,9 +7,10 @@ from sundog.config.group_checks import resource_values, zone_files
 from sundog.config.schema_shapes import ParsedSection, ProblemCollector
 from sundog.config.script_files import is_script, script_of
 from sundog.config.validation_errors import WARNING
-from sundog.resource import trait
 
 _COMMAND_KEYS = ("start", "stop", "probe")
+#: The keys with which an operator names the command or service that a resource runs.
+_PROGRAM_KEYS = ("start", "fmri", "unit")
 _ZLOGIN = re.compile(r"""(?m)^(?![ \t]*#).*(?<![\w.-])zlogin["']?\s""")
 
 
@@ -19,7 +20,7 @@ def check(top: ParsedSection, files: Mapping[str, str], report: ProblemCollector
     foreign = {zone for zone, (file, text) in described.items() if not file.has_visible_smf(text)}
     for group, spec in top.record("groups").records():
         for resource, params in spec.record("resources").records():
-            if not trait(params.value("type", ""), "USES_ZONE_SMF"):
+            if not any(params.value(key) for key in _PROGRAM_KEYS):
                 continue
             name = f"{group}.{resource}"
             _check_zlogin(name, params, files, report)

@@ -80,7 +80,6 @@ RESOURCES = Family(
         "CARRIES": False,  # it may store the programs of resources that depend on it
         "ASKS_ALONE": False,  # its probe runs a command that no other health check shares
         "RUNS_COMMANDS": False,  # it runs an operator's commands, and finds their variables in `host.variables`
-        "USES_ZONE_SMF": False,  # with the key zone, it needs the SMF of that zone
         "ON_NETWORK": False,  # it is checked as soon as an address or datalink of the host changes
         "CLUSTER_WIDE": False,  # its `activity` also counts on hosts that are not among its group's nodes
         "USES_METHOD_SERVER": False,  # its methods may run in the method server; method_server/method.sh must list it

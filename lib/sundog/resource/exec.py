@@ -59,7 +59,7 @@ if TYPE_CHECKING:
 TITLE = "command"
 EXAMPLE = "{type: exec, start: '/opt/app/bin/app --daemon', stop: /opt/app/bin/stop, user: app}"
 PLATFORMS = ("solaris", "linux")
-IN_CONTRACT = ASKS_ALONE = RUNS_COMMANDS = USES_ZONE_SMF = True
+IN_CONTRACT = ASKS_ALONE = RUNS_COMMANDS = True
 
 INSTANCE_PREFIX = "svc:/system/sundog/resource/exec:"
 DEFAULT_TIMEOUT_S = 60.0

@@ -23,7 +23,6 @@ from sundog.system.run import CommandFailed, Run
 TITLE = "SMF service or systemd unit"
 EXAMPLE = "{type: service, fmri: 'svc:/network/http:apache24'}"
 PLATFORMS = ("solaris", "linux")
-USES_ZONE_SMF = True
 
 #: Longer than any method of the service should take; the resource's own method has 600 s.
 TRANSITION_TIMEOUT_S = 570.0
