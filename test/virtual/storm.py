@@ -83,11 +83,20 @@ class Storm:
 
     async def _recover(self):
         self.cluster.note("storm", "the faults are over")
+        await self._restart_unchanged_groups()
         await self._expect_none(self._find_unsettled_nodes)
         for group in self.cluster.config.groups:
             for verb in ("clear", "online"):
                 await self.faults.run_command(self.cluster["n1"], f"group {verb} {group}")
         await self._expect_none(self._find_unsettled_nodes, self._find_unserved_groups)
+
+    async def _restart_unchanged_groups(self):
+        """Follow the advice of a node that could not stop a changed resource. By design, it does not try again."""
+        for machine in self.cluster.machines:
+            groups = {entry["group"] for entry in machine.entries if entry["code"] == "RESOURCE-NOT-CHANGED"}
+            for group in sorted(groups):
+                if machine.is_on and machine.run.node.cluster.digest != self.cluster.invariants.latest.config_digest:
+                    await self.faults.run_command(machine, f"group restart {group}")
 
     async def _expect_none(self, *finders):
         """Wait until the finders have found no problem for three seconds."""
