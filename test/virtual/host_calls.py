@@ -97,6 +97,7 @@ _REPLACEMENTS = {
     "socket.socket.sendto": _refuse_real_socket,
     "sundog.cli.apply.install": lambda source, files, into: install(source, files, _on_machine(into)),
     "sundog.cli.apply.is_installed": lambda cluster, into: is_installed(cluster, _on_machine(into)),
+    "sundog.control.audit_user_name.os": SimpleNamespace(geteuid=lambda: 0, getlogin=lambda: "root", environ={}),
     "sundog.daemon.config.bundle_store_and_transfer.create_certificate": lru_cache(None)(create_certificate),
     "sundog.daemon.fencing.create_device": _create_fence_device,
     "sundog.daemon.fencing.find_bmc_address": lambda run: "",
