@@ -229,3 +229,16 @@ def test_failover_is_one_move_although_the_group_was_offline_before_its_takeover
     _, move = find_moves([*FIRST, *failover], "web")
     assert (move.source, move.target, move.away_s) == ("n1", "n2", 5.0)
     assert [move.lasted(kind) for kind in (NOTICED, PASSED_ON, STARTED)] == [4.0, 0.5, 0.5]
+
+
+def test_a_stop_is_not_timed_from_an_earlier_restart_of_the_resource():
+    now = 0.0
+    durations = MethodDurations(lambda: now)
+    unit = Unit("web", "data", "zpool")
+    durations.record_begin("web", "data")
+    durations.record_end("web", unit)
+    now = 100.0
+    durations.extra_fields("GROUP-STOPPING", "web")
+    now = 102.0
+    durations.record_end("web", unit)
+    assert durations.extra_fields("GROUP-STOPPED", "web") == {"steps": {"zpool data": [2.0, 0.0]}}

@@ -27,9 +27,10 @@ class MethodDurations:
     def record_end(self, group: str, unit: Unit) -> None:
         """Record that a method has finished."""
         name = unit.resource
+        begun = self._begun.pop((group, name), None)
         if name and group in self._ended:
             now = self._clock()
-            self._ended[group][f"{unit.type} {name}"] = self._begun.pop((group, name), self._last[group]), now
+            self._ended[group][f"{unit.type} {name}"] = self._last[group] if begun is None else begun, now
             self._last[group] = now
 
     def extra_fields(self, code: str, group: str) -> dict[str, Any]:
