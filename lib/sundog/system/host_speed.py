@@ -43,8 +43,9 @@ def scale(seconds: float) -> float:
 
 def _time_sample() -> float:
     """Return the processor time of a fixed mix of calls, allocations and system calls."""
-    began = time.thread_time()
+    # Not thread_time: on illumos for ARM, gethrvtime(3C) misses most of the time, and can run backwards.
+    began = time.process_time()
     for _ in range(100):
         sorted({str(number): number for number in range(20)}.items())
         os.getppid()
-    return time.thread_time() - began
+    return time.process_time() - began

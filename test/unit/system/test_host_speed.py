@@ -32,6 +32,12 @@ def test_time_spent_off_the_processor_does_not_count(monkeypatch):
     assert host_speed._time_sample() < 0.2
 
 
+def test_a_slow_host_is_recognised_although_its_thread_clock_stands_still(monkeypatch):
+    clocks = SimpleNamespace(thread_time=lambda: 0.22, process_time=itertools.count(step=0.03).__next__)
+    monkeypatch.setattr(host_speed, "time", clocks)
+    assert host_speed.measure_factor() == host_speed.MAX_FACTOR
+
+
 def test_a_slow_host_seldom_wakes_while_it_waits_for_a_command(set_samples):
     set_samples(0.04)
     host_speed.calibrate()
