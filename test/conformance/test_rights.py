@@ -20,7 +20,16 @@ def user(host: Target) -> Iterator[str]:
     host.do(f"useradd -d / {name}")
     yield name
     for file in ("passwd", "shadow", "user_attr"):
-        host.do(f"cd /etc && {{ grep -v '^{name}:' {file} >{file}.conf; cat {file}.conf >{file}; rm {file}.conf; }}")
+        remove_entry(host, file, name)
+
+
+def remove_entry(host: Target, file: str, name: str) -> None:
+    """Remove the lines for `name` from a database below /etc."""
+    host.do(f"cd /etc && {{ grep -v '^{name}:' {file} >{file}.conf; cat {file}.conf >{file}; rm {file}.conf; }}")
+
+
+def merge_fragments(host: Target) -> None:
+    host.do("svcadm disable -st svc:/system/rbac:default && svcadm enable -s svc:/system/rbac:default")
 
 
 def as_user(user: str, command: str) -> str:
@@ -194,29 +203,32 @@ def test_pfexec_gives_a_command_the_uid_that_the_profile_names(host: Target, use
     host.put("/etc/security/exec_attr.d/conf", "Conf Test:solaris:cmd:::/usr/bin/id:uid=0\n")
     host.put("/etc/security/prof_attr.d/conf", "Conf Test:::for a test:\n")
     try:
-        host.run("svcadm restart -s svc:/system/rbac:default || svcadm restart svc:/system/rbac:default")
-        if host.platform == "illumos":
-            host.until("grep 'Conf Test' /etc/security/exec_attr")
+        merge_fragments(host)
         host.do(f"usermod -P 'Conf Test' {user}")
         assert "uid=0(root)" in host.do(as_user(user, "pfexec /usr/bin/id"))
         assert "uid=0(root)" not in host.do(as_user(user, "/usr/bin/id"))
     finally:
-        host.do("rm /etc/security/exec_attr.d/conf /etc/security/prof_attr.d/conf")
-        if host.platform == "illumos":
-            host.do("svcadm restart svc:/system/rbac:default")
-            host.until("! grep 'Conf Test' /etc/security/exec_attr")
+        for file in ("exec_attr", "prof_attr"):
+            host.do(f"rm /etc/security/{file}.d/conf")
+            remove_entry(host, f"security/{file}", "Conf Test")
 
 
 @illumos
 @row("RIGHTS-FRAGMENTS-01", "svc:/system/rbac")
-def test_fragments_count_once_the_service_has_merged_them(host: Target) -> None:
+def test_merged_entry_is_replaced_by_its_fragment_and_outlives_it(host: Target) -> None:
     host.do("mkdir -p /etc/security/auth_attr.d")
     host.put("/etc/security/auth_attr.d/conf", "solaris.conf.test:::for a test::\n")
     host.fails("grep solaris.conf.test /etc/security/auth_attr")
     host.do("svcadm restart svc:/system/rbac:default")
     host.until("grep solaris.conf.test /etc/security/auth_attr")
-    host.do("rm /etc/security/auth_attr.d/conf; svcadm restart svc:/system/rbac:default")
-    host.until("! grep solaris.conf.test /etc/security/auth_attr")
+    try:
+        host.put("/etc/security/auth_attr.d/conf", "solaris.conf.test:::changed::\n")
+        merge_fragments(host)
+        host.do("rm /etc/security/auth_attr.d/conf")
+        merge_fragments(host)
+        assert host.do("grep solaris.conf.test /etc/security/auth_attr") == "solaris.conf.test:::changed::\n"
+    finally:
+        remove_entry(host, "security/auth_attr", "solaris.conf.test")
 
 
 @solaris

@@ -1,7 +1,7 @@
 """The method of svc:/system/rbac on illumos, which merges the fragments into the databases. Solaris 11.4 does not need
 it.
 
-The lines above the mark belong to the administrator and are kept. Those below it are regenerated.
+An entry of a fragment replaces the entries of the same name. It stays in the database after its fragment is removed.
 """
 
 import os
@@ -9,19 +9,13 @@ import os
 from sunlab.platform import here
 from sunlab.rbac.files import FILES, list_fragments, read_lines
 
-MARK = "# Below: merged from the fragments by svc:/system/rbac; changes here are lost.\n"
-
 
 def merge_lines(local: list[str], pieces: list[list[str]]) -> list[str]:
-    """Return the new file: the local lines, the mark, and each fragment line that is not already present."""
-    kept: list[str] = []
-    for line in local:
-        if line == MARK:
-            break
-        kept.append(line if line.endswith("\n") else line + "\n")
+    """Return the new file: the local lines that no fragment replaces, and then the fragments' lines."""
     fragment_lines = [line.rstrip("\n") + "\n" for piece in pieces for line in piece if line.strip() and line[0] != "#"]
-    new_lines = [line for line in dict.fromkeys(fragment_lines) if line not in kept]
-    return [*kept, MARK, *new_lines] if new_lines else kept
+    replaced = {line.partition(":")[0] for line in fragment_lines} - {"root"}
+    kept = [line.rstrip("\n") + "\n" for line in local if line.partition(":")[0] not in replaced]
+    return kept + [line for line in dict.fromkeys(fragment_lines) if line not in kept]
 
 
 def main(root: str = "/") -> None:

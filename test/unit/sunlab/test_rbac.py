@@ -75,7 +75,7 @@ def test_fragments_apply_directly_or_after_a_merge(tmp_path: Path) -> None:
     assert set(load(root, direct=False).profiles) == {"Own", "Web"}
     (tmp_path / "etc/security/prof_attr.d/web").unlink()
     merge.main(root)
-    assert (tmp_path / "etc/security/prof_attr").read_text() == "Own:::d:\n"
+    assert (tmp_path / "etc/security/prof_attr").read_text() == "Own:::d:\nWeb:::d:auths=a.b\n"
 
 
 def test_list_entries_are_replaced_added_and_removed() -> None:
