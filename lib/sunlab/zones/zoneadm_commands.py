@@ -290,6 +290,9 @@ def move(zone: IndexEntry, args: list[str]) -> None:
     if os.listdir(args[0]):
         sys.stderr.write(f"could not move zone to {args[0]}: directory not empty\n")
         raise ZoneadmError("")
+    below = [point for point in root.mounts_below(zone.path) if point != f"{zone.path}/root"]
+    if below:
+        raise ZoneadmError(mounted_message(zone, zone.path, below))
     with registry.ZoneLock(zone.name):
         copying.move(zone.path, args[0])
         zone_config = config.load(zone.name) or config.blank()

@@ -319,6 +319,18 @@ def test_clone_needs_an_existing_halted_source(host: Target, zone: Zone, zone_na
     host.fails(f"zoneadm -z {zone_name} clone", 2)
 
 
+@illumos
+@row("ZONEADM-MOVE-02", "zoneadm.c, move_func and zone_mounts_cb")
+def test_a_zone_with_a_mount_below_its_zonepath_is_not_moved(host: Target, zone: Zone) -> None:
+    point = f"{zone.path}/conf-mount"
+    host.do(f"mkdir {point} && mount -F tmpfs swap {point}")
+    try:
+        assert f"mounted on subdirectories of {zone.path}." in zone.fails(f"move {zone.path}-moved")
+        assert zone.field(3) == zone.path
+    finally:
+        host.run(f"umount {point}; rmdir {point} {zone.path}-moved")
+
+
 @both
 @row("ZONEADM-MOVE-01", "zoneadm(8), move")
 def test_a_zone_is_moved_and_back(host: Target, zone: Zone) -> None:
@@ -367,7 +379,7 @@ def test_configured_boot_arguments_apply_when_none_are_given(host: Target, zone:
 @illumos
 @row("ZONEADM-BOOTARGS-04", "zoneadmd.c, filter_bootargs")
 def test_unknown_boot_arguments_are_warned_of_and_the_zone_boots(host: Target, zone: Zone) -> None:
-    said = host.run(f"zoneadm -z {zone.name} boot -- one two")
+    said = host.run(f"zoneadm -z {zone.name} boot -- kernel/unix one two")
     assert said.status == 0 and "WARNING: Unused or invalid boot arguments `one two'." in said.out + said.err
     assert zone.state() == "running"
 

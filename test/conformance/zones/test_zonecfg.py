@@ -1,5 +1,7 @@
 """The configuration of zones: zonecfg and /etc/zones (zonecfg(8), zones(7))."""
 
+import pytest
+
 from conformance import features
 from conformance.rows import both, illumos, row, solaris
 from conformance.target import Target
@@ -167,7 +169,7 @@ def test_export_writes_a_file_too(host: Target, zone: Zone) -> None:
 def test_export_of_one_host_configures_the_zone_on_another(host: Target, zone_name: str) -> None:
     other = host.second()
     if other is None:
-        return
+        pytest.skip("there is no second host here")
     host.do(
         f"zonecfg -z {zone_name} 'create -b; set zonepath={host.zones}/{zone_name}; add attr; set name=a; "
         "set type=string; set value=b; end'"

@@ -26,6 +26,8 @@ def parse(text: str) -> BootArguments:
     """Parse the arguments as getopt does with `fi:m:s`. Later options override earlier ones."""
     parsed = BootArguments()
     words = text.split()
+    if words and not words[0].startswith("-"):
+        del words[0]  # the name of a kernel, which a zone ignores
     while words and words[0].startswith("-") and words[0] != "-":
         word = words.pop(0)
         if word == "--":
