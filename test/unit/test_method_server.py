@@ -385,3 +385,19 @@ def test_the_script_offers_exactly_the_served_types() -> None:
         assert {name for name in ("group", *resource.names()) if f'"{name} {method}"' in SCRIPT} == served
     assert not any(resource.trait(name, "IN_CONTRACT") for name in served - {"group"})
     assert f"$directory/{method_files.REQUESTS}\n" in SCRIPT
+
+
+def test_threads_of_a_method_run_commands_at_the_same_time(site: Site) -> None:
+    """A zone's stop queries the zone while it waits for `zoneadm shutdown`."""
+    site.start_server()
+    code = """
+        from concurrent.futures import ThreadPoolExecutor
+
+        def run_one(number):
+            line = f"echo {number}; exec >&- 2>&-; sleep 0.1; exit {number}"
+            return host.run(["/bin/sh", "-c", line], timeout_s=30)[1:3]
+
+        with ThreadPoolExecutor(4) as pool:
+            assert list(pool.map(run_one, range(12))) == [(number, f"{number}\\n") for number in range(12)]
+    """
+    assert site.run_method(code) == (0, "")

@@ -6,6 +6,7 @@ import fcntl
 import os
 import select
 import signal
+import threading
 import time
 from typing import Mapping, Optional, Sequence
 
@@ -18,7 +19,8 @@ _SIGNAL_STATUS = 256
 START_TIMEOUT_S = 60.0
 #: After this long without a pid, later methods avoid the server. SMF may kill this one before START_TIMEOUT_S.
 SLOW_START_S = 15.0
-_LONGEST_POLL_S = 60.0
+#: Another thread may record the event for which a thread waits, and does not wake it.
+_LONGEST_POLL_S = 0.1
 
 
 def command_fifo_prefix(worker: int) -> str:
@@ -35,15 +37,15 @@ def open_without_waiting(path: str, flags: int) -> int:
 
 
 class MethodShell:
-    """A `process.ShellStarter` for one thread. `orders` and `events` are the descriptors of those FIFOs."""
+    """A `process.ShellStarter` that threads may share. `orders` and `events` are the descriptors of those FIFOs."""
 
     def __init__(self, directory: str, orders: int, events: int) -> None:
         self._prefix = f"{directory}/{command_fifo_prefix(os.getpid())}"
         self._failed_path = f"{directory}/{FAILED}"
         self._orders = orders
         self._events = events
-        self._poll = select.poll()
-        self._poll.register(events, select.POLLIN)
+        self._send_lock = threading.Lock()
+        self._receive_lock = threading.Lock()
         self._partial_event = b""
         self._last_number = 0
         self._fifo_paths: dict[int, str] = {}  # by the descriptor of the write end
@@ -54,8 +56,9 @@ class MethodShell:
     def send(self, *lines: bytes) -> None:
         """Send orders. Raises OSError if the shell has ended."""
         data = b"".join(line + b"\n" for line in lines)
-        while data:
-            data = data[os.write(self._orders, data) :]
+        with self._send_lock:
+            while data:
+                data = data[os.write(self._orders, data) :]
 
     def write_log(self, lines: bytes) -> None:
         self.send(*(b"log " + line for line in lines.split(b"\n")[:-1]))
@@ -106,7 +109,7 @@ class MethodShell:
             if waited_s >= START_TIMEOUT_S:
                 # The command may still start, so the method must not go on. The shell waits for it, and fails.
                 os._exit(1)
-            self._receive(1.0)
+            self._receive(_LONGEST_POLL_S)
         pid = self._pids.pop(number)
         if not pid:
             raise OSError(errno.EAGAIN, os.strerror(errno.EAGAIN))
@@ -137,19 +140,24 @@ class MethodShell:
                 kill(pid, signal.SIGKILL)
 
     def _take_number(self) -> int:
-        self._last_number += 1
-        return self._last_number
+        with self._send_lock:
+            self._last_number += 1
+            return self._last_number
 
     def _receive(self, within_s: float) -> bool:
         """Record the events that have arrived. Return False if none arrives within `within_s`."""
-        if not self._poll.poll(within_s * 1000):
-            return False
-        data = os.read(self._events, 4096)
-        if not data:
-            os._exit(1)  # the method has ended
-        *lines, self._partial_event = (self._partial_event + data).split(b"\n")
-        for event, number, value in map(bytes.split, lines):
-            (self._pids if event == b"started" else self._statuses)[int(number)] = int(value)
+        poll = select.poll()
+        poll.register(self._events, select.POLLIN)
+        poll.poll(within_s * 1000)
+        with self._receive_lock:
+            if not poll.poll(0):
+                return False
+            data = os.read(self._events, 4096)
+            if not data:
+                os._exit(1)  # the method has ended
+            *lines, self._partial_event = (self._partial_event + data).split(b"\n")
+            for event, number, value in map(bytes.split, lines):
+                (self._pids if event == b"started" else self._statuses)[int(number)] = int(value)
         return True
 
 
