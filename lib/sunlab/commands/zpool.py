@@ -8,6 +8,7 @@ from __future__ import annotations
 import os
 import posix
 import sys
+import time
 
 from sunlab import getopt, platform
 from sunlab.fs import mount_table
@@ -207,6 +208,9 @@ def export_or_destroy(argv: list[str]) -> int:
     pools = [word for word in argv[1:] if not word.startswith("-")]
     busy = unmount_pools(pools)
     if busy and "-f" not in argv:
+        # The kernel flushes a file system before it looks for open files (vfs.c, dounmount).
+        while busy[0] in zpool_output.suspended_pools(run("status", "-x").out):
+            time.sleep(0.5)
         sys.stderr.write(f"cannot unmount '{busy[1]}': Device busy\ncannot {argv[0]} '{busy[0]}': pool is busy\n")
         return 1
     if os.path.exists(OPEN_VOLUMES):

@@ -27,8 +27,8 @@ def suspended(host: Target, pool: str) -> Iterator[str]:
     """Yield a pool whose only disk has failed, while a process is blocked on it."""
     if not host.fail_disk(True):
         pytest.skip("no disk here can be made to fail")
-    # The first fsync may still return.
-    host.run(f"sh -c 'for i in 1 2; do dd if=/dev/zero of=/{pool}/x bs=1k count=1 conv=fsync; done > /dev/null 2>&1 &'")
+    # The first write may still return.
+    host.run(f"dd if=/dev/zero of=/{pool}/x bs=1k count=2 oflag=sync > /dev/null 2>&1 &")
     host.until(f"zpool status {pool} | grep 'ZFS-8000-[HJ]'")
     yield pool
     host.fail_disk(False)
@@ -56,10 +56,18 @@ def test_illumos_reports_a_suspended_pool_only_by_its_message_id(host: Target, s
 
 
 @both
-@row("ZPOOL-SUSPENDED-03", "zfs_vfsops.c, zfs_umount: EBUSY comes before anything is waited for")
-def test_a_suspended_pool_in_use_is_busy(host: Target, suspended: str) -> None:
-    assert f"cannot export '{suspended}': pool is busy\n" in host.fails(f"zpool export {suspended}")
-    assert f"/{suspended} " in host.do("mount -p")
+@row("ZPOOL-SUSPENDED-03", "vfs.c, dounmount: VFS_SYNC comes before the check for open files")
+def test_export_of_a_suspended_pool_in_use_blocks_until_the_pool_is_cleared(host: Target, suspended: str) -> None:
+    ended = "/var/tmp/conf-export-ended"
+    host.do(f"(zpool export {suspended}; : > {ended}) > /dev/null 2>&1 &")
+    try:
+        host.fails(f"sleep 5; test -f {ended}")
+        assert f"/{suspended} " in host.do("mount -p")
+    finally:
+        host.fail_disk(False)
+        host.run(f"zpool clear {suspended}")
+        host.until(f"rm {ended}")
+        host.do(f"zpool list {suspended} || zpool import -o cachefile=none {suspended}")
 
 
 @illumos
@@ -79,7 +87,7 @@ def test_a_resilver_hides_that_a_pool_is_suspended(host: Target, pool: str) -> N
     host.do(f"mkdir -p {DIRECTORY}; for f in a b; do dd if=/dev/zero of={DIRECTORY}/$f bs=1024k count=64; done")
     try:
         host.do(
-            f"zpool add -f {pool} {DIRECTORY}/a && for i in `seq 200`; do mkdir /{pool}/$i; echo > /{pool}/$i/x; done"
+            f"zpool add -f {pool} {DIRECTORY}/a && cd /{pool} && mkdir `seq 200` && for i in *; do echo > $i/x; done"
         )
         host.do(f"zpool export {pool} && zpool import -d /dev/dsk -d {DIRECTORY} -o cachefile=none {pool}")
         host.slow_disk()
