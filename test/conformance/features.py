@@ -55,6 +55,8 @@ ISCSI_TARGET = smf_service("network/iscsi/target")
 NFS_SERVER = smf_service("network/nfs/server")
 NFS_CLIENT = Feature("the NFS client", succeeds("test -x /usr/lib/fs/nfs/mount"))
 SMB_SERVER = smf_service("network/smb/server")
+# The panic of illumos flushes nothing. The lab's does, because a late write is the worse case for fencing.
+PANIC_FLUSH = Feature("a flush of UFS during a panic", lambda host: host.platform != "illumos")
 # The lab provides these by hooks of its own, which no real host has.
 POWER_CONTROL = Feature("a controller that outlives its reboot", lambda host: False)
 OTHER_RELEASE = Feature("a zone whose packages are of another release", lambda host: False)

@@ -7,7 +7,7 @@ import pytest
 
 from conformance import features
 from conformance.rows import row
-from conformance.target import LabTarget, Target
+from conformance.target import WITHIN_S, LabTarget, Target
 
 DISK = "c0t1d0s0"
 
@@ -24,22 +24,21 @@ def writer(lone: Target) -> Iterator[LabTarget]:
     lone.run("rm -f /run/sunlab-attaching")
 
 
-def reboot_with(host: LabTarget, command: str) -> float:
-    """Run a command that ends this boot, and wait for the next boot. Return the time at which the command was run."""
+def reboot_with(host: LabTarget, command: str) -> None:
+    """Run a command that ends this boot, and wait for the next boot."""
     before = host.lab.init_pids()[host.node]
     at = time.time()
     host.run(command)
     while host.lab.init_pids().get(host.node, before) == before:
-        assert time.time() < at + 30, f"{command}: the host did not reboot"
+        assert time.time() < at + WITHIN_S, f"{command}: the host did not reboot"
         time.sleep(0.01)
     host.lab.wait_booted(host.node)
-    return at
 
 
 def seconds_written_after(host: LabTarget, command: str) -> float:
     """Return for how many seconds after the command the host kept writing."""
-    at = reboot_with(host, command)
-    return float(host.do("tail -1 /var/tmp/alive")) - at
+    reboot_with(host, f"date +%s.%N >/var/tmp/conf-at; {command}")
+    return float(host.do("tail -1 /var/tmp/alive")) - float(host.do("cat /var/tmp/conf-at"))
 
 
 @row("UADMIN-REBOOT-01", "i86pc/os/machdep.c, mdboot; common/os/devcfg.c, devtree_freeze")
@@ -57,12 +56,14 @@ def test_a_dump_stops_the_processors_first(writer: LabTarget) -> None:
 def test_dump_syncs_ufs_unless_nosync_is_set(lone: Target, command: str, left: str) -> None:
     features.require(lone, features.POWER_CONTROL)
     assert isinstance(lone, LabTarget)
+    if left:
+        features.require(lone, features.PANIC_FLUSH)
     found = []
     # a sync(2) by any process of this machine flushes the file systems of all lab hosts
     while left not in found and len(found) < 10:
         lone.do(f"newfs /dev/rdsk/{DISK}; mkdir -p /u; mount -F ufs /dev/dsk/{DISK} /u")
         reboot_with(lone, f"echo late >/u/file; {command}")
-        lone.do(f"mount -F ufs /dev/dsk/{DISK} /u")
+        lone.do(f"mkdir -p /u; mount -F ufs /dev/dsk/{DISK} /u")
         found.append(lone.run("cat /u/file").out)
         lone.do("umount /u")
     assert found[-1] == left

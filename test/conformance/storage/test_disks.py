@@ -8,17 +8,30 @@ from conformance.target import LabTarget, Target
 DISK = "c0t3d0s6"
 
 
+def write_sector(host: Target, disk: str, text: str, fsync: bool = True) -> None:
+    """Write the first sector with O_DSYNC. A raw device takes only whole sectors, and illumos's dd has no fsync."""
+    host.do(
+        "python3 -IS -",
+        f"import os; disk = os.open('/dev/rdsk/{disk}', os.O_WRONLY | os.O_DSYNC)\n"
+        f"os.write(disk, b'{text}'.ljust(512))\n" + ("os.fsync(disk)\n" if fsync else ""),
+    )
+
+
+def read_sector(host: Target, disk: str) -> str:
+    return host.do(f"dd if=/dev/rdsk/{disk} bs=512 count=1").rstrip()
+
+
 @row("RDSK-CACHE-01", "common/fs/specfs/specvnops.c, spec_write, spec_fsync; sd.c, DKIOCFLUSHWRITECACHE")
-@pytest.mark.parametrize(("how", "left"), [("oflag=dsync conv=notrunc", "before"), ("conv=fsync,notrunc", "after!")])
-def test_only_fsync_flushes_the_write_cache_of_a_disk(host: Target, how: str, left: str) -> None:
+@pytest.mark.parametrize(("fsync", "left"), [(False, "before"), (True, "after!")])
+def test_only_fsync_flushes_the_write_cache_of_a_disk(host: Target, fsync: bool, left: str) -> None:
     if not isinstance(host, LabTarget):
         pytest.skip("the test cannot cut the power of this host's disks")
-    host.do(f"printf before | dd of=/dev/rdsk/{DISK} conv=fsync,notrunc")
+    write_sector(host, DISK, "before")
     host.lab.disk(host.node, DISK, "volatile")
-    host.do(f"printf after! | dd of=/dev/rdsk/{DISK} {how}")
-    assert host.do(f"dd if=/dev/rdsk/{DISK} bs=6 count=1") == "after!"
+    write_sector(host, DISK, "after!", fsync)
+    assert read_sector(host, DISK) == "after!"
     host.lab.disk(host.node, DISK, "lose")
-    assert host.do(f"dd if=/dev/rdsk/{DISK} bs=6 count=1") == left
+    assert read_sector(host, DISK) == left
     host.lab.disk(host.node, DISK, "ok")
 
 
@@ -27,8 +40,8 @@ def test_shared_disk_may_have_a_different_controller_number_on_each_host(host: T
     other = host.second()
     if other is None:
         pytest.skip("there is no other host")
-    host.do("printf shared | dd of=/dev/rdsk/c4t1d0s6 conv=notrunc")
-    assert other.do("dd if=/dev/rdsk/c7t1d0s6 bs=6 count=1") == "shared"
+    write_sector(host, "c4t1d0s6", "shared")
+    assert read_sector(other, "c7t1d0s6") == "shared"
     other.fails("ls /dev/rdsk/c4t1d0s6", 2)
 
 
