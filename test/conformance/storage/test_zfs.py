@@ -312,7 +312,7 @@ def test_exported_pool_can_be_imported_on_any_host(host: Target, pool: str, othe
 @row("ZPOOL-INUSE-05", "spa.c, spa_activity_check; zpool_import(3LIB)")
 def test_multihost_refuses_even_a_forced_import(host: Target, pool: str, other: Target) -> None:
     host.do(f"zpool set multihost=on {pool}")
-    hostid = host.do("hostid").strip()
+    hostid = host.do("hostid").strip().lstrip("0")
     name = host.do("uname -n").strip()
     advice = "Export the pool on the other system, then run 'zpool import'.\n"
     assert other.fails(f"zpool import {pool}") == (
