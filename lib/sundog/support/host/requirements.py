@@ -1,7 +1,6 @@
 """The table of Sundog's requirements for a host. Each row has the expectation, its check and a remedy.
 
-The rows follow the manuals and sources, and have not been tried on a real host yet. Requirements that can only be
-tested by changing the host are not listed.
+The rows follow the manuals and sources. Requirements that can only be tested by changing the host are not listed.
 """
 
 from typing import Any, Callable, Collection, NamedTuple
