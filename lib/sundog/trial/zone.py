@@ -55,7 +55,7 @@ POOL_ONLY_SIZE = 256 << 20  # the size of a pool without a zone
 def brands() -> list[str]:
     """Return the brands that are installed on this host."""
     try:
-        return sorted(os.listdir(resource.BRANDS_DIR))
+        return sorted(set(os.listdir(resource.BRANDS_DIR)) - {"shared"})  # that has the scripts common to all brands
     except OSError:
         return []
 
