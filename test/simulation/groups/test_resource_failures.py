@@ -177,6 +177,17 @@ def test_group_recovers_if_the_coordinator_dies_during_a_blocked_stop(step: int)
     world.run(until=lambda: bool(world.online("web")), within_s=20)
 
 
+@pytest.mark.parametrize("verb", ["move", "offline"])
+def test_restarted_coordinator_does_not_repeat_an_aborted_stop_from_its_outdated_ledger(world: World, verb) -> None:
+    leader = world.lead_elsewhere("n1").leader() or ""
+    world.blocked_stops.add(("n1", "web"))
+    world.ask(verb, "web")
+    world.run(until=lambda: "GROUP-STOPPING" in world.codes).cut(leader, "n1", one_way=True)
+    world.run(until=lambda: "process" in world.entry("web").reason).blocked_stops.clear()
+    world.kill_daemon("n1").heal().run(10)
+    assert world.online("web") == "n1" and "GROUP-STOPPED" not in world.codes and not world.resets
+
+
 def test_failovers_count_only_within_the_recovery_window() -> None:
     world = World(1).nodes("n1", "n2", "n3").group("web", on="n1").recovery(window_s=60.0).settle().run(5)
     make_unhealthy(world, host="n1").run(until=lambda: world.online("web") == "n2", within_s=15)

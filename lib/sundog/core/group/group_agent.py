@@ -573,9 +573,11 @@ class GroupAgent:
             return self.self_fence(entry.reason) if may_start else []
         if entry.state == STOPPING:
             retried = (record.state == "stop-failed" and record.blocked) or (record.graceful and not entry.graceful)
+            # An outdated ledger may show a graceful stop that an earlier run of the coordinator has aborted.
+            may_be_aborted = entry.graceful and (record.state == STOP_ABORTED or not may_start)
             due = (
                 record.state in _RUNNING_STATES
-                and not (record.state == STOP_ABORTED and entry.graceful)
+                and not may_be_aborted
                 and not entry.waits_for
                 and group not in self._held_stops
             )
