@@ -23,6 +23,7 @@ PYTEST = [PYTHON, "-m", "pytest"]
 #: The replacement of a crashed worker would repeat the test that crashed it.
 XDIST_OPTIONS = ["--dist", "loadfile", "--no-loadscope-reorder", "--max-worker-restart", "0"]
 CORES = min(len(os.sched_getaffinity(0)), 6)
+COORDINATOR_SEEDS = 300
 FORMATTED = ["lib", "test", "pkg", "pkg/build", "pkg/generate", "setup.py"]
 #: These tests only compute, and PyPy runs them twice as fast.
 FOR_PYPY = ["test/simulation/groups", "test/simulation/votes", "test/simulation/harness/test_script.py"]
@@ -82,6 +83,16 @@ def run_default(run: Run, options: Sequence[str] = ()) -> None:
         run.execute(build_pytest_stage("labs", "smoke", ["test/lab"], 1, options))
 
 
+def build_coordinator_stages(has_new_seeds: bool) -> list[Stage]:
+    """Divide the seeds among the cores."""
+    count = COORDINATOR_SEEDS // CORES
+    stages = []
+    for index in range(CORES):
+        first = ["--new-seeds"] if has_new_seeds else ["--seed", str(index * count)]
+        stages.append(Stage(f"coordinators-{index + 1}", ["test/virtual/run", "--seeds", str(count), *first]))
+    return stages
+
+
 def run_full(run: Run, options: list[str], has_new_seeds: bool) -> None:
     if not run.execute(Stage("packages", ["bin/bootstrap", "test"])):
         return
@@ -96,7 +107,7 @@ def run_full(run: Run, options: list[str], has_new_seeds: bool) -> None:
         Stage("scenarios", [*pypy, "--timeout", "3000", *FOR_PYPY], is_pytest=True),
         build_pytest_stage("models", "", others, 1, options),
         Stage("long-simulation", [*hours, *seeds]),
-        Stage("coordinators", ["test/virtual/run", "--seeds", "300", *seeds]),
+        *build_coordinator_stages(has_new_seeds),
     )
     run.execute(build_pytest_stage("servers", "full", ["test/unit"], CORES + 1, options))
     run.execute(build_pytest_stage("labs", "", ["test/lab", "test/conformance"], CORES, options))
