@@ -38,6 +38,8 @@ _MYSQL_REFUSED = ("init-file", "ndbcluster")
 
 
 class ClonedPostgreSQL(ClonedServer, PostgreSQLServer):
+    # A locale or a session's library that the host lacks lets the server start, and then fails each login.
+    FAILURE_LINE = rf"{PostgreSQLServer.FAILURE_LINE}|locale is incompatible|could not (access file|load library)"
     _major = 0
 
     @staticmethod

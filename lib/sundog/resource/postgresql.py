@@ -41,7 +41,6 @@ ACCEPTING = 0
 REJECTING = 1
 #: Since version 10, this line of postmaster.pid has the server's state.
 STATE_LINE = 7
-_LOST_FILES = re.compile(r"could not (open|read) (file|block|relation)|PANIC")
 
 
 class Params(NamedTuple):
@@ -84,6 +83,8 @@ class PostgreSQLServer(Application):
     ERROR_LINE = (
         r"(FATAL|PANIC):(?! +the database system is)|LOG: +(could not bind|unrecognized conf|invalid value|syntax)"
     )
+    #: Any other error of the health check counts as a refused login.
+    FAILURE_LINE = r"could not (open|read) (file|block|relation)|PANIC"
     REMEDIES = {
         r"lock file .* already exists": "another server uses its port: stop that server, or set port",
         r"has (invalid permissions|group or world access)": "run 'chmod 700' on the data directory",
@@ -234,7 +235,7 @@ class PostgreSQLServer(Application):
             return ServerReply(ReplyKind.SILENT, "no response")
         first_line = "".join(query.err.strip().splitlines()[:1])
         message = quote_line(first_line.partition(" failed: ")[2] or first_line)
-        if ping.rc == ACCEPTING and _LOST_FILES.search(query.err):
+        if ping.rc == ACCEPTING and re.search(self.FAILURE_LINE, query.err):
             return ServerReply(ReplyKind.BROKEN, f"database failure: {message}")
         if ping.rc == ACCEPTING:
             return ServerReply(ReplyKind.ANSWERS, "the server responds", f"the health check cannot log in: {message}")

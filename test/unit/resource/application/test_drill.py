@@ -14,7 +14,7 @@ from sundog.kinds import Condition
 from sundog.resource.parts.application.health import check_server
 from sundog.resource.parts.application.start import start_server
 from sundog.resource.parts.application.stop import stop_server
-from unit.resource.application.servers import Server, public_directory
+from unit.resource.application.servers import POSTGRES, Server, public_directory, run_as
 
 pytestmark = [
     pytest.mark.full,
@@ -57,6 +57,18 @@ def test_database_runs_without_its_port_and_its_logs(clone_server, type_name, li
     finally:
         stop_server(cloned)
     assert [path.name for path in server.top.parent.iterdir()] == ["clone"]
+
+
+def test_postgresql_fails_without_the_locale_of_its_database(clone_server):
+    server, cloned = clone_server("postgresql")
+    start_server(cloned)
+    try:
+        target = ["-h", cloned.user_directory, "-p", str(server.port)]
+        run_as("postgres", f"{POSTGRES}/psql", *target, "-Xc", "update pg_database set datcollate = 'xx_XX.UTF-8'")
+        state = check_server(cloned, 60, True)
+        assert state.condition is Condition.FAILED and "locale" in state.detail
+    finally:
+        stop_server(cloned)
 
 
 def test_mysql_with_a_binary_log_outside_the_replica_is_not_started(clone_server):

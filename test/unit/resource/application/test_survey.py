@@ -196,6 +196,16 @@ def test_postgresql_may_be_read_only_if_its_configuration_says_so(in_group):
     assert warning(server) == ""
 
 
+def test_postgresql_warns_while_commits_wait_for_a_synchronous_standby(in_group):
+    server = in_group("postgresql")
+    server.configure("synchronous_standby_names = 'gone'")
+    server.start()
+    assert "synchronous_standby_names" in warning(server)
+    server.configure("synchronous_commit = local")
+    server.sql("select pg_reload_conf()")
+    until(lambda: not warning(server))
+
+
 def test_mariadb_may_be_read_only_if_its_option_file_says_so(in_group):
     server = in_group("mysql")
     server.start()

@@ -1,4 +1,4 @@
-"""Reads the facts about a PostgreSQL server. Only the check for read-only mode needs a login."""
+"""Reads the facts about a PostgreSQL server. Only the check for write access needs a login."""
 
 import posixpath
 import re
@@ -10,7 +10,13 @@ from sundog.resource.parts.application.survey import write_access
 from sundog.resource.parts.application.survey.files import IncludeReader
 
 READ_ONLY = "default_transaction_read_only"
-_ACCESS_QUERY = f"select pg_is_in_recovery(), current_setting('{READ_ONLY}')"
+#: sync_state is null for a user who may not see it.
+_COMMITS_WAIT = (
+    "current_setting('synchronous_standby_names') <> '' "
+    "and current_setting('synchronous_commit') not in ('off', 'local') "
+    "and not exists (select 1 from pg_stat_replication where sync_state is distinct from 'async')"
+)
+_ACCESS_QUERY = f"select pg_is_in_recovery(), current_setting('{READ_ONLY}'), {_COMMITS_WAIT}"
 _SETTING = re.compile(r"(?m)^[ \t]*([\w.]+)[ \t=]+(?:'((?:[^'\n]|'')*)'|([^\s#]+))")
 _INCLUDES = {"include": PathRole.START, "include_dir": PathRole.START, "include_if_exists": PathRole.OPTIONAL}
 _TLS_FILES = {"ssl_cert_file": "server.crt", "ssl_key_file": "server.key", "ssl_ca_file": "", "ssl_crl_file": ""}
@@ -106,10 +112,16 @@ def _list_configured(
 def _find_restriction(server: Application, setup: ServerSetup, settings: PostgreSQLSettings, config: str) -> str:
     target = ["-h", setup.settings["host"], "-p", setup.settings["port"], "-d", "postgres"]
     output = server.shell.run([setup.settings["client"], "-XwAtc", _ACCESS_QUERY, *target], setup.user).out
-    in_recovery, _, read_only = "".join(output.split()[-1:]).partition("|")
+    in_recovery, _, others = "".join(output.split()[-1:]).partition("|")
+    read_only, _, commits_wait = others.partition("|")
     if in_recovery == "t":
         has_source = settings.values.get("primary_conninfo") or settings.values.get("restore_command")
         if has_source or setup.installation.numbers[0] < 12:  # these versions have the source in recovery.conf
             return ""
         return write_access.describe_read_only(server, "standby.signal", READ_ONLY, config)
+    if commits_wait == "t":
+        return (
+            f"{server.title} completes no commit, because no synchronous standby is connected; "
+            "start that standby, or clear synchronous_standby_names"
+        )
     return write_access.describe_read_only(server, READ_ONLY, READ_ONLY, config) if read_only == "on" else ""
