@@ -11,8 +11,17 @@ from sundog.replicad.context import DatasetCopy, ServiceContext, start_thread
 from sundog.replicad.faults import EXPECTED_ERRORS, FaultError, log_line, old_copy_fault, property_fault
 from sundog.replicad.peer_protocol import PeerOperation, ReplicaAddressing, ServiceRequest, WantedStream, check_reply
 from sundog.replication.duties import ReplicaPeer, encode_message
-from sundog.replication.execution import JobProgress, confirm_writes, describe_rejection, run_step
-from sundog.replication.model import Manifest, PlanStep, PoolView, ReceiveSnapshot, SetProperties, Tree, store_name
+from sundog.replication.execution import JobProgress, confirm_writes, describe_rejection, plan_around_clones, run_step
+from sundog.replication.model import (
+    Manifest,
+    Plan,
+    PlanStep,
+    PoolView,
+    ReceiveSnapshot,
+    SetProperties,
+    Tree,
+    store_name,
+)
 from sundog.replication.planning.names import STAGING_PREFIX, is_within
 from sundog.replication.planning.properties import lift_quotas
 from sundog.replication.planning.standby import plan_round
@@ -56,7 +65,7 @@ class IncomingRound:
         kept_before = {each.name for each in self._copy.report.kept}
         view = self._copy.read()
         while True:
-            plan = plan_round(confirm_writes(self._context.zfs, view), self._manifest, self._modified)
+            plan = plan_around_clones(self._context.zfs, view, self._plan_stage)
             if progress.evict_drill_for(plan, view):
                 view = self._copy.read()
                 continue
@@ -72,6 +81,9 @@ class IncomingRound:
         for name in {each.name for each in self._copy.report.kept} - kept_before:
             log_line(f"{self._copy.dataset} had data that {self._source.node} lacks; it is kept as {name}")
         return plan.cleanup
+
+    def _plan_stage(self, view: PoolView) -> Plan:
+        return plan_round(confirm_writes(self._context.zfs, view), self._manifest, self._modified)
 
     def _read_after(self, view: PoolView, steps: Sequence[PlanStep]) -> PoolView:
         """A usual stage only receives into the live tree, so the store need not be read again."""

@@ -13,7 +13,14 @@ from sundog.replicad.peer_protocol import PeerOperation, ServiceReply, ServiceRe
 from sundog.replicad.verification import list_differences
 from sundog.replication.drill_site import DrillSite
 from sundog.replication.duties import Duty
-from sundog.replication.execution import confirm_writes, describe_rejection, run_cleanup, run_job, run_step
+from sundog.replication.execution import (
+    confirm_writes,
+    describe_rejection,
+    run_cleanup,
+    run_job,
+    run_step,
+    with_all_clones,
+)
 from sundog.replication.manifest_codec import decode_manifest
 from sundog.replication.model import DestroySnapshots, Plan, PoolView, SetProperties
 from sundog.replication.planning.rebuild import check_drop, plan_drop
@@ -114,7 +121,7 @@ class StandbyRole:
 
         zfs = self._context.zfs
         with self._copy.guard.receiving(self._duty.epoch):
-            view = confirm_writes(zfs, self._copy.read())
+            view = with_all_clones(zfs, confirm_writes(zfs, self._copy.read()))
             check_drop(view, decode_manifest(request.manifest.encode()), request.kept, self._duty.group)
             run_job(zfs, self._copy.dataset, plan_stage, view)
         log_line(f"{self._copy.dataset} was discarded on an operator's request")

@@ -68,6 +68,29 @@ def confirm_writes(zfs: Zfs, view: PoolView) -> PoolView:
     return replace(view, live=correct(view.live), store=correct(view.store))
 
 
+def with_all_clones(zfs: Zfs, view: PoolView) -> PoolView:
+    """Return the view with the clones that a reading of its trees does not show. Raises ZfsError."""
+    clones = zfs.find_unlisted_clones(view.live.root)
+
+    def complete(dataset: model.Dataset) -> model.Dataset:
+        snapshots = (each._replace(clones=clones.get(f"{dataset.name}@{each.name}", ())) for each in dataset.snapshots)
+        return replace(dataset, snapshots=tuple(snapshots))
+
+    if not clones:
+        return view
+    live, store = (replace(tree, datasets=tuple(map(complete, tree.datasets))) for tree in (view.live, view.store))
+    return replace(view, live=live, store=store)
+
+
+def plan_around_clones(zfs: Zfs, view: PoolView, plan_stage: Callable[[PoolView], Plan]) -> Plan:
+    """Plan a stage. The pool is searched for clones only if one could fail it, which spares the usual round."""
+    plan = plan_stage(view)
+    if not any(isinstance(step, model.DestroySnapshots) for step in plan.steps):
+        return plan
+    completed = with_all_clones(zfs, view)
+    return plan if completed is view else plan_stage(completed)
+
+
 def run_job(zfs: Zfs, dataset: str, plan_stage: Callable[[PoolView], Plan], view: Optional[PoolView] = None) -> None:
     """Plan and run the stages of a job that receives nothing. Raises PlanRefused, ZfsError, JobDoesNotEnd.
 
@@ -77,7 +100,7 @@ def run_job(zfs: Zfs, dataset: str, plan_stage: Callable[[PoolView], Plan], view
     while True:
         planned_view = view or read_view(zfs, dataset)
         view = None
-        plan = plan_stage(planned_view)
+        plan = plan_around_clones(zfs, planned_view, plan_stage)
         if progress.evict_drill_for(plan, planned_view):
             continue
         progress.begin_stage(plan)

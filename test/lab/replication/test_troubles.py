@@ -376,3 +376,18 @@ def test_a_dataset_that_is_created_again_is_served_only_with_consent_and_overwri
     (kept,) = replica.kept()
     assert read_kept(replica, kept, "good") == good
     replica.assert_standby_takes_over_all_data()
+
+
+def test_a_clone_on_the_standby_outlives_its_dataset_and_stops_no_takeover(replica):
+    begin(replica, "/db")
+    replica.run("snapshot", replica.name("/db@nightly"))
+    replica.sync()
+    copy = replica.name(node=replica.standby)
+    replica.run("clone", "-o", "canmount=off", f"{copy}/db@nightly", f"{copy}-report")
+    replica.unmount(replica.name("/db"))
+    replica.run("destroy", "-r", replica.name("/db"))
+    replica.sync()
+    assert len(replica.kept()) == 1
+    assert replica.host.get(f"{copy}-report", "origin").startswith(f"{store_name(copy)}/kept-1/")
+    replica.run("destroy", f"{copy}-report")
+    replica.assert_standby_takes_over_all_data()

@@ -9,8 +9,10 @@ import pytest
 
 from lab.replication.adapter_bench import Bench, failure_of
 from lab.replication.zfs_host import IS_OPENZFS
+from sundog.replication.execution import read_view, with_all_clones
 from sundog.replication.zfs import mount_guard
 from sundog.replication.zfs.interface import SendRequest, ZfsFailure
+from sundog.replication.zfs.invocation import CONCURRENT_COMMANDS
 from sundog.replication.zfs.selection import open_zfs
 from sundog.solaris.storage.zpool import PoolNotFound
 
@@ -229,3 +231,29 @@ def test_an_import_mounts_nothing_and_keeps_the_pool_out_of_the_cache(pools):
     with pytest.raises(PoolNotFound):
         zfs.import_pool("nowhere")
     host.destroy_pool("extra")
+
+
+def test_a_clone_outside_the_tree_is_found_and_stops_no_pruning(bench: Bench):
+    zfs, root = bench.zfs, bench.source
+    snapshots = [f"{root}@{number}" for number in range(CONCURRENT_COMMANDS + 1)]
+    for snapshot in snapshots:
+        zfs.snapshot(snapshot)
+    zfs.clone(snapshots[0], f"{root}-report")
+    if not zfs.capabilities.has_written:  # elsewhere the planner leaves a cloned snapshot out
+        assert failure_of(zfs.destroy_snapshots, snapshots) is ZfsFailure.HAS_DEPENDENTS
+        assert len(bench.read(root)[root].snapshots) == 1
+    view = with_all_clones(zfs, read_view(zfs, root))
+    assert view.live.datasets[0].snapshots[0].clones == (f"{root}-report",)
+
+
+def test_an_alternate_root_is_no_part_of_a_mount_point(bench: Bench):
+    host = bench.host
+    place = str(host.create_pool("rescued", 64) / "elsewhere")
+    try:
+        bench.zfs.create("rescued/db", {"mountpoint": place})
+        for options in (["-R", str(host.folder / "rescue")], ["-o", "cachefile=none"]):
+            host.run("zpool", "export", "rescued")
+            host.run("zpool", "import", *options, "rescued")
+            assert bench.read("rescued/db")["rescued/db"].properties["mountpoint"] == place
+    finally:
+        host.destroy_pool("rescued")

@@ -113,21 +113,30 @@ class MemoryPool:
         return self.datasets[name].properties[key] if name else None
 
     def view(self, root):
+        clones = self._list_clones() if self.platform.has_written else {}
         trees = (
-            model.Tree(top, tuple(map(self._describe, self.subtree(top)))) for top in (root, model.store_name(root))
+            model.Tree(top, tuple(self._describe(each, clones) for each in self.subtree(top)))
+            for top in (root, model.store_name(root))
         )
         return model.PoolView(*trees, self.platform.stream_format, self.platform.can_send_raw)
 
-    def _describe(self, dataset):
+    def _list_clones(self):
+        origins = {each.origin for each in self.datasets.values() if each.origin}
+        return {origin: tuple(each.name for each in self.clones_of(origin)) for origin in origins}
+
+    def find_unlisted_clones(self, _dataset):
+        clones = {} if self.platform.has_written else self._list_clones()
+        return {f"{self.owner_of(origin).name}@{origin.name}": names for origin, names in clones.items()}
+
+    def _describe(self, dataset, clones):
         def written(content):
             return int(content != previous) if self.platform.has_written else None
 
         previous = dataset.origin.content if dataset.origin else None
         snapshots = []
         for each in dataset.snapshots:
-            snapshots.append(
-                model.Snapshot(each.name, each.guid, each.txg, written(each.content), len(each.holds), each.created)
-            )
+            state = written(each.content), len(each.holds), each.created, clones.get(each, ())
+            snapshots.append(model.Snapshot(each.name, each.guid, each.txg, *state))
             previous = each.content
         return model.Dataset(
             dataset.name,

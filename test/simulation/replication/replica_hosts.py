@@ -9,8 +9,9 @@ from dataclasses import dataclass, field
 from typing import NamedTuple, Optional
 
 from simulation.replication.memory_pool import LOCAL_DEFAULTS, PLATFORMS, MemoryPool, split_step
+from sundog.replication.execution import plan_around_clones
 from sundog.replication.manifest_codec import decode_manifest, encode_manifest
-from sundog.replication.model import ReceiveSnapshot, TakeSnapshot, store_name
+from sundog.replication.model import DestroySnapshots, ReceiveSnapshot, TakeSnapshot, store_name
 from sundog.replication.planning import anchor, copies, removal, retention, source, standby, takeover
 from sundog.replication.zfs.interface import ZfsError, ZfsFailure
 
@@ -106,7 +107,8 @@ class ReplicaHosts:
         """Run the stages of a job as the service does."""
         modified = ()
         for _ in range(MAX_STAGES):
-            plan, modified = make_plan(host.view, modified), ()
+            plan = plan_around_clones(host.pool, host.view, lambda view, names=modified: make_plan(view, names))
+            modified = ()
             try:
                 for step in (part for whole in plan.steps for part in split_step(whole)):
                     self._run_step(host, step, manifest)
@@ -119,7 +121,7 @@ class ReplicaHosts:
                 else:
                     raise
                 continue
-            for step in plan.cleanup:
+            for step in (without_unlisted_origins(host.pool, each) for each in plan.cleanup):
                 try:
                     self._run_step(host, step, manifest)
                 except ZfsError as error:
@@ -280,6 +282,15 @@ class ReplicaHosts:
                 if dataset.origin and dataset.content.family not in self.unrelated:
                     origin = self.source.pool.dataset(dataset.name).origin
                     check(origin and origin.guid == dataset.origin.guid, "converges", f"the origin of {dataset.name}")
+
+
+def without_unlisted_origins(pool, step):
+    """The adapter prunes past a snapshot whose clone no reading shows. Any other obstacle is the planner's mistake."""
+    if not isinstance(step, DestroySnapshots):
+        return step
+    clones = pool.find_unlisted_clones(ROOT).items()
+    origins = {origin for origin, names in clones if not all(name.startswith(ROOT) for name in names)}
+    return DestroySnapshots(tuple(name for name in step.snapshots if name not in origins))
 
 
 def without_quotas(state):

@@ -40,6 +40,7 @@ def scripted(answers=None):
             "zpool list": (0, "tank\tONLINE\t7\n", ""),
             "zpool status": (0, "all pools are healthy\n", ""),
             "zpool get cachefile": cachefile("none"),
+            "zpool get all": cachefile("none"),
             "zpool set": NOTHING,
             "mount -p": (0, "".join(f"{name} - /{name} zfs - no rw\n" for name in MOUNTED), ""),
             STORE: (0, "tank/shop.sundog\n", ""),
@@ -142,6 +143,13 @@ def test_a_standby_must_inherit_what_the_owner_inherits(change):
     assert zfs_replica.is_other(source, SHOP, known) and not zfs_replica.preflight(source, SHOP, known)
     for owner in (source, inheriting(own=change)):
         assert not zfs_replica.preflight(standby, SHOP, zfs_replica.known(owner, SHOP))
+
+
+@pytest.mark.parametrize("setting", ["altroot /a", "readonly on"])
+def test_a_pool_that_was_imported_for_a_repair_is_not_ready(setting):
+    here, _ = scripted({"zpool get all": (0, f"tank {setting} local\n", "")})
+    (problem,) = zfs_replica.preflight(here, SHOP)
+    assert problem.remedy == "zpool export tank"
 
 
 def test_preflight_wants_the_parent_dataset():

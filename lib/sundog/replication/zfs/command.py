@@ -67,6 +67,17 @@ class CommandZfs:
             mount_guard.restore(_find_guard_notes(self._reader.read(dataset)))
             return self._reader.read(dataset)
 
+    def find_unlisted_clones(self, dataset: str) -> dict[str, tuple[str, ...]]:
+        if self.capabilities.has_written:  # the property `clones` came with it
+            return {}
+        pool = check_name(dataset).partition("/")[0]
+        output = call_zfs("list", pool, "list", "-H", "-r", "-t", "filesystem,volume", "-o", "name,origin", pool)
+        clones: dict[str, tuple[str, ...]] = {}
+        for name, _, origin in (line.partition("\t") for line in output.splitlines()):
+            if "@" in origin:
+                clones[origin] = (*clones.get(origin, ()), name)
+        return clones
+
     def has_changes(self, dataset: Dataset) -> bool:
         latest = dataset.snapshots[-1]
         if self._unchanged.get(dataset.name) == (latest.guid, dataset.written):

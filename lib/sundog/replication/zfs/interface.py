@@ -108,6 +108,9 @@ class Zfs(Protocol):
         only what has reached the disk, whereas a snapshot's is exact.
         """
 
+    def find_unlisted_clones(self, dataset: str) -> dict[str, tuple[str, ...]]:
+        """Return the clones in the dataset's pool by their origins, or nothing where `read_tree` lists them."""
+
     def has_changes(self, dataset: Dataset) -> bool:
         """Tell whether a dataset with a snapshot and a nonzero `written` may really differ from its latest snapshot.
 

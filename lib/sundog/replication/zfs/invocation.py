@@ -7,6 +7,7 @@ from typing import Optional, Sequence
 
 from sundog.replication.zfs.interface import IsCancelled, ZfsError, ZfsFailure
 from sundog.solaris.storage.zfs import ZFS
+from sundog.solaris.storage.zpool import ZPOOL
 from sundog.system.process import FOREVER
 from sundog.system.run import CommandNotRun, CommandResult, run, spawn, start_command
 
@@ -83,8 +84,22 @@ def call_zfs(action: str, name: str, *arguments: str, harmless: Sequence[str] = 
         raise ZfsError(ZfsFailure.OTHER, action, name, error.what) from error
 
 
+def read_altroot(pool: str) -> str:
+    """Return what zfs prints before the pool's mount points; usually nothing."""
+    try:
+        result = run([ZPOOL, "list", "-H", "-o", "altroot", pool], timeout_s=TIMEOUT_S)
+    except CommandNotRun as error:
+        raise ZfsError(ZfsFailure.OTHER, "read", pool, error.what) from error
+    altroot = check_result(result, "read", pool).removesuffix("\n")
+    return "" if altroot in ("-", "/") else altroot
+
+
 def call_zfs_for_each(action: str, names: Sequence[str], *arguments: str, harmless: Sequence[str] = ()) -> None:
-    """Run zfs once for each name, which follows the arguments. Several commands run at a time."""
+    """Run zfs once for each name, which follows the arguments. Several commands run at a time.
+
+    A name that is busy or has dependents fails the call only at the end, or it would keep all later names for ever.
+    """
+    obstacle = None
     for first in range(0, len(names), CONCURRENT_COMMANDS):
         batch = names[first : first + CONCURRENT_COMMANDS]
         waits = []
@@ -96,7 +111,14 @@ def call_zfs_for_each(action: str, names: Sequence[str], *arguments: str, harmle
         finally:
             results = [wait() for wait in waits]
         for name, result in zip(batch, results):
-            check_result(result, action, name, harmless)
+            try:
+                check_result(result, action, name, harmless)
+            except ZfsError as error:
+                if error.failure not in (ZfsFailure.BUSY, ZfsFailure.HAS_DEPENDENTS):
+                    raise
+                obstacle = obstacle or error
+    if obstacle is not None:
+        raise obstacle
 
 
 def call_zfs_with_stream(

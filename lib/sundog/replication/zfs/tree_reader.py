@@ -9,7 +9,7 @@ from sundog.replication.store import is_of_drill
 from sundog.replication.zfs import resume_tokens
 from sundog.replication.zfs.dialect import ZfsDialect
 from sundog.replication.zfs.interface import ZfsError, ZfsFailure
-from sundog.replication.zfs.invocation import call_zfs
+from sundog.replication.zfs.invocation import call_zfs, read_altroot
 
 DATASET_TYPES = ("filesystem", "volume")
 #: Properties that cannot be inherited stay local once they are set. With these values they count as not set.
@@ -57,6 +57,8 @@ class TreeReader:
         #: On Solaris: the GUID of the snapshot that this process last began to receive into each dataset.
         self.arriving_guids: dict[str, int] = {}
         self._confirmed_keys: dict[str, list[PropertyKey]] = {}
+        #: By tree: its mount points as printed, and the pool's alternate root, which cannot change while they stay.
+        self._altroots: dict[str, tuple[dict[str, str], str]] = {}
         self._listed_names: dict[str, set[str]] = {}
 
     def read(self, root: str) -> Tree:
@@ -172,7 +174,20 @@ class TreeReader:
             if prop == "volsize" and _exceeds(properties[name].get("refreservation", ""), value):
                 # A volume also reserves room for its metadata. illumos accepts such a size only as "auto".
                 properties[name]["refreservation"] = "auto"
+        self._remove_altroot(root, properties)
         return properties
+
+    def _remove_altroot(self, root: str, properties: dict[str, dict[str, str]]) -> None:
+        """After `zpool import -R`, zfs prints mount points with a prefix, which must not reach the other nodes."""
+        places = {name: own["mountpoint"] for name, own in properties.items() if own.get("mountpoint", "")[:1] == "/"}
+        if not places:
+            return
+        known_places, altroot = self._altroots.get(root, ({}, ""))
+        if places != known_places:
+            altroot = read_altroot(root.partition("/")[0])
+            self._altroots[root] = places, altroot
+        for name, place in places.items():
+            properties[name]["mountpoint"] = place.removeprefix(altroot) or "/"
 
 
 def _list_lasting_names(states: dict[str, dict[str, str]]) -> set[str]:

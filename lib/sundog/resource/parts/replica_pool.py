@@ -78,6 +78,9 @@ def pool_problems(host: Host, dataset: ReplicatedDataset) -> Iterator[Problem]:
     if health not in zpool.WORKING_STATES:
         yield Problem(f"pool {pool} is {health} on this host", f"zpool status {pool}")
         return
+    for option in zpool.import_options(host.run, pool):
+        # The replication service imports the pool again.
+        yield Problem(f"pool {pool} is imported with {option} on this host", f"zpool export {pool}")
     yield from damage_problems(host.run, dataset)
     parent = dataset.rpartition("/")[0]
     if parent != pool and not zfs.has_dataset(host.run, parent):
