@@ -70,6 +70,8 @@ class Stream(NamedTuple):
     created: int
     is_volume: bool
     is_raw: bool
+    properties: dict  # on Solaris, `send -w crypto` implies -p
+    key: Optional[str]  # the content of the key file that they name
 
 
 def require(condition, failure, name):
@@ -85,6 +87,8 @@ class MemoryPool:
         self.txg = random.randrange(1, 1000)
         self.clock = 1_000_000
         self.is_full = False
+        self.version = 50  # on Solaris
+        self.key_files = {}  # the contents of the host's key files, by path
         self.unsupported = set()  # the names and values of properties for which this pool lacks a feature
 
     def dataset(self, name):
@@ -293,10 +297,23 @@ class MemoryPool:
         base = self.locate(base_name)[1] if base_name else None
         earlier = [dataset.origin, *dataset.snapshots[: dataset.snapshots.index(snapshot)]]
         require(base is None or base in earlier, ZfsFailure.WRONG_BASE, name)
-        return Stream(snapshot.guid, base and base.guid, snapshot.content, snapshot.created, dataset.is_volume, is_raw)
+        properties = dict(dataset.properties) if self.is_solaris and is_raw else {}
+        properties.pop("keylocation", None)  # Solaris has `keysource` instead
+        header = snapshot.guid, base and base.guid, snapshot.content, snapshot.created, dataset.is_volume, is_raw
+        return Stream(*header, properties, self._read_key(properties))
 
-    def receive(self, step, stream, is_cut=False):
+    @property
+    def is_solaris(self):
+        return self.platform.stream_format == "solaris"
+
+    def _read_key(self, properties):
+        return self.key_files.get(properties.get("keysource", "").partition("file://")[2])
+
+    def receive(self, step, stream, is_cut=False, excluded=()):
         """Receive without -F. As in ZFS, snapshots after the base are no obstacle if nothing has changed since."""
+        if self.is_solaris and stream.is_raw:
+            require(self.version >= 50, ZfsFailure.OTHER, step.dataset)
+            require(self._read_key(stream.properties) == stream.key, ZfsFailure.OTHER, step.dataset)
         label = step.snapshot.partition("@")[2]
         token = f"{stream.base_guid}-{stream.guid}"
         dataset = self.datasets.get(step.dataset)
@@ -313,6 +330,8 @@ class MemoryPool:
             require(base, ZfsFailure.WRONG_BASE, step.dataset)
             require(dataset.content == base.content, ZfsFailure.MODIFIED, step.dataset)
             require(stream.is_raw == (dataset.key_root is not None), ZfsFailure.KEY, step.dataset)
+        for key in sorted(stream.properties.keys() - set(excluded)):
+            dataset.properties.setdefault(key, stream.properties[key])  # a local value hides a received one
         has_room = not self.is_full and not 0 < int(dataset.properties.get("quota", 0)) < stream.content.size
         if (is_cut or not has_room) and self.platform.can_resume:
             dataset.partial = model.PartialReceive(token, stream.guid)

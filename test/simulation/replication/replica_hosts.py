@@ -13,6 +13,7 @@ from sundog.replication.execution import plan_around_clones
 from sundog.replication.manifest_codec import decode_manifest, encode_manifest
 from sundog.replication.model import DestroySnapshots, ReceiveSnapshot, TakeSnapshot, store_name
 from sundog.replication.planning import anchor, copies, removal, retention, source, standby, takeover
+from sundog.replication.zfs import solaris_encryption
 from sundog.replication.zfs.interface import ZfsError, ZfsFailure
 
 ROOT = "tank/shop"
@@ -152,7 +153,13 @@ class ReplicaHosts:
         if step.base_guid is None and (origin is not None or stream.content.family in self.excused):
             self.unrelated.add(stream.content.family)
         is_cut, host.cuts_stream = host.cuts_stream, False
-        host.pool.receive(step, stream, is_cut)
+        excluded = ()
+        if host.pool.is_solaris and stream.is_raw:  # as the adapter does
+            properties = manifest.by_guid[step.guid][0].properties
+            has_file = host.pool.key_files.__contains__
+            solaris_encryption.check_receiver(step.snapshot, properties, host.pool.version, has_file)
+            excluded = solaris_encryption.exclusion_options(properties)[1::2]
+        host.pool.receive(step, stream, is_cut, excluded)
 
     def restart_service(self):
         """The source forgets all that it knew about the standbys."""

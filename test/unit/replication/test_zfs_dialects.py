@@ -30,6 +30,12 @@ esac
 """
 
 
+def set_pool_version(directory, version):
+    script = directory / "zpool"
+    script.write_text(f"#!/bin/sh\necho NAME PROPERTY VALUE SOURCE; echo tank version {version} local\n")
+    script.chmod(0o755)
+
+
 @pytest.fixture
 def solaris(tmp_path, monkeypatch):
     """Return an adapter for Solaris, and a function that returns the commands that it has run."""
@@ -37,6 +43,8 @@ def solaris(tmp_path, monkeypatch):
     script.write_text(SOLARIS_ZFS)
     script.chmod(0o755)
     monkeypatch.setattr(invocation, "ZFS", str(script))
+    monkeypatch.setattr(zpool, "ZPOOL", str(script.with_name("zpool")))
+    set_pool_version(tmp_path, 50)
     adapter = CommandZfs(dialect.parse_solaris_usage(SOLARIS_USAGE))
     return adapter, lambda: (tmp_path / "zfs.log").read_text().splitlines()
 
@@ -76,7 +84,7 @@ def test_solaris_gets_one_operand_for_each_command_and_sends_encrypted_data_as_s
 
 def test_solaris_receives_an_encrypted_dataset_without_its_mounts_shares_and_quotas(solaris):
     zfs, commands = solaris
-    properties = {"keysource": "raw,file:///key", "quota": "9", "readonly": "off", "share.nfs": "on", "copies": "2"}
+    properties = {"keysource": "raw,prompt", "quota": "9", "readonly": "off", "share.nfs": "on", "copies": "2"}
     with open(os.devnull, "rb") as nothing:
         zfs.receive("tank/shop@1", nothing.fileno(), raw_properties=properties)
     assert commands() == ["receive -u -x quota -x readonly -x share.nfs tank/shop@1"]
@@ -85,15 +93,13 @@ def test_solaris_receives_an_encrypted_dataset_without_its_mounts_shares_and_quo
 @pytest.mark.parametrize(
     ("version", "key", "remedy"), [(49, "zfs", "zpool upgrade tank"), (50, "lost", "/lost"), (50, "zfs", "same key")]
 )
-def test_solaris_names_what_an_encrypted_receive_lacks(solaris, tmp_path, monkeypatch, version, key, remedy):
-    script = tmp_path / "zpool"
-    script.write_text(f"#!/bin/sh\necho NAME PROPERTY VALUE SOURCE; echo tank version {version} local\n")
-    script.chmod(0o755)
-    monkeypatch.setattr(zpool, "ZPOOL", str(script))
+def test_solaris_names_what_an_encrypted_receive_lacks(solaris, tmp_path, version, key, remedy):
+    set_pool_version(tmp_path, version)
     properties = {"keysource": f"raw,file://{tmp_path / key}"}
     with open(os.devnull, "rb") as nothing, pytest.raises(ZfsError) as caught:
         solaris[0].receive("tank/shop@refused", nothing.fileno(), raw_properties=properties)
     assert remedy in caught.value.remedy
+    assert (tmp_path / "zfs.log").exists() == (remedy == "same key")  # the others are found before the receive
 
 
 def test_encrypted_data_is_never_sent_decrypted():

@@ -39,6 +39,7 @@ class CommandZfs:
         self._dialect = dialect
         self._reader = TreeReader(dialect)
         self._resuming_pools: set[str] = set()
+        self._pool_versions: dict[str, int] = {}
         #: By dataset: the GUID of the latest snapshot, and `written`, when it was last found to be unchanged.
         self._unchanged: dict[str, tuple[int, Optional[int]]] = {}
 
@@ -277,6 +278,8 @@ class CommandZfs:
     ) -> None:
         options = ["-u"]
         if self._dialect.is_solaris:
+            if raw_properties is not None:
+                self._check_encrypted_receive(check_name(snapshot, "@"), raw_properties)
             self._reader.arriving_guids[snapshot.partition("@")[0]] = guid
             options += solaris_encryption.exclusion_options(raw_properties or {})
         if self._can_save_partial_state(check_name(snapshot, "@")):
@@ -286,9 +289,16 @@ class CommandZfs:
             call_zfs_with_stream("receive", snapshot, ["receive", *options, snapshot], is_cancelled, stdin=fd)
         except ZfsError as error:
             if self._dialect.is_solaris and raw_properties is not None:
-                pool = snapshot.partition("/")[0]
-                error.remedy = solaris_encryption.find_remedy(error, pool, raw_properties) or error.remedy
+                self._pool_versions = {}  # the pool may have been replaced
+                error.remedy = solaris_encryption.find_remedy(error) or error.remedy
             raise
+
+    def _check_encrypted_receive(self, snapshot: str, properties: Properties) -> None:
+        pool = snapshot.partition("/")[0]
+        version = self._pool_versions.get(pool, 0)
+        if version < solaris_encryption.MIN_POOL_VERSION:
+            version = self._pool_versions[pool] = solaris_encryption.read_pool_version(pool)
+        solaris_encryption.check_receiver(snapshot, properties, version)
 
     def _can_save_partial_state(self, name: str) -> bool:
         """Return whether `receive -s` works. It needs a pool feature. Solaris saves the state without being asked."""

@@ -4,6 +4,7 @@ The rules are from "Sending and Receiving Encrypted ZFS Data" in Managing ZFS Fi
 """
 
 import os
+from typing import Callable
 
 from sundog.replication.planning.properties import TUNING_PROPERTIES, replicated_properties
 from sundog.replication.zfs.interface import Properties, ZfsError, ZfsFailure
@@ -12,7 +13,7 @@ from sundog.solaris.storage import zpool
 from sundog.system.run import run
 
 MIN_POOL_VERSION = 50
-#: Oracle does not document the messages for an old pool or a wrong key.
+#: Oracle does not document the message for a wrong key.
 _POSSIBLE_FAILURES = (ZfsFailure.KEY, ZfsFailure.UNSUPPORTED, ZfsFailure.NOT_FOUND, ZfsFailure.OTHER)
 
 
@@ -22,15 +23,33 @@ def exclusion_options(properties: Properties) -> list[str]:
     return [word for name in sorted(names) for word in ("-x", check_property(name))]
 
 
-def find_remedy(error: ZfsError, pool: str, properties: Properties) -> str:
-    """Return what this host lacks for the receive that has failed, or "" if the failure has another cause."""
+def read_pool_version(pool: str) -> int:
+    """Return 0 if the version cannot be read."""
+    rows = map(str.split, run([zpool.ZPOOL, "get", "version", pool], timeout_s=TIMEOUT_S).out.splitlines())
+    return next((int(row[2]) for row in rows if len(row) > 2 and row[1] == "version" and row[2].isdecimal()), 0)
+
+
+def check_receiver(
+    snapshot: str, properties: Properties, pool_version: int, has_file: Callable[[str], bool] = os.path.exists
+) -> None:
+    """Raise ZfsError if this host is known to lack something that the receive of `snapshot` needs."""
+    pool = snapshot.partition("/")[0]
+    path = properties.get("keysource", "").partition(",file://")[2]
+    if 0 < pool_version < MIN_POOL_VERSION:
+        failure = ZfsFailure.UNSUPPORTED
+        remedy = f"encrypted data needs pool version {MIN_POOL_VERSION}: run 'zpool upgrade {pool}' on the standby"
+    elif path and not has_file(path):
+        failure = ZfsFailure.KEY
+        remedy = f"copy the key file {path} from the source to the standby"
+    else:
+        return
+    error = ZfsError(failure, "receive", snapshot)
+    error.remedy = remedy
+    raise error
+
+
+def find_remedy(error: ZfsError) -> str:
+    """Return the advice for a receive that has failed despite `check_receiver`, or "" if the key is not the cause."""
     if error.failure not in _POSSIBLE_FAILURES:
         return ""
-    rows = map(str.split, run([zpool.ZPOOL, "get", "version", pool], timeout_s=TIMEOUT_S).out.splitlines())
-    version = next((row[2] for row in rows if len(row) > 2 and row[1] == "version"), "")
-    if version.isdecimal() and int(version) < MIN_POOL_VERSION:
-        return f"encrypted data needs pool version {MIN_POOL_VERSION}: run 'zpool upgrade {pool}' on the standby"
-    path = properties.get("keysource", "").partition(",file://")[2]
-    if path and not os.path.exists(path):
-        return f"copy the key file {path} from the source to the standby"
     return "check that the dataset's keysource gives the same key on the standby as on the source"
