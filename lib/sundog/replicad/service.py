@@ -15,8 +15,8 @@ from sundog.replicad.peer_protocol import PeerOperation, ServiceReply, ServiceRe
 from sundog.replicad.replica_worker import ActiveRole, ReplicaWorker
 from sundog.replicad.rollback_retention import advance_release
 from sundog.replicad.source_role import SourceRole
-from sundog.replication import takeover
 from sundog.replication.damage import rebuild_command
+from sundog.replication.drill_site import evict_drill
 from sundog.replication.duties import (
     Duty,
     DutyList,
@@ -208,6 +208,7 @@ class ReplicationService:
         with copy.lock:
             if stage is ReleaseStage.BEGIN:
                 copy.read()
+                evict_drill(copy.dataset)
             replicas = [duty.dataset for duty in self._context.duties.duties]
             return advance_release(self._context.zfs, copy.dataset, stage, replicas)
 
@@ -224,18 +225,17 @@ class ReplicationService:
             return source.run_task(task)
         if task.kind is TaskKind.RELEASE and duty is not None:
             raise FaultError(ReplicationFault(FaultCode.BUSY, f"{task.dataset} is still replicated for {duty.group}"))
-        if task.kind is TaskKind.RELEASE and task.stage is not ReleaseStage.AT_ONCE:
-            return (TaskOutcome(node, is_retained=self._advance_release(copy, task.stage)),)
+        if task.kind is TaskKind.RELEASE:
+            for stage in (task.stage,) if task.stage else (ReleaseStage.BEGIN, ReleaseStage.END):
+                is_retained = self._advance_release(copy, stage)
+            return (TaskOutcome(node, is_retained=is_retained),)
         # A standby's group may start at any moment, and its takeover must not meet a discard.
         guard = contextlib.nullcontext() if duty is None or is_source else copy.guard.receiving(duty.epoch)
         with copy.lock, guard:
             copy.read()
-            if task.kind is TaskKind.RELEASE:
-                takeover.release(task.dataset, self._context.zfs)
-            else:
-                command = rebuild_command(task.group, node, discards_kept=True)
-                run_job(self._context.zfs, task.dataset, lambda view: plan_discard(view, task.name, command))
-                log_line(f"{task.name} was discarded on an operator's request")
+            command = rebuild_command(task.group, node, discards_kept=True)
+            run_job(self._context.zfs, task.dataset, lambda view: plan_discard(view, task.name, command))
+            log_line(f"{task.name} was discarded on an operator's request")
             copy.read()
             if source is not None:
                 source.rounds.view = None

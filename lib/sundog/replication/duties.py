@@ -83,7 +83,6 @@ class TaskKind(str, Enum):
 class ReleaseStage(str, Enum):
     """The snapshots and the record of a removed replica are retained for a while, because a rollback needs them."""
 
-    AT_ONCE = "at-once"  # retain nothing
     BEGIN = "begin"  # return to the last complete round, and release the holds
     WATCH = "watch"  # remove what is retained if it is useless, or if the pool needs the space
     END = "end"  # remove what is retained
@@ -100,7 +99,7 @@ class ReplicaTask:
     nodes: tuple[str, ...] = ()
     name: str = ""
     kept: tuple[str, ...] = ()
-    stage: ReleaseStage = ReleaseStage.AT_ONCE
+    stage: Optional[ReleaseStage] = None  # a coordinator of 0.2.0 names none, and means BEGIN and then END
 
 
 @dataclass(frozen=True)

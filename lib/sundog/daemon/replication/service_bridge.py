@@ -24,6 +24,7 @@ from sundog.replication.duties import (
     DutyList,
     ReleaseStage,
     ReplicaTask,
+    ReplicationFault,
     ServiceReport,
     TaskKind,
     TaskResult,
@@ -46,6 +47,7 @@ class ReplicationBridge:
         self._datasets = ReplicatedDatasetsFile(path)
         self._removals = RemovalTimesFile(f"{path}.removed")
         self._recently_watched: set[str] = set()
+        self._failing_since: dict[str, int] = {}  # the removed datasets whose BEGIN has failed, as in `_removals`
         self._orders: Optional[tuple[ReplicaOrder, ...]] = None
         self._tasks: dict[ReplicaTask, "asyncio.Future[TaskResult]"] = {}
         self._task_count = 0
@@ -158,6 +160,7 @@ class ReplicationBridge:
         daemon = self._daemon
         removed = self._datasets.names - self.configured_datasets()
         self._removals.times = {name: since for name, since in self._removals.times.items() if name in removed}
+        self._failing_since = {name: since for name, since in self._failing_since.items() if name in removed}
         self._recently_watched &= removed
         releases = [task for task in self._tasks if task.kind is TaskKind.RELEASE]
         for task in releases:
@@ -177,11 +180,11 @@ class ReplicationBridge:
             result.add_done_callback(partial(self._finish_release, dataset, stage))
 
     def _release_stage(self, dataset: str) -> ReleaseStage:
-        since = self._removals.times.get(dataset)
-        if since is None:
-            return ReleaseStage.BEGIN
+        since = self._removals.times.get(dataset, self._failing_since.get(dataset))
         # A clock that was set far back must not retain the snapshots for ever.
-        return ReleaseStage.WATCH if abs(runtime.current().time() - since) < RETENTION_S else ReleaseStage.END
+        if since is not None and abs(runtime.current().time() - since) >= RETENTION_S:
+            return ReleaseStage.END
+        return ReleaseStage.WATCH if dataset in self._removals.times else ReleaseStage.BEGIN
 
     def _watch_again(self, dataset: str) -> None:
         self._recently_watched.discard(dataset)
@@ -193,18 +196,18 @@ class ReplicationBridge:
         outcomes = result.result().outcomes
         faults = [outcome.fault for outcome in outcomes if outcome.fault is not None]
         if stage is not ReleaseStage.END and (faults or any(outcome.is_retained for outcome in outcomes)):
-            self._removals.times.setdefault(dataset, int(runtime.current().time()))
+            now = int(runtime.current().time())
+            if not faults:
+                self._removals.times.setdefault(dataset, now)
+            elif stage is ReleaseStage.BEGIN and dataset not in self._failing_since:
+                self._failing_since[dataset] = now
+                self._log_failed_release(dataset, faults[0])
             self._recently_watched.add(dataset)
             self._daemon.loop.call_later(_WATCH_INTERVAL_S, self._watch_again, dataset)
             self._needs_upkeep.set()
             return
         if faults:
-            self._daemon.log(
-                "REPLICA-NOT-RELEASED",
-                "warning",
-                f"dataset {dataset} is no longer replicated, but Sundog's snapshots could not be removed from it on "
-                f"{self._daemon.name}: {faults[0].detail}",
-            )
+            self._log_failed_release(dataset, faults[0])
         else:
             self._daemon.log(
                 "REPLICA-RELEASED",
@@ -214,3 +217,11 @@ class ReplicationBridge:
             )
         self._datasets.names.discard(dataset)
         self._needs_upkeep.set()
+
+    def _log_failed_release(self, dataset: str, fault: ReplicationFault) -> None:
+        self._daemon.log(
+            "REPLICA-NOT-RELEASED",
+            "warning",
+            f"dataset {dataset} is no longer replicated, but Sundog's snapshots could not be removed from it on "
+            f"{self._daemon.name}: {fault.detail}",
+        )

@@ -74,7 +74,9 @@ def plan_retirement(view: PoolView) -> Plan:
     if steps:
         return Plan(tuple(steps))
     if record is not None:
-        if has_complete_round(inventory, record):
+        # This may run long after the removal, when the operator has begun to use the copy.
+        is_in_use = any(each.is_mounted and each.properties.get("readonly") != "on" for each in view.live.datasets[:1])
+        if has_complete_round(inventory, record) and not is_in_use:
             plan = plan_arrangement(inventory, record, is_takeover=False)
             if not plan.is_last:
                 return plan

@@ -31,6 +31,7 @@ class ScriptedService:
         self.tasks = {}
         self.may_finish = True
         self.retains = False
+        self.fault = None
         self.is_running = True
 
     async def listen(self):
@@ -55,7 +56,7 @@ class ScriptedService:
             await asyncio.sleep(0.1)
 
     def _outcome_for(self, node):
-        return duties.TaskOutcome(node, is_retained=self.retains)
+        return duties.TaskOutcome(node, self.fault, is_retained=self.retains)
 
     def _report_on(self, duty):
         now = asyncio.get_running_loop().time()
@@ -131,6 +132,23 @@ def test_a_removed_replica_is_watched_until_its_retention_ends(tmp_path, monkeyp
             await cluster.until(lambda: service.machine.smf.replication_enabled == [True, False])
             first, *between, last = (task.stage for task in service.tasks.values())
             assert (first, set(between), last) == (ReleaseStage.BEGIN, {ReleaseStage.WATCH}, ReleaseStage.END)
+
+    run_on_three_nodes(tmp_path, scene, types={"task": Task, "zfs-replica": zfs_replica.Params})
+
+
+def test_a_failed_release_is_logged_once_and_tried_until_the_retention_ends(tmp_path, monkeypatch):
+    monkeypatch.setattr(service_bridge, "_WATCH_INTERVAL_S", 0.1)
+
+    async def scene(cluster):
+        async with replicated_group(cluster) as services:
+            service = services["n2"]
+            service.fault = duties.ReplicationFault(duties.FaultCode.BUSY, "dataset is busy")
+            assert (await cluster["n1"].ask(op="apply", source=cluster.text(), stop=True))["ok"]
+            await cluster.until(lambda: len(service.tasks) > 2)
+            assert {task.stage for task in service.tasks.values()} == {ReleaseStage.BEGIN}
+            assert service.machine.codes().count("REPLICA-NOT-RELEASED") == 1
+            monkeypatch.setattr(service_bridge, "RETENTION_S", 0)
+            await cluster.until(lambda: service.machine.smf.replication_enabled == [True, False])
 
     run_on_three_nodes(tmp_path, scene, types={"task": Task, "zfs-replica": zfs_replica.Params})
 
