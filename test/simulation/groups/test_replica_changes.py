@@ -6,6 +6,9 @@ import pytest
 
 from simulation.groups.test_replica_recovery import offline_with_final
 from simulation.groups.test_replicas import DATASET, await_online, losses, record
+from simulation.hardware.replication import Copy
+from sundog.core.messages.requests import PauseReplica
+from sundog.core.replica.local_replica import LocalReplica
 
 
 def notice_change(world):
@@ -28,13 +31,54 @@ def test_the_earlier_final_round_counts_if_the_source_cannot_repeat_it(fault):
     assert not losses(await_online(world, "n2"))
 
 
-def test_an_offline_change_is_sent_once():
+def test_the_earlier_final_round_counts_if_the_source_never_begins_another(monkeypatch):
     world = offline_with_final().run(3)
-    first = record(world).final["n2"]
+    follow = LocalReplica.follow
+
+    def follow_with_hung_probe(self, now, ledger, nodes, state, *rest):
+        follow(self, now, ledger, nodes, "unknown" if self._node == "n1" else state, *rest)
+
+    monkeypatch.setattr(LocalReplica, "follow", follow_with_hung_probe)
+    world.ask("online", "db", "n2")
+    assert not losses(await_online(world, "n2"))
+
+
+def standby_round(world):
+    return world.replication.copy("n2", DATASET).report().round
+
+
+def test_an_offline_change_stays_on_the_source_until_a_start_is_requested():
+    world = offline_with_final().run(3)
+    first = standby_round(world)
     notice_change(world)
-    assert record(world.run(4)).final["n2"] != first
+    world.run(5).power_off("n1").run(5).boot("n1").run(20)
+    assert (standby_round(world), record(world).final) == (first, {})
+    assert world.await_reply(world.ask("online", "db", "n2")).ok
+    assert record(await_online(world, "n2", within_s=5)).base not in (0, first)
+
+
+def test_an_offline_change_is_sent_once_after_a_sync():
+    world = offline_with_final().run(3)
+    first = standby_round(world)
+    notice_change(world)
+    service = world.run(3).replication.services["n1"]
+    service._take_round(service.senders["db"], ["n2"], "")
+    assert record(world.run(4)).final["n2"] == standby_round(world) != first
     version = world.invariants.latest.version
-    assert world.run(10).invariants.latest.version == version
+    assert world.run(10).invariants.latest.version == version and not record(world).outdated
+
+
+@pytest.mark.parametrize("is_noticed", [False, True])
+def test_a_pause_keeps_an_offline_change_from_the_standby_that_starts(is_noticed):
+    world = offline_with_final().run(3)
+    first = standby_round(world)
+    assert world.await_reply(world.submit(PauseReplica("db", True))).ok
+    if is_noticed:
+        notice_change(world)
+    assert world.await_reply(world.run(3).ask("online", "db", "n2")).ok != is_noticed
+    if is_noticed:
+        world.replication.accept_loss("db", "n2")
+    assert standby_round(await_online(world, "n2")) == first
 
 
 def test_a_standby_that_lacks_an_offline_change_does_not_start():
@@ -56,6 +100,23 @@ def test_a_removed_group_starts_after_a_rollback_while_its_standby_is_down():
     assert record(apply(world, replace(cluster, groups={}))) is None
     apply(world, cluster).ask("online", "db", at="n1")
     assert not losses(await_online(world, "n1")) and world.entry("db").removed_replica is None
+
+
+@pytest.mark.parametrize("change", ["none", "rewound source", "replaced standby"])
+def test_a_rollback_compares_the_former_source_with_the_standbys_that_are_up(change):
+    world = offline_with_final()
+    cluster = world.cluster
+    apply(world, replace(cluster, groups={}))
+    source = world.replication.copy("n1", DATASET)
+    if change == "rewound source":
+        source.round = replace(source.round, history=source.round.history[1:])
+        source.timelines = ((source.timelines[0][0], source.round.history[0]),)
+    elif change == "replaced standby":
+        world.replication.put_copy("n2", DATASET, Copy({}))
+    world.replication.hung.add("n2")  # it reports last
+    apply(world, cluster).ask("online", "db", at="n1")
+    world.run(2).replication.hung.clear()
+    assert world.run(5).online("db") == ("n1" if change == "none" else None)
 
 
 def test_a_forced_quorum_forgets_the_source_of_a_removed_replica():

@@ -16,10 +16,12 @@ from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger
 from sundog.core.ledger.replicas import RemovedReplica, ReplicaRecord
 from sundog.core.messages.effects import JournalMessage
 from sundog.core.messages.replicas import FOREIGN, INCOMPLETE, MISSING, LocalCopy, ReplicaBeat
-from sundog.core.replica import data_placement
+from sundog.core.replica import data_placement, final_round
 
 #: This bounds the ledger's size. Beyond it, a rollback finds the source by a comparison of the copies.
 _MAX_REMOVED_REPLICAS = 16
+#: A source must begin a repeated final round within this many timeouts. From then on it limits the wait itself.
+_REPEAT_TIMEOUTS = 5
 
 
 def update_records(view: LeaderView, draft: PlanDraft) -> None:
@@ -40,13 +42,15 @@ def repeat_final_rounds(view: LeaderView, draft: PlanDraft, before: Ledger) -> N
     """Ask for another final round of each offline group whose start has just been requested.
 
     An operator may have changed the dataset a moment ago, or in a way that the source cannot see. If the round fails,
-    the earlier one still counts, unless the source reports it as outdated.
+    the earlier one still counts, unless the source reports it as outdated. A pause keeps the change on the source.
     """
     if draft.ledger.format < formats.FOURTH or draft.ledger.groups is before.groups:
         return
     for name, entry in draft.ledger.groups.items():
         record = entry.replica
-        if record is None or not record.final or record.accepted or (entry.state, entry.wanted) != (OFFLINE, ONLINE):
+        if record is None or record.accepted or record.paused or (entry.state, entry.wanted) != (OFFLINE, ONLINE):
+            continue
+        if not record.final and not record.outdated:
             continue
         old = before.groups.get(name, entry)
         is_requested = old.state == OFFLINE and (old.wanted != ONLINE or entry.target not in (None, old.target))
@@ -160,6 +164,10 @@ def _choose_source(view: LeaderView, draft: PlanDraft, name: str) -> None:
     if group is None or view.cluster.digest != draft.ledger.config_digest:
         return
     copies = reported_copies(view, draft.ledger, name)
+    if any(
+        member.joined and node in group.nodes and node not in copies for node, member in draft.ledger.members.items()
+    ):
+        return
     source = data_placement.find_source(group, entry, copies)
     if source is not None:
         copy = copies[source]
@@ -180,20 +188,21 @@ def _record_final_round(view: LeaderView, draft: PlanDraft, name: str) -> None:
         return
     beat = member_beat(view, draft.ledger, record.source, name)
     if beat is None or beat.repeats != record.repeats:
+        if record.repeats and not record.is_final_over:
+            waited_s = view.evidence.age_s(view.now, ("final round", name, entry.epoch, record.repeats))
+            if waited_s >= _REPEAT_TIMEOUTS * view.cluster.timing.timeout_s:
+                _end_final_round(draft, name, record, final_round.TIMED_OUT)
         return
-    outdated = record.final.keys() & beat.outdated
-    if outdated:
-        following = tuple(sorted({*record.following, *outdated}))
-        for node in outdated:
-            record = record.without_standby(node)
-        record = replace(record, following=following)
-        if beat.is_final_over:
-            put_record(draft, name, record.with_repeated_final())
-            return
+    for node in sorted(record.final.keys() & beat.outdated):
+        record = record.with_outdated_standby(node)
+        if record.is_final_over:
+            text = f"group {name} cannot fail over to {node}: {record.dataset} has changed since the final round"
+            draft.effects.append(JournalMessage("REPLICA-BEHIND", "warning", text, name, node))
     if beat.is_unused:
         record = record.after_unused_start()
     if beat.final:
         record = replace(record, final={**record.final, **beat.final}, is_original=False, fallback=())
+        record = replace(record, outdated=tuple(node for node in record.outdated if node not in beat.final))
     if beat.is_final_over and not record.is_final_over:
         _end_final_round(draft, name, record, beat.final_fault)
     else:

@@ -49,6 +49,8 @@ class ReplicaRecord:
     fallback: tuple[str, ...] = ()
     # While the group is offline: how often the leader has asked for the final round to be repeated.
     repeats: int = field(default=0, metadata=formats.IN_FOURTH)
+    # While the group is offline: the standbys whose final round lacks a later change on the source.
+    outdated: tuple[str, ...] = field(default=(), metadata=formats.IN_FOURTH)
     # While `source` is unknown: the source at the time when the dataset was removed from the configuration.
     former_source: str = field(default="", metadata=formats.IN_FOURTH)
 
@@ -64,6 +66,7 @@ class ReplicaRecord:
             following=_without(self.following, node),
             carried=_without(self.carried, node),
             fallback=_without(self.fallback, node),
+            outdated=_without(self.outdated, node),
             final={name: guid for name, guid in self.final.items() if name != node},
         )
 
@@ -89,6 +92,7 @@ class ReplicaRecord:
             accepted="",
             fallback=able,
             repeats=0,
+            outdated=(),
             former_source="",
         )
 
@@ -103,6 +107,14 @@ class ReplicaRecord:
             final={**{node: 0 for node in self.fallback if node in self.carried}, **self.final},
             is_final_over=True,
             fallback=(),
+        )
+
+    def with_outdated_standby(self, node: str) -> "ReplicaRecord":
+        """Return the record in which a start on the node needs another final round, or consent."""
+        return replace(
+            self.without_standby(node),
+            following=tuple(sorted({*self.following, node})),
+            outdated=tuple(sorted({*self.outdated, node})),
         )
 
     def with_repeated_final(self) -> "ReplicaRecord":

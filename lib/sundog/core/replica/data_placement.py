@@ -56,11 +56,19 @@ def find_source(group: Group, entry: GroupEntry, copies: Copies) -> Optional[str
     if entry.replica is None or entry.replica.basis == SOURCE_GONE:
         return None
     former = entry.replica.former_source
-    if former in copies and copies[former].was_source:
+    if _is_still_newest(former, copies):
         return former
     if entry.owner and entry.owner not in group.nodes:
         return None
     return copy_comparison.newest_copy(group.nodes, copies)
+
+
+def _is_still_newest(source: str, copies: Copies) -> bool:
+    """Return whether a removed replica's source comes after all other data. An operator may have changed any copy."""
+    if source not in copies or not copies[source].was_source:
+        return False
+    others = (copies[node] for node in copy_comparison.nodes_with_data(copies) if node != source)
+    return all(copy_order.is_newer(copies[source], other) for other in others)
 
 
 def awaits_reports(group: Group, entry: GroupEntry, node: str, copies: Copies, down: Container[str]) -> bool:
@@ -95,6 +103,8 @@ def data_objection(
         return None if node in record.following else _describe_lagging(group.name, record)
     if awaits_final(entry, node):
         return None if node in record.following else f"it waits for the final round from {record.source}"
+    if node in _reached_by_start(entry, copies):
+        return None
     if node in record.in_step and not is_source_able:
         return None
     if not record.source and not record.final and not record.in_step:
@@ -104,6 +114,14 @@ def data_objection(
             return None  # `awaits_source` holds the start back
         return _describe_unknown_source(group, entry, record, node, copies)
     return _describe_stale(group.name, record, node, copies.get(node))
+
+
+def _reached_by_start(entry: GroupEntry, up: Container[str]) -> list[str]:
+    """Return the outdated standbys that can get another final round when the group's start is requested."""
+    record = entry.replica
+    if record is None or record.paused or entry.wanted != OFFLINE or record.source not in up:
+        return []
+    return [node for node in record.outdated if node in up]
 
 
 def failover_objection(entry: GroupEntry, node: str) -> Optional[str]:
@@ -141,6 +159,8 @@ def with_forecast_record(group: Group, entry: GroupEntry, nodes: Sequence[str]) 
     elif entry.state == OFFLINE and record.source and not record.is_final_over:
         reached = [node for node in record.following if node in nodes]
         record = replace(record, final={**record.final, **dict.fromkeys(reached, 0)}, is_final_over=True)
+    elif record.outdated:
+        record = replace(record, final={**record.final, **dict.fromkeys(_reached_by_start(entry, nodes), 0)})
     return entry if record is entry.replica else replace(entry, replica=record)
 
 

@@ -30,17 +30,23 @@ class FinalRound:
         self._attempts = 0
         self._pause_s = pause_s
         self._retry_at = now
+        self._ended_at: dict[str, float] = {}  # the last attempt for each standby
 
     def record_outcome(self, now: float, outcome: Optional[FinalOutcome]) -> None:
         """Take the result of the attempt in progress. An attempt that has timed out goes on, and may still succeed."""
         if self.token and outcome is not None and outcome.token == self.token:
             self.delivered = {**self.delivered, **dict.fromkeys(outcome.nodes, outcome.round)}
             self.token = ""
+            self._ended_at.update(dict.fromkeys(self.nodes, now))
             self._retry_at = now + self._pause_s
             self._pause_s = min(2 * self._pause_s, _LONGEST_PAUSE_S)
             self.end(outcome.fault)
         elif now >= self._give_up_at:
             self.end(TIMED_OUT)
+
+    def is_superseded(self, node: str, taken_at: Optional[float]) -> bool:
+        """Return whether the standby has a round that no attempt has asked for, as after `sundog replica sync`."""
+        return taken_at is not None and taken_at > self._ended_at.get(node, self.began_at)
 
     def end(self, fault: str = "") -> None:
         if not self.is_over:

@@ -57,7 +57,6 @@ class LocalReplica:
         self._status: Optional[ReplicaStatus] = None
         self._peaks: dict[str, float] = {}  # as StandbyLag.peak_s, by standby
         self._is_active = True
-        self._format = formats.THIRD
         self._idle_at: Optional[float] = None  # when the group was last known not to be active here
         self._term = ""  # names the ledger's generation and the group's epoch
         self._was_online = False  # on this node, in this term
@@ -191,13 +190,7 @@ class LocalReplica:
             if status is not None and status.copy.state != replicas.UNKNOWN:
                 self._end_without_takeover(final, status.copy, is_fresh)
             return
-        is_repeating = record.repeats and not record.is_final_over and not final.is_over
-        served = set() if is_repeating else {*record.final, *final.delivered}
-        lacking = [
-            node
-            for node in self._peers
-            if node in ledger.members and ledger.members[node].joined and node not in served
-        ]
+        lacking = [node for node in self._list_due(final) if node in ledger.members and ledger.members[node].joined]
         if not final.is_over:
             # The start waits for the first attempt, so that leaves out the standbys that could only delay it.
             awaited = [node for node in lacking if node == self._entry.target]
@@ -205,6 +198,22 @@ class LocalReplica:
         elif self._entry.state != OFFLINE or not record.is_final_over or self._entry.target in record.final:
             return  # the leader is about to start the group
         final.send_to(now, lacking)
+
+    def _list_due(self, final: FinalRound) -> Sequence[str]:
+        """Return the standbys to send a final round to.
+
+        A change to a stopped group's data may be a mistake, and the standbys then have the only good copies. So it is
+        sent only for a requested start, or to a standby that an operator has synchronised.
+        """
+        record = self._record
+        if record.repeats and not record.is_final_over and not final.is_over:
+            return self._peers
+        served = self._peers if record.outdated or final.outdated else (*record.final, *final.delivered)
+        return [
+            node
+            for node in self._peers
+            if node not in served or final.is_superseded(node, self._acknowledged(node).taken_at)
+        ]
 
     def _list_outdated(self) -> list[str]:
         """Return the standbys that lack a change since their final round. A replaced dataset is no such change."""
