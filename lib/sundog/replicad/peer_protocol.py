@@ -14,7 +14,7 @@ from typing import Optional
 from sundog.json_types import Plain
 from sundog.records import dataclass
 from sundog.replicad.faults import FaultError, classify_error
-from sundog.replication.duties import Duty, DutyList, ReplicationFault, decode_message, encode_message
+from sundog.replication.duties import Duty, DutyList, ReplicationFault, TimelineEnd, decode_message, encode_message
 from sundog.replication.transport.channel import ChannelBroken, PeerChannel
 from sundog.replication.zfs.interface import ZfsError
 
@@ -65,6 +65,7 @@ class ServiceReply:
     round: int = 0  # INVENTORY: the standby's last complete round
     needed: tuple[int, ...] = ()  # INVENTORY: the GUIDs that the standby would go on from
     differences: tuple[str, ...] = ()  # VERIFY
+    position: Optional[TimelineEnd] = None  # INVENTORY: of `round`
 
 
 def address_replica(duties: DutyList, duty: Duty, standby: str) -> ReplicaAddressing:

@@ -13,11 +13,13 @@ from sundog.failfast.server import now
 from sundog.replicad.context import DatasetCopy, ServiceContext
 from sundog.replicad.faults import EXPECTED_ERRORS, FaultError, SourceFull, log_line
 from sundog.replicad.offline_changes import OfflineChanges
+from sundog.replicad.peer_protocol import ServiceReply
 from sundog.replication.duties import Duty, FaultCode, ReplicationFault
 from sundog.replication.execution import new_token, run_cleanup, run_step
 from sundog.replication.local_pool import may_have_data_errors, pool_of
-from sundog.replication.model import Dataset, Manifest, PlanStep, PoolView
-from sundog.replication.planning.anchor import is_rolled_back
+from sundog.replication.model import BranchPoint, Dataset, Manifest, PlanStep, PoolView
+from sundog.replication.planning.anchor import is_rolled_back, write_anchor
+from sundog.replication.planning.history import is_rewound
 from sundog.replication.planning.names import round_snapshot_name
 from sundog.replication.planning.retention import SnapshotNeeds, is_short_of_space
 from sundog.replication.planning.source import (
@@ -56,6 +58,7 @@ class SourceRounds:
         self._reserve = SpaceReserve(context.zfs, copy.dataset)
         self.view: Optional[PoolView] = None  # None if it must be read again
         self._needs: Optional[SnapshotNeeds] = None
+        self._standby_rounds: dict[str, BranchPoint] = {}  # the last complete round of each
         self._included_changes = 0  # in the latest final round
         self._token = 0  # of the latest round
         self._taken_at: Optional[float] = None
@@ -63,9 +66,12 @@ class SourceRounds:
         self._is_pruned = False
         self.read_at = float("-inf")
 
-    def note_inventory(self, standby: str, needed: Collection[int]) -> None:
+    def note_inventory(self, standby: str, inventory: ServiceReply) -> None:
         with self._copy.lock:
-            self._read()[1].note_report(standby, needed)
+            position = inventory.position
+            if position is not None:
+                self._standby_rounds[standby] = BranchPoint(inventory.round, position.timeline, position.txg)
+            self._read()[1].note_report(standby, inventory.needed)
 
     def offer_round(self, standby: str, not_before: float) -> OfferedRound:
         """Return a round whose snapshot is no older than `not_before`, or the final round if the group has stopped."""
@@ -95,6 +101,7 @@ class SourceRounds:
         with self._copy.lock:
             assert self._needs is not None
             self._needs.note_acknowledgement(standby, manifest)
+            self._standby_rounds[standby] = BranchPoint(*manifest.round[:3])
 
     def note_drop(self, standby: str) -> None:
         """Keep the old base out of the full copy, which would otherwise need room for both states."""
@@ -219,7 +226,7 @@ class SourceRounds:
     def _read(self) -> tuple[PoolView, SnapshotNeeds]:
         if self._stopped.is_set():
             raise TransferCancelled
-        view = self._follow_rollback(self._copy.read())
+        view = self._follow_rollback(self._mark_rewind(self._copy.read()))
         self._note(view)
         if not self.duty.active:
             self.offline_changes.note_reading(view)
@@ -227,6 +234,16 @@ class SourceRounds:
             self._copy.removed_standbys.follow([peer.node for peer in self.duty.peers], view)
             self._needs = SnapshotNeeds(view, [peer.node for peer in self.duty.peers])
         return view, self._needs
+
+    def _mark_rewind(self, view: PoolView) -> PoolView:
+        """Anchor a rewound pool to a round that it has lost. From then on it is treated as rolled back."""
+        for standby, sent in self._standby_rounds.items():
+            if is_rewound(view, sent):
+                self.view = self._taken_at = None
+                self._run_with_reserve(write_anchor(view, sent.guid))
+                log_line(f"{self._copy.dataset} is older than the round that it has sent to {standby}")
+                return self._copy.read()
+        return view
 
     def _follow_rollback(self, view: PoolView) -> PoolView:
         """Go on after a user has rolled back a tree that is in use, and so is being served already."""

@@ -97,7 +97,9 @@ class StandbyRole:
         request = job.request
         if request.operation is PeerOperation.INVENTORY:
             needed = needed_snapshots(self._copy.read())
-            job.finish(ServiceReply(round=self._copy.report.round, needed=tuple(needed)))
+            report = self._copy.report
+            position = report.history[0] if report.history else None
+            job.finish(ServiceReply(round=report.round, needed=tuple(needed), position=position))
         elif request.operation is PeerOperation.VERIFY:
             view = self._copy.read()
             with self._copy.guard.receiving(self._duty.epoch):

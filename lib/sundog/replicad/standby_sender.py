@@ -161,7 +161,7 @@ class StandbySender:
         self._has_inventory = False
         try:
             self._rounds.require_good_copy()
-            self._rounds.note_inventory(self.node, self._call(PeerOperation.INVENTORY).needed)
+            self._rounds.note_inventory(self.node, self._call(PeerOperation.INVENTORY))
             self._call(PeerOperation.DROP, self._offer(now()).manifest, kept)
         except EXPECTED_ERRORS as error:
             return TaskOutcome(self.node, classify_error(error, self._context.duties.node, self.node))
@@ -187,7 +187,8 @@ class StandbySender:
         duty = self._rounds.duty
         if duty.final is not None:
             token, outcome = self.final
-            if token and outcome.fault is None and self.node not in duty.final.nodes:
+            may_have_final = self._acknowledged is None or self._acknowledged.final_token
+            if may_have_final and self.node not in duty.final.nodes:
                 return _NEVER  # the standby must stay at the final round that the ledger names
             if token != duty.final.token:
                 return -_NEVER
@@ -221,7 +222,7 @@ class StandbySender:
 
     def _transfer(self, not_before: float) -> OfferedRound:
         if not self._has_inventory:
-            self._rounds.note_inventory(self.node, self._call(PeerOperation.INVENTORY).needed)
+            self._rounds.note_inventory(self.node, self._call(PeerOperation.INVENTORY))
             self._has_inventory = True
             self._first_contact_by = -_NEVER
         offered = self._offer(not_before)

@@ -1,10 +1,15 @@
 """The real service and real ZFS, when an operator changes a stopped group's data, or removes and restores a replica."""
 
 import os
+import signal
+
+import pytest
 
 from lab.replication.test_troubles import SMALL, begin
 from sundog.replicad import rollback_retention
-from sundog.replication.duties import ReleaseStage, TaskKind
+from sundog.replication.duties import CopyState, ReleaseStage, TaskKind
+from sundog.replication.execution import read_view
+from sundog.replication.planning.anchor import ANCHOR_PROPERTY, read_anchor
 from sundog.replication.zfs.interface import DatasetSpace
 
 
@@ -24,6 +29,37 @@ def test_a_rollback_of_a_child_after_the_final_round_is_noticed_and_sent(replica
     assert not replica.progress().is_outdated
     replica.take_over(replica.standby, required_round=final.round)
     assert os.listdir(replica.path("/db")) == ["first"]
+
+
+@pytest.mark.parametrize("has_restarted", [False, True])
+def test_a_rewound_pool_does_not_replace_the_final_round(replica, has_restarted):
+    begin(replica)
+    earlier = replica.name(f"@sundog-{0:016x}")
+    replica.source.process.send_signal(signal.SIGSTOP)
+    replica.run("snapshot", earlier)
+    replica.run("hold", "test", earlier)
+    replica.source.process.send_signal(signal.SIGCONT)
+    replica.write("", "last")
+    replica.stop()
+    final = replica.send_final_round(replica.standby.name)
+    replica.assign(final=None, paused=True)
+    replica.until(lambda: is_anchored_without_hold(replica, final.round))
+    # A rewind takes the anchor back together with the data.
+    replica.source.process.send_signal(signal.SIGSTOP)
+    replica.run("rollback", "-r", earlier)
+    (root,) = replica.zfs.read_tree(replica.name()).datasets
+    replica.run("set", f"{ANCHOR_PROPERTY}={root.guid},{root.snapshots[-1].guid}", replica.name(".sundog"))
+    replica.source.restart() if has_restarted else replica.source.process.send_signal(signal.SIGCONT)
+    replica.until(replica.report)
+    assert not replica.send_final_round(replica.standby.name).nodes
+    assert replica.report().copy.state is CopyState.FOREIGN
+    replica.take_over(replica.standby, required_round=final.round)
+    assert sorted(os.listdir(replica.path())) == ["first", "last"]
+
+
+def is_anchored_without_hold(replica, guid):
+    view = read_view(replica.zfs, replica.name())
+    return read_anchor(view).snapshot == guid and sum(each.holds for each in view.live.datasets[0].snapshots) == 1
 
 
 def is_retained(replica, node, stage):
@@ -59,6 +95,7 @@ def test_retention_ends_with_its_time_or_the_free_space_and_spares_a_copy_in_use
     replica.run("set", "readonly=off", replica.name(node=standby))
     replica.mount(replica.name(node=standby))
     replica.write_file(replica.path(node=standby) / "own")
+    assert is_retained(replica, standby, ReleaseStage.BEGIN)  # as after a failure
     assert is_retained(replica, standby, ReleaseStage.WATCH)
     assert not is_retained(replica, standby, ReleaseStage.END)
     replica.write_file(replica.path(node=standby) / "more")

@@ -29,6 +29,20 @@ def list_timelines(view: PoolView, latest: Optional[Round]) -> list[BranchPoint]
     return [] if tip is None else [BranchPoint(tip.guid, tip.timeline, tip.txg), *reversed(tip.history)]
 
 
+def is_rewound(view: PoolView, sent: BranchPoint) -> bool:
+    """Return whether a source is behind a round that it has sent, as after `zpool import -F` or a restore of its disks.
+
+    The anchor cannot show that, because it has gone back together with the data.
+    """
+    if any(each.guid == sent.guid for dataset in view.live.datasets for each in dataset.snapshots):
+        return False
+    summary = describe_copy(view)
+    if not summary.is_source:
+        return False
+    tip = list_timelines(view, summary.round)[0]
+    return tip.timeline == sent.timeline and tip.txg < sent.txg
+
+
 def read_start_mark(view: PoolView, timeline: int) -> StartMark:
     """Return the last start on this timeline, or zeros if none is recorded."""
     parts = store_properties(view).get(START_PROPERTY, "").split(",")
