@@ -98,13 +98,17 @@ def _standby_problems(replica: Replica, node: str, ledger: Ledger) -> Iterator[P
         yield _failure_problem(replica, node)
     if copy["in_step"] or copy["condition"] == "following":
         return
+    remedy = f"run 'sundog replica resume {group}'" if replica["paused"] else f"see 'sundog replica list {group}'"
+    record = ledger.groups.get(group, NEW_ENTRY).replica
+    if record is not None and record.outdated:
+        remedy = f"if the source was changed on purpose after the stop, run 'sundog replica sync {group}'"
     is_excused = replica["paused"] and (copy["lag_s"] or 0.0) < PLANNED_LAG_S
     yield Problem(
         "replica-behind",
         group,
         node,
         f"the replica of group {group} on {node} is behind: {_describe_lag(copy)}",
-        f"run 'sundog replica resume {group}'" if replica["paused"] else f"see 'sundog replica list {group}'",
+        remedy,
         group,
         planned=is_excused or maintenance.find_drain(ledger.maintenance, node) is not None,
     )

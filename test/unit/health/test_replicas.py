@@ -35,8 +35,9 @@ CASES = [
 ]
 
 
-def problems(up=("n1", "n2"), **changes):
+def problems(up=("n1", "n2"), outdated=(), **changes):
     ledger = SimpleNamespace(members={node: SimpleNamespace(joined=True) for node in up}, maintenance={})
+    ledger.groups = {"web": GroupEntry(replica=ReplicaRecord("tank/web", 5.0, outdated=outdated))}
     status = replica(**changes)
     return sort_worst_first(one for node in up for one in replica_problems.find_node_problems(node, [status], ledger))
 
@@ -81,3 +82,7 @@ def test_a_pause_is_planned_work_until_it_may_have_been_forgotten():
     assert [(one.code, one.group, one.planned) for one in replica_problems.find_pauses(evidence)] == [
         ("replica-paused", "web", True)
     ]
+
+
+def test_a_standby_that_lacks_an_offline_change_is_advised_to_sync():
+    assert "'sundog replica sync web'" in problems(outdated=("n2",), **BEHIND)[0].remedy

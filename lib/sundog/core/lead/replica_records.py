@@ -189,7 +189,7 @@ def _record_final_round(view: LeaderView, draft: PlanDraft, name: str) -> None:
     beat = member_beat(view, draft.ledger, record.source, name)
     if beat is None or beat.repeats != record.repeats:
         if record.repeats and not record.is_final_over:
-            waited_s = view.evidence.age_s(view.now, ("final round", name, entry.epoch, record.repeats))
+            waited_s = view.evidence.age_s(view.now, ("final-round", name, entry.epoch, record.repeats))
             if waited_s >= _REPEAT_TIMEOUTS * view.cluster.timing.timeout_s:
                 _end_final_round(draft, name, record, final_round.TIMED_OUT)
         return
