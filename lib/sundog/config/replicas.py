@@ -80,6 +80,13 @@ def build(group: str, spec: ParsedSection, timing: Timing) -> Optional[ReplicaSp
 
 def check(top: ParsedSection, topology: Topology, timing: Timing, report: ProblemCollector) -> None:
     replicas = [replica for group, spec in top.record("groups").records() for replica in _replicas_of(group, spec)]
+    for name, spec in top.record("groups").records():
+        if "drill" in spec and not any(replica.group == name for replica in replicas):
+            report.say(
+                spec["drill"].key,
+                f"group {name} has no resource of type zfs-replica",
+                "remove 'drill', because a drill needs a standby's copy",
+            )
     if single_mode.is_single_mode(top):
         for replica in replicas:
             report.say(

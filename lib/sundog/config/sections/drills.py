@@ -4,7 +4,6 @@ from typing import Optional
 
 from sundog.config.fields import Duration, Size
 from sundog.config.model import DrillSettings
-from sundog.config.replica_fields import ReplicatedDataset
 from sundog.config.schema_shapes import Key, ParsedSection, ProblemCollector, Scalar, Section
 from sundog.config.sections.placement import DailyWindow
 
@@ -43,13 +42,6 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
     for name, spec in top.record("groups").records():
         if "drill" not in spec:
             continue
-        datasets = [keys.value("dataset") for _, keys in spec.record("resources").records()]
-        if not any(isinstance(dataset, ReplicatedDataset) for dataset in datasets):
-            report.say(
-                spec["drill"].key,
-                f"group {name} has no resource of type zfs-replica",
-                "remove 'drill', because a drill needs a standby's copy",
-            )
         keys = spec.record("drill")
         if "window" in keys and "every" not in keys.names:
             report.say(keys["window"].key, f"the drills of group {name} have no schedule", "add 'every: 1d'")
