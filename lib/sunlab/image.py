@@ -92,6 +92,7 @@ COMMANDS.update(
             "pfexec",
             "ctrun",
             "ctstat",
+            "ppriv",
             "priocntl",
             "pkill",
         )

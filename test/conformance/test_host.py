@@ -192,6 +192,14 @@ def test_invalid_shutdown_commands_print_usage(host: Target, command: str, statu
 
 
 @both
+@row("PPRIV-NET-01", "ppriv(1); privileges(7), PRIV_NET_ACCESS; uts/common/os/policy.c")
+def test_command_without_net_access_opens_only_local_sockets(host: Target) -> None:
+    command = "ppriv -e -s A-net_access python3 -c 'import socket; socket.socket(socket.%s)'"
+    host.do(command % "AF_UNIX")
+    assert "Permission denied" in host.fails(command % "AF_INET")
+
+
+@both
 @row("PRIOCNTL-RT-01", "priocntl(1); cmd/priocntl/rtpriocntl.c")
 def test_real_time_class_accepts_a_priority_but_no_priority_limit(host: Target) -> None:
     host.do("priocntl -s -c RT -p 1 -i pid $$")

@@ -1,4 +1,4 @@
-"""Database servers that run on the clone in the global zone, where only their options isolate them."""
+"""Database servers that run on the clone in the global zone, with options that keep them to it."""
 
 import os
 import re

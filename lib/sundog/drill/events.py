@@ -24,6 +24,7 @@ class DrillReporter:
     def __init__(self, descriptor: int) -> None:
         self._descriptor = descriptor
         self.failures: list[str] = []
+        self.skip_reasons: dict[str, str] = {}  # by resource
 
     def send(self, **event: Any) -> None:
         """Write an event. A reader that has gone must not prevent the removal."""
@@ -35,6 +36,8 @@ class DrillReporter:
     def end_step(self, step: str, resource: str, outcome: str, text: str, seconds: float = 0.0) -> None:
         if outcome == FAILED:
             self.failures.append(f"{resource}: {text}")
+        elif outcome == SKIPPED:
+            self.skip_reasons.setdefault(resource, text)
         self.send(event="step", step=step, resource=resource, outcome=outcome, seconds=round(seconds, 2), text=text)
 
     def run_step(self, step: str, resource: str, action: Callable[[], str]) -> bool:

@@ -2,12 +2,13 @@
 
 import zlib
 from abc import abstractmethod
-from typing import Any, Collection
+from typing import Any, Collection, Sequence
 
 from sundog.config.application_fields import ApplicationPath
 from sundog.directories import make_directory
+from sundog.drill.network import without_network
 from sundog.drill.paths import ClonePaths
-from sundog.resource.parts.application.server import Application
+from sundog.resource.parts.application.server import Application, ServerSetup
 from sundog.resource.parts.application.shell import ServerShell
 from sundog.solaris.host import Host
 
@@ -36,6 +37,9 @@ class ClonedServer(Application):
     @property
     def title(self) -> str:
         return super().title.replace(self.paths.directory, "")
+
+    def run_in_background(self, setup: ServerSetup, argv: Sequence[str]) -> int:
+        return super().run_in_background(setup, without_network(argv))
 
     def is_run_by_service(self, name: str, words: Collection[str]) -> bool:
         """A drill never disables a service of the host."""

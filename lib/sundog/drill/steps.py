@@ -10,7 +10,9 @@ from sundog.config.model import Group, ReplicaSpec, Resource
 from sundog.drill import clones, zone_copy
 from sundog.drill.databases import ClonedMySQL, ClonedPostgreSQL
 from sundog.drill.events import FAILED, PASSED, SKIPPED, DrillReporter, NotTried
+from sundog.drill.network import without_network
 from sundog.drill.paths import ClonePaths
+from sundog.drill.survey import SERVER_TYPES, find_faults
 from sundog.drill.web_servers import ClonedApache, ClonedNginx
 from sundog.errors import SundogError
 from sundog.kinds import Condition, State
@@ -21,6 +23,7 @@ from sundog.resource import zone as zone_type
 from sundog.resource.parts import exec_shell, zone_file
 from sundog.resource.parts.application.health import check_server
 from sundog.resource.parts.application.server import Application
+from sundog.resource.parts.application.shell import ServerShell
 from sundog.resource.parts.application.start import start_server
 from sundog.resource.parts.exec_in_zone import ZoneCommands
 from sundog.scripts.shell_line import shell_line
@@ -28,6 +31,8 @@ from sundog.solaris.host import Host
 
 #: Resources with these roles run unchanged in the copy of a zone.
 ZONE_ROLES = ("database", "service", "web-server")
+#: A drill that leaves out a resource with one of these roles has not shown that the standby works.
+ESSENTIAL_ROLES = ("database", "zone")
 #: The types that can be isolated without a zone.
 CLONED_DATABASES: dict[str, Callable[..., Application]] = {"mysql": ClonedMySQL, "postgresql": ClonedPostgreSQL}
 CLONED_WEB_SERVERS: dict[str, Callable[..., Union[ClonedApache, ClonedNginx]]] = {
@@ -55,8 +60,12 @@ class DrillSteps:
     def run(self) -> None:
         reporter = self._reporter
         passed = self._try_resources() if reporter.run_step("clone", self._replica.resource, self._clone) else []
-        if reporter.failures:
-            reporter.send(event="end", outcome=FAILED, text=reporter.failures[0])
+        essential = {each.name for each in self._group.resources if _role(each) in ESSENTIAL_ROLES}.difference(passed)
+        untried = [
+            f"{name} could not be tried: {why}" for name, why in reporter.skip_reasons.items() if name in essential
+        ]
+        if reporter.failures or untried:
+            reporter.send(event="end", outcome=FAILED, text=(reporter.failures or untried)[0])
         elif passed:
             reporter.send(event="end", outcome=PASSED, text=f"tried {', '.join(passed)} on the clone")
         else:
@@ -187,7 +196,15 @@ class DrillSteps:
                 state = self._probe(resource)
         if state.condition is not Condition.ONLINE:
             raise SundogError(f"the health check reports {state}")
+        if resource.type in SERVER_TYPES:
+            faults = find_faults(self._servers.get(resource.name) or self._server_in_zone(resource), self._paths)
+            if faults:
+                raise SundogError("; ".join(faults))
         return "; ".join(filter(None, (state.detail, state.warning)))
+
+    def _server_in_zone(self, resource: Resource) -> Application:
+        params = _in_copy(resource.params)
+        return SERVER_TYPES[resource.type](ServerShell(self._host, params.zone), params)
 
     def _run_command(self, resource: Resource) -> str:
         params = resource.params
@@ -208,7 +225,11 @@ class DrillSteps:
         else:
             # The open directory lets the removal find a process that has left the session and changed its directory.
             argv = [exec_shell.SHELL, "-c", f"cd {self._site.directory} || exit; {{ {line}\n}} 9<."]
-            result = self._host.run_as(exec_shell.look_up_user(params.user), argv, timeout_s=timeout_s)
+            user = exec_shell.look_up_user(params.user)
+            # Under ppriv, root would keep only the basic privileges, and could not even run su.
+            if user is not None and user.pw_uid:
+                argv = without_network(argv)
+            result = self._host.run_as(user, argv, timeout_s=timeout_s)
         if not result.ok:
             error = exec_shell.make_command_error(
                 "drill", params.drill, None if result.timed_out else result.rc, timeout_s, ""

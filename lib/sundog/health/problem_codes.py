@@ -91,6 +91,7 @@ PROBLEM_TYPES: dict[str, ProblemType] = {
     ),
     "pool-data-errors": ProblemType(WARNING, "pool", 15, "a shared pool or a replica's pool has permanent data errors"),
     "drill-failed": ProblemType(WARNING, "group", 0, "the group's last drill on a standby failed"),
+    "drill-overdue": ProblemType(WARNING, "group", 0, "a standby's scheduled drill is two days late"),
     "drill-leftovers": ProblemType(WARNING, "node", 120, "the clones or processes of a drill cannot be removed"),
     "stale-mirror": ProblemType(WARNING, "pool", 15, "a device of a redundant pool has missed recent writes"),
     "stray-resource": ProblemType(WARNING, "group", 15, "a resource is active on a node without a permit"),

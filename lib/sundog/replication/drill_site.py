@@ -90,15 +90,22 @@ class DrillSite:
         self._remove_zones()
         mounts = [mount for mount in mnttab.list_mounts(run) if is_within(mount.place, self.directory)]
         own = [mount.place for mount in mounts if is_within(mount.source, self.top)]
-        kill_processes([user.pid for user in fuser.find_processes(run, own)])
+        users = [user.pid for user in fuser.find_processes(run, own)]
+        # Nothing that a drill starts has a terminal. The forced unmount takes the clone away from an operator's shell.
+        spared = fuser.select_interactive(run, users)
+        kill_processes([pid for pid in users if pid not in spared])
         for mount in reversed(mounts):
             if not run([UMOUNT, mount.place], timeout_s=COMMAND_TIMEOUT_S).ok:
                 run([UMOUNT, "-f", mount.place], timeout_s=COMMAND_TIMEOUT_S)
         # A pool that is not imported must not look like one without clones.
         pool = self.dataset.partition("/")[0]
         call_zfs("read", pool, "get", "-H", "-o", "value", "type", pool)
-        # Never -R: if a clone was promoted, other datasets may depend on it.
-        call_zfs("destroy", self.top, "destroy", "-r", self.top, harmless=("does not exist",))
+        try:
+            # Never -R: if a clone was promoted, other datasets may depend on it.
+            call_zfs("destroy", self.top, "destroy", "-r", self.top, harmless=("does not exist",))
+        except SundogError:
+            kill_processes(spared)
+            raise
         self._remove_files()
 
     def _remove_zones(self) -> None:
@@ -108,6 +115,8 @@ class DrillSite:
             if is_within(zone.path, self.directory):
                 if zone.state in ("ready", "running", "shutting_down", "down") or zones.has_zoneadmd(name):
                     zones.run_zoneadm(run, name, "halt", timeout_s=COMMAND_TIMEOUT_S)
+                for path in zones.list_attach_logs(name):
+                    os.unlink(path)
                 zones.delete_config(run, name)
 
     def _remove_files(self) -> None:

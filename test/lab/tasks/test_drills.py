@@ -1,6 +1,7 @@
 """Drills of the two replicated examples, which replace each other on the same hosts. The tests run in this order."""
 
 import json
+import time
 from contextlib import contextmanager
 
 import pytest
@@ -16,6 +17,9 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(1200)]
 SCRIPT = "      script: {type: exec, oneshot: true, start: /bin/true, drill: '%s', %s}\n    monitors:"
 COUNT_ORDERS = f"{POSTGRES}/psql -XAt -h $SUNDOG_DRILL_SOCKETS -c 'SELECT count(*) FROM orders' shop"
 HOLD = "/usr/bin/touch /tmp/holding; while [ -f /tmp/holding ]; do sleep 1; done"
+OPEN_SOCKET = 'python3 -c "import socket; socket.socket()" 2>&1 | tail -1'
+ALERT = "  record: {type: command, run: '/usr/bin/cat >> /tmp/alerts'}\n"
+MAX_LOSS_S = 60  # as in the example
 WRITER = f"""cd /; printf '%s\\n' "INSERT INTO orders (item) VALUES ('tea')" '\\watch 0.5' |
 su postgres -c '{POSTGRES}/psql -X shop' >/dev/null 2>&1 &"""
 
@@ -37,6 +41,7 @@ def await_drill(site):
 
 def list_remains(site):
     listings = "zfs list -H -o name; mount -p; zoneadm list -c; ps -eo args; ls -d /var/sundog*/*/* /var/sundog-*/*"
+    listings += " /var/tmp/*"
     marks = (".sundog/drill", "sundog-drill/", "drill-web", "/drills/tank")
     return [line for line in site.sh("n2", listings, False).splitlines() if any(mark in line for mark in marks)]
 
@@ -125,7 +130,20 @@ def test_database_passes_under_writes_while_rounds_go_on(site):
     assert site.sh("n2", "ls /tmp/archived /tank/pgdata/space /var/log/sundog-postgresql* 2>/dev/null", False) == ""
 
 
-def test_missing_library_fails_with_the_cause(site):
+def test_neither_the_database_nor_a_command_can_use_the_network(site):
+    set_command(
+        site,
+        f"""{{ {OPEN_SOCKET}; {POSTGRES}/psql -XAtq -h $SUNDOG_DRILL_SOCKETS shop <<'END'
+CREATE TABLE said (line text); COPY said FROM PROGRAM '{OPEN_SOCKET}'; TABLE said;
+END
+}} | grep -c 'Permission denied'""",
+    )
+    begin_drill(site)
+    assert await_drill(site)[1]["command", "script"]["text"] == "2"
+
+
+def test_missing_library_fails_with_the_cause_and_sends_an_alert(site):
+    site.apply("n1", "alerts:\n", f"alerts:\n{ALERT}")
     add_setting(site, "shared_preload_libraries = 'shop_audit'")
     site.sync("n1")
     begin_drill(site)
@@ -135,6 +153,8 @@ def test_missing_library_fails_with_the_cause(site):
     assert end["outcome"] == "failed"
     assert "shop_audit" in end["text"]
     site.until("health shows the failure", lambda: "drill-failed" in site.sundog("n1", "health --json").stdout)
+    look = "grep drill-failed /tmp/alerts"
+    site.until("the alert has the cause", lambda: any("shop_audit" in site.sh(node, look, False) for node in NODES))
 
 
 @contextmanager
@@ -172,6 +192,14 @@ def test_drill_gives_way_when_a_cloned_dataset_is_destroyed(site):
     assert site.sh("n2", "zfs list -H -o name | egrep 'spare|kept'", False) == ""
 
 
+def test_operators_shell_in_the_clone_does_not_prevent_the_removal(site):
+    hold_drill(site)
+    shell = "cd /var/sundog-drill/*/tank/pgdata && rm /tmp/holding && exec sleep 600"
+    terminal = "import os, sys; os.wait() if os.forkpty()[0] else os.execl('/bin/sh', 'sh', '-c', sys.argv[1])"
+    site.sh("n2", f"echo '{shell}' >/tmp/shell; python3 -c \"{terminal}\" '. /tmp/shell' >/dev/null 2>&1 &")
+    assert await_drill(site)[0]["outcome"] == "passed"
+
+
 def test_crash_of_the_standby_leaves_nothing(site):
     hold_drill(site)
     site.lab.kill("n2")
@@ -180,13 +208,16 @@ def test_crash_of_the_standby_leaves_nothing(site):
     site.until("the clone is removed", lambda: not list_remains(site))
 
 
-def test_power_cut_of_the_owner_ends_the_drill_and_fails_over(site):
+def test_power_cut_of_the_owner_ends_the_drill_and_fails_over_within_max_loss(site):
     """The drill's own processes are frozen meanwhile, which shows that the takeover does not wait for them."""
     hold_drill(site)
+    query_database(site, "INSERT INTO orders (item) VALUES ('later than the clone')")
     orders = int(query_database(site, "SELECT count(*) FROM orders"))
-    site.sync("n1")
+    time.sleep(MAX_LOSS_S)  # the bound now covers these orders, although no round was requested
+    site.until_in_step("n1")
     pids = " ".join(row.split()[0] for row in site.sh("n2", "ps -eo pid,args").splitlines() if "sundog.drill" in row)
     site.sh("n2", f"kill -STOP {pids}")
+    assert site.sh("n2", "cat /tmp/status") == ""
     site.lab.kill("n1")
     site.until_owner("n2", "n2")
     site.sh("n2", f"kill -CONT {pids}")

@@ -45,3 +45,8 @@ def test_command_runs_without_its_address(run_drill):
 def test_command_does_not_run_without_its_database(run_drill, tmp_path, type_name):
     outcomes = run_drill(make_resource("db", type_name, data=str(tmp_path)), make_resource("app", "exec", "db"))
     assert outcomes["db"] == outcomes["app"] == "skipped"
+
+
+def test_drill_that_leaves_a_database_out_does_not_pass(run_drill):
+    outcomes = run_drill(make_resource("db", "oracle"), make_resource("app", "exec"))
+    assert (outcomes["db"], outcomes["app"], outcomes["end"]) == ("skipped", "passed", "failed")

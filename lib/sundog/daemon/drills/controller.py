@@ -28,6 +28,8 @@ from sundog.health.problem import Problem
 RESULTS_FILE = "drill-results"
 CHECK_INTERVAL_S = 10.0
 CLEANUP_RETRY_S = 60.0
+#: A window can delay a drill by almost a day, and so can the rounding of its interval.
+OVERDUE_AFTER_S = 2 * 86400.0
 #: Before its cleanup, the program may wait for the pool, and for the drill of an earlier coordinator.
 _CLEANUP_WAIT_S = 120.0
 
@@ -55,6 +57,7 @@ class DrillController:
         self._program_lock = asyncio.Lock()
         self._cleanup_error = ""
         self._next_cleanup_at = 0.0
+        self._expired_since: dict[str, float] = {}  # by group
 
     async def run(self) -> None:
         while True:
@@ -63,6 +66,7 @@ class DrillController:
                     await self._remove_leftovers()
             await sleep_aligned(CHECK_INTERVAL_S)
             self._forget_outdated()
+            self._note_expired()
             await self.stored.save()
             self._begin_scheduled()
 
@@ -102,7 +106,9 @@ class DrillController:
                 self.running.abort(conflict)
 
     def problems(self) -> Iterator[Problem]:
-        return find_drill_problems(self._daemon.name, self.stored.results, self._cleanup_error)
+        now = self._daemon.loop.time()
+        overdue = [group for group, since in self._expired_since.items() if now - since > OVERDUE_AFTER_S]
+        return find_drill_problems(self._daemon.name, self.stored.results, overdue, self._cleanup_error)
 
     def _has_copy(self, name: str) -> bool:
         group = self._daemon.cluster.groups.get(name)
@@ -177,6 +183,20 @@ class DrillController:
             if not self._has_copy(group) or (is_online_here and result is not None and result.outcome == FAILED):
                 self.stored.began.pop(group, None)
                 self.stored.results.pop(group, None)
+
+    def _note_expired(self) -> None:
+        """Count for how long this standby could have renewed a result that is older than its interval."""
+        self._expired_since = {
+            name: self._expired_since.get(name, self._daemon.loop.time())
+            for name, group in self._daemon.cluster.groups.items()
+            if self._lacks_current_result(group) and self._is_undisturbed_standby(group)
+        }
+
+    def _lacks_current_result(self, group: Group) -> bool:
+        if group.drill is None or not group.drill.every_s:
+            return False
+        result = self.stored.results.get(group.name)
+        return result is None or abs(runtime.current().time() - result.ended) > group.drill.every_s
 
     def _begin_scheduled(self) -> None:
         now = runtime.current().time()

@@ -23,6 +23,7 @@ from sundog.replication.planning.names import (
     parent_of,
     staging_name,
 )
+from sundog.replication.store import is_of_drill
 
 
 def mark_as_scratch(datasets: Iterable[Dataset]) -> list[PlanStep]:
@@ -92,7 +93,9 @@ def destroy_datasets(inventory: PoolInventory, doomed: Mapping[str, Dataset]) ->
             if dataset.name not in doomed:
                 survivors.append(dataset)
     if survivors:
-        return promote_clones(inventory, survivors)
+        # A drill's clones come last. If another dataset came to depend on one, the drill could never be removed.
+        lasting = [each for each in survivors if not is_of_drill(each.name, inventory.store)]
+        return promote_clones(inventory, lasting or survivors)
     try:
         order = list(TopologicalSorter({name: dependents[name] for name in doomed}).static_order())
     except CycleError:

@@ -27,6 +27,7 @@ from sundog.replication.planning.record import (
 )
 from sundog.replication.planning.standby import plan_round
 from sundog.replication.planning.transfer import RoundTransfer
+from sundog.replication.store import drill_name
 
 
 def check_drop(view: PoolView, manifest: Manifest, kept: Collection[str], group: str) -> None:
@@ -36,6 +37,12 @@ def check_drop(view: PoolView, manifest: Manifest, kept: Collection[str], group:
     """
     plan_round(view, manifest)  # refuses foreign data, and streams that this host cannot receive
     inventory = PoolInventory(view)
+    if drill_name(inventory.root) in inventory.datasets:
+        raise PlanRefused(
+            RefusalCode.KEPT_IN_USE,
+            f"a drill is using {inventory.root}",
+            f"to end it, run 'sundog drill {group} --abort'",
+        )
     for top in inventory.kept:
         if top not in kept:
             raise PlanRefused(

@@ -55,6 +55,14 @@ def find_processes(run: Run, mountpoints: Sequence[str]) -> list[FileSystemUser]
     return list(processes.values())
 
 
+def select_interactive(run: Run, pids: Sequence[int]) -> list[int]:
+    """Return the processes that have a controlling terminal."""
+    if not pids:
+        return []
+    result = run([PS, "-o", "pid=", "-o", "tty=", "-p", ",".join(map(str, pids))], timeout_s=QUERY_TIMEOUT_S)
+    return [int(row[0]) for row in map(str.split, result.out.splitlines()) if len(row) == 2 and row[1] != "?"]
+
+
 def command_names(run: Run, pids: Sequence[int]) -> dict[int, str]:
     """Map each pid to its command name, such as "sh". Processes that have exited, or that ps does not list, are
     omitted.

@@ -95,14 +95,18 @@ def run_zoneadm(run: Run, zone: str, *command: str, timeout_s: float, environmen
     )
 
 
+def list_attach_logs(zone: str) -> list[str]:
+    import glob  # imported late: a successful start does not need it
+
+    return [path for path in glob.glob(f"{ATTACH_LOGS}/{zone}.attach_log.*") if is_own_file(path)]
+
+
 def read_attach_log(zone: str) -> Optional[str]:
     """Return the relevant lines of the newest attach log.
 
     The illumos scripts report errors only there (shared/log.ksh).
     """
-    import glob  # imported late: only a failed start needs it
-
-    logs = [path for path in glob.glob(f"{ATTACH_LOGS}/{zone}.attach_log.*") if is_own_file(path)]
+    logs = list_attach_logs(zone)
     if not logs:
         return None
     with open(max(logs, key=os.path.getmtime), encoding="utf-8", errors="replace") as file:

@@ -147,7 +147,9 @@ def test_failover_aborts_all_drills_and_does_not_wait_for_them(tmp_path, program
         await cluster.until(lambda: len(program.runs) == 2)
         running = [cluster[node].run.daemon.drills.running for node in ("n1", "n3")]
         cluster["n2"].power_off()
-        await cluster.until(lambda: cluster.entry("n1", "shop").owner == "n1")
+        # The owner must be silent for the timeout. The leader acts on that within a heartbeat interval.
+        timing = cluster["n1"].run.daemon.cluster.timing
+        await cluster.until(lambda: cluster.entry("n1", "shop").owner == "n1", timing.timeout_s + timing.beat_s)
         assert running[0].aborted.is_set()
         await cluster.until(lambda: cluster.is_online("shop", "n1"))
         assert running[0].outcome == "running"
@@ -190,5 +192,23 @@ def test_schedule_restarts_nothing_and_skips_a_drained_standby(tmp_path, program
         await asyncio.sleep(5)
         assert program.runs == [("n1", "run shop --timeout 30 --space 2097152")] * 2
         assert cluster.entry("n1", "shop").epoch == epoch
+
+    play(tmp_path, scene)
+
+
+def test_pass_that_no_scheduled_drill_renews_degrades_health(tmp_path, program, monkeypatch):
+    monkeypatch.setattr(controller, "OVERDUE_AFTER_S", 5.0)
+
+    async def scene(cluster):
+        source = cluster["n1"].run.daemon.cluster.source.replace("  shop:\n", "  shop:\n    drill: {every: 1h}\n")
+        assert (await cluster["n1"].ask(op="apply", source=source))["ok"]
+        await asyncio.sleep(8)
+        assert drills(cluster)["n1"]["last"]["outcome"] == "passed" and not problems(cluster)
+        program.outcome = "aborted"
+        cluster["n1"].clock.step(3600)
+        await cluster.until(lambda: problems(cluster) == [("drill-overdue", "n1")])
+        program.outcome = "passed"
+        assert (await cluster["n3"].sundog("drill", "shop", "--node", "n1")).status == 0
+        await cluster.until(lambda: not problems(cluster))
 
     play(tmp_path, scene)

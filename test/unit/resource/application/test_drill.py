@@ -2,18 +2,23 @@
 
 import os
 import shutil
+from pathlib import Path
 
 import pytest
 
+from sundog.drill import network
 from sundog.drill.databases import ClonedMySQL, ClonedPostgreSQL
 from sundog.drill.events import NotTried
 from sundog.drill.paths import ClonePaths
+from sundog.drill.survey import find_faults
 from sundog.drill.web_servers import ClonedApache, ClonedNginx
 from sundog.errors import SundogError
 from sundog.kinds import Condition
 from sundog.resource.parts.application.health import check_server
 from sundog.resource.parts.application.start import start_server
 from sundog.resource.parts.application.stop import stop_server
+from sunlab.commands import ppriv
+from sunlab.image import SYSTEM_PYTHON
 from unit.resource.application.servers import POSTGRES, Server, public_directory, run_as
 
 pytestmark = [
@@ -24,6 +29,16 @@ pytestmark = [
 ]
 
 CLASSES = {"apache": ClonedApache, "mysql": ClonedMySQL, "nginx": ClonedNginx, "postgresql": ClonedPostgreSQL}
+
+
+@pytest.fixture(autouse=True)
+def install_ppriv(monkeypatch):
+    program = public_directory() / "ppriv"
+    program.write_text(f"#!{SYSTEM_PYTHON} -IS\n{Path(ppriv.__file__).read_text()}\nsys.exit(main(sys.argv[1:]))")
+    program.chmod(0o755)
+    monkeypatch.setattr(network, "PPRIV", str(program))
+    yield
+    shutil.rmtree(program.parent)
 
 
 @pytest.fixture
@@ -52,6 +67,7 @@ def test_database_runs_without_its_port_and_its_logs(clone_server, type_name, li
     start_server(cloned)
     try:
         assert check_server(cloned, 60, True).condition is Condition.ONLINE
+        assert [fault for fault in find_faults(cloned, cloned.paths) if "/logs " not in fault] == []
         with pytest.raises(ConnectionRefusedError):
             server.connect()
     finally:
@@ -69,6 +85,23 @@ def test_postgresql_fails_without_the_locale_of_its_database(clone_server):
         assert state.condition is Condition.FAILED and "locale" in state.detail
     finally:
         stop_server(cloned)
+
+
+def test_survey_finds_what_the_start_on_the_clone_does_not(clone_server):
+    _, cloned = clone_server("postgresql", "logging_collector=on\nlog_directory='{top}/absent/logs'")
+    Path(cloned.subject, "postgresql.auto.conf").write_text("default_transaction_read_only=on\n")
+    start_server(cloned)
+    try:
+        read_only, missing = find_faults(cloned, cloned.paths)
+    finally:
+        stop_server(cloned)
+    assert "read-only" in read_only and "absent/logs" in missing
+
+
+def test_database_is_not_started_if_it_cannot_be_kept_off_the_network(clone_server):
+    os.unlink(network.PPRIV)
+    with pytest.raises(NotTried, match="ppriv"):
+        start_server(clone_server("postgresql")[1])
 
 
 def test_mysql_with_a_binary_log_outside_the_replica_is_not_started(clone_server):

@@ -67,6 +67,13 @@ def _survey(server: Application, setup: ServerSetup, surroundings: GroupSurround
     return ServerSurvey("; ".join(filter(None, dict.fromkeys(warnings))), record)
 
 
+def list_missing_paths(server: Application, paths: Sequence[ServerPath]) -> list[str]:
+    """Return the missing paths that the server needs, and that no start creates."""
+    traces = trace_paths(server.shell, (one.path for one in paths))
+    needed = [one for one in paths if one.role is not PathRole.OPTIONAL and one.path in traces]
+    return [one.path for one in needed if not traces[one.path].exists and not _is_volatile(one, traces[one.path])]
+
+
 def _is_volatile(path: ServerPath, trace: PathTrace) -> bool:
     forms = (path.path, trace.target)
     return path.role is not PathRole.DATA and any(storage.is_within(form, top) for form in forms for top in _VOLATILE)

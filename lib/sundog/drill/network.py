@@ -1,0 +1,15 @@
+"""Keeps what a drill starts in the global zone off the network."""
+
+import os
+from typing import Sequence
+
+from sundog.drill.events import NotTried
+
+PPRIV = "/usr/bin/ppriv"
+
+
+def without_network(argv: Sequence[str]) -> list[str]:
+    """Return the command so that neither it nor its descendants can open a TCP, UDP or SCTP socket. Raises NotTried."""
+    if not os.path.exists(PPRIV):
+        raise NotTried(f"this host lacks {PPRIV}, which keeps a drill off the network")
+    return [PPRIV, "-e", "-s", "A-net_access", *argv]
