@@ -171,3 +171,9 @@ def test_node_that_returns_with_the_first_release_is_refused_with_a_reason() -> 
     told = [one.text for one in effects_of(effects.JournalMessage, cell.run(3.0).done["n3"]) if one.code == "REFUSED"]
     assert "earlier version" in told[0] and "install" in told[0]
     assert not cell.nodes["n1"].ledger.members["n3"].joined
+
+
+def test_inherited_properties_are_not_recorded_while_an_owner_or_a_leader_may_be_unable_to_update_them() -> None:
+    report = GroupReport("web", 1, "online", identities={"dataset tank/web": "/tank", "zone web": "sparse"})
+    assert report.reduced(formats.THIRD).identities == {"zone web": "sparse"}
+    assert report.reduced(formats.FOURTH) == report

@@ -88,6 +88,10 @@ class GroupReport:
     def reduced(self, to: int) -> "GroupReport":
         """Return the report without the fields that formats later than `to` added."""
         report = formats.reduce_to_format(self, to)
+        if to < formats.FOURTH and report.identities:
+            # An earlier owner or leader would never update what a replicated dataset inherits.
+            identities = {key: value for key, value in report.identities.items() if not key.startswith("dataset ")}
+            report = replace(report, identities=identities)
         if report.stored_finding == self.stored_finding:
             return report
         return replace(report, reason=legacy.text_of((self.finding,)))
