@@ -194,6 +194,7 @@ def test_servers_survive_a_switchover_a_hang_and_a_power_cut(site):
     assert_serves_and_write(site, first, 0)
     checks = site.status(first)["groups"][site.group]["watch"]
     assert all("200 OK" in str(checks[name]) for name in ("apache", "nginx", "zonenginx"))
+    assert not checks["zonepg"].get("warning")
     assert site.sh(first, f"ps -o user= -p {main_pid(site, first, 'maria')}").strip() == servers.MARIADB_USER
     assert site.sh(first, f"zlogin app ps -o user= -p {main_pid(site, first, 'zonenginx')}").strip() == "www-data"
     site.until(

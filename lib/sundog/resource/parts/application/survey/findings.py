@@ -12,7 +12,8 @@ from sundog.resource.parts.application.survey.addresses import find_address_warn
 from sundog.resource.parts.application.survey.files import PathTrace, trace_paths
 from sundog.resource.parts.application.survey.storage import StorageMap, StoragePlace
 from sundog.resource.parts.group_surroundings import GroupSurroundings
-from sundog.system.run import CommandResult
+from sundog.solaris.host import Host
+from sundog.system.run import CommandFailed, CommandResult
 
 #: A start or the system creates what a server needs below these directories.
 _VOLATILE = ("/var/run", "/run", "/system/volatile", "/dev", "/proc", "/tmp/.nginx")
@@ -22,6 +23,7 @@ _SHORTEST_COMMAND_S = 0.01
 class ServerSurvey(NamedTuple):
     warning: str = ""
     record: Mapping[str, str] = {}  # entries of the group's resource identities
+    has_timed_out: bool = False
 
 
 class DeadlineShell(ServerShell):
@@ -32,20 +34,30 @@ class DeadlineShell(ServerShell):
         self._deadline = time.monotonic() + timeout_s
 
     def attempt(self, argv: Sequence[str], user: Optional[ServerAccount], timeout_s: float) -> CommandResult:
-        return super().attempt(argv, user, max(self._deadline - time.monotonic(), _SHORTEST_COMMAND_S))
+        return super().attempt(argv, user, self._remaining_s())
+
+    def global_zone(self) -> Host:
+        return Host(lambda argv, *, timeout_s, **more: self.host.run(argv, timeout_s=self._remaining_s(), **more))
+
+    def _remaining_s(self) -> float:
+        return max(self._deadline - time.monotonic(), _SHORTEST_COMMAND_S)
 
 
 def survey_server(
     server: Application, setup: ServerSetup, surroundings: GroupSurroundings, timeout_s: float
 ) -> ServerSurvey:
     """Survey a server that answers. After an error there is no record, so the ledger keeps the last one."""
+    shell = DeadlineShell(server.shell, timeout_s)
     try:
-        return _survey(type(server)(DeadlineShell(server.shell, timeout_s), server.params), setup, surroundings)
+        return _survey(shell.global_zone(), type(server)(shell, server.params), setup, surroundings)
     except SundogError as error:
-        return ServerSurvey(f"the files and addresses of {server.title} cannot be checked: {error.what}")
+        return ServerSurvey(
+            f"the files and addresses of {server.title} cannot be checked: {error.what}",
+            has_timed_out=isinstance(error, CommandFailed) and error.done.timed_out,
+        )
 
 
-def _survey(server: Application, setup: ServerSetup, surroundings: GroupSurroundings) -> ServerSurvey:
+def _survey(host: Host, server: Application, setup: ServerSetup, surroundings: GroupSurroundings) -> ServerSurvey:
     facts = server.read_facts(setup)
     traces = trace_paths(server.shell, (path for one in facts.paths for path in (one.path, one.named_in)))
     paths = [one for one in facts.paths if one.path in traces and not _is_volatile(one, traces[one.path])]
@@ -55,13 +67,14 @@ def _survey(server: Application, setup: ServerSetup, surroundings: GroupSurround
         *find_address_warnings(server, facts.listeners, surroundings),
     ]
     record = {}
-    if surroundings.has_standbys and not server.shell.zone:
-        places = StorageMap(storage.read_mounts(server.shell.host), surroundings)
+    if surroundings.has_standbys:
+        places = StorageMap(storage.read_mounts(host), surroundings, storage.read_root(host, server.shell.zone))
         data = [traces[one.path].target for one in paths if one.role is PathRole.DATA and traces[one.path].exists]
         # In a group without storage, each node has its own data on purpose.
         if surroundings.storage or any(map(places.is_movable, data)):
             warnings += _find_outside_data(server, data, places, bool(surroundings.storage))
-        if surroundings.may_record:
+        # A standby cannot look into a zone that it does not run.
+        if surroundings.may_record and not server.shell.zone:
             text = host_paths.build_record(server.subject, paths, traces, places, surroundings.follows_script)
             record = {host_paths.record_key(server): text}
     return ServerSurvey("; ".join(filter(None, dict.fromkeys(warnings))), record)

@@ -1,7 +1,7 @@
 """Keeps each server's latest survey in the process that runs the health checks, and repeats it when it is due."""
 
 import time
-from typing import Mapping, NamedTuple
+from typing import Mapping, NamedTuple, Optional
 
 from sundog.resource.parts.application.server import Application, ServerSetup
 from sundog.resource.parts.application.survey.findings import ServerSurvey, survey_server
@@ -9,12 +9,15 @@ from sundog.resource.parts.group_surroundings import parse_surroundings
 from sundog.solaris.host import Host
 
 SURVEY_INTERVAL_S = 20.0
+#: A busy host is no fault, so the last findings stand until surveys have timed out for this long.
+TIMEOUT_GRACE_S = 600.0
 
 
 class SavedSurvey(NamedTuple):
     survey: ServerSurvey
     main_pid: int
     valid_until: float
+    first_timeout_at: Optional[float] = None  # since the last survey that ended in time
 
 
 _latest: dict[tuple[str, str], SavedSurvey] = {}  # by zone and server
@@ -24,11 +27,23 @@ def survey_if_due(host: Host, server: Application, setup: ServerSetup, main_pid:
     """Return the survey's warning. `host` is that of the health check."""
     key = (server.shell.zone, server.name)
     saved = _latest.get(key)
-    if saved is None or saved.main_pid != main_pid or time.monotonic() >= saved.valid_until:
+    if saved is None or saved.main_pid != main_pid:
+        saved = SavedSurvey(ServerSurvey(), main_pid, float("-inf"))
+    if time.monotonic() >= saved.valid_until:
         survey = survey_server(server, setup, parse_surroundings(host.surroundings), timeout_s)
-        valid_s = SURVEY_INTERVAL_S if host.check_interval_s else 0.0
-        saved = _latest[key] = SavedSurvey(survey, main_pid, time.monotonic() + valid_s)
+        now = time.monotonic()
+        saved = _latest[key] = (
+            _update(saved, survey, now) if host.check_interval_s else SavedSurvey(survey, main_pid, now)
+        )
     return saved.survey.warning
+
+
+def _update(saved: SavedSurvey, survey: ServerSurvey, now: float) -> SavedSurvey:
+    if not survey.has_timed_out:
+        return SavedSurvey(survey, saved.main_pid, now + SURVEY_INTERVAL_S)
+    since = now if saved.first_timeout_at is None else saved.first_timeout_at
+    shown = saved.survey if now < since + TIMEOUT_GRACE_S else survey
+    return SavedSurvey(shown, saved.main_pid, now + SURVEY_INTERVAL_S, since)
 
 
 def latest_record(server: Application) -> Mapping[str, str]:

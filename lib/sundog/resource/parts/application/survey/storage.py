@@ -1,4 +1,4 @@
-"""Tells on whose storage a path is. It reads only the mount table."""
+"""Tells on whose storage a path is. It reads only the mount table and the list of zones."""
 
 import posixpath
 from enum import Enum, auto
@@ -28,17 +28,29 @@ def read_mounts(host: Host) -> list[mnttab.Mount]:
     return mnttab.list_mounts(host.run)
 
 
+def read_root(host: Host, zone: str) -> str:
+    """Return what precedes a zone's paths in the global zone. Raises CommandFailed."""
+    if not zone:
+        return ""
+    from sundog.solaris.zone.zones import list_zones
+
+    found = list_zones(host.run).get(zone)
+    return "" if found is None else f"{found.path}/root"
+
+
 def is_within(path: str, top: str) -> bool:
     return f"{path}/".startswith(f"{top.rstrip('/')}/")
 
 
 class StorageMap:
-    def __init__(self, mounts: Sequence[mnttab.Mount], surroundings: GroupSurroundings) -> None:
+    def __init__(self, mounts: Sequence[mnttab.Mount], surroundings: GroupSurroundings, root: str = "") -> None:
+        self._root = root
         self._mounts = mounts
         self._surroundings = surroundings
 
     def locate(self, path: str) -> StoragePlace:
         """Return the place of a path whose directories are no links."""
+        path = self._root + path
         mount = self._find_mount(path)
         if mount.kind == "lofs":
             mount = self._find_mount(posixpath.join(mount.source, posixpath.relpath(path, mount.place)))
