@@ -321,3 +321,37 @@ def test_a_replica_shows_its_lag_and_loses_data_only_with_consent(window, annex,
     finally:
         annex.answers = {}
         annex.show(STATUS)
+
+
+def test_copies_that_cannot_be_ordered_are_compared_and_the_operator_chooses(window, annex, tmp_path):
+    shown = replica(in_step=False, state="offline", lag_s=None)
+    for copy, started in zip(shown["copies"].values(), ("2021-03-04T09:12:40Z", None)):
+        copy["history"] = {"order": "unordered", "was_source": True, "last_start": started, "last_round": None}
+    status = healthy_status("annex", ["n1", "n2"], ["web"])
+    status["groups"]["web"].update(replica=shown, state="offline")
+    annex.answers = {
+        "replicas": {"replicas": [shown], "unreached": {}},
+        "accept-loss": {"ok": False, "error": "the copies cannot be ordered"},
+    }
+    try:
+        annex.show(status)
+        window.go("cluster/annex/groups/web")
+        expect(window.row("n1").filter(has_text="unordered")).to_contain_text(":40")
+        window.button("Start with data loss").click()
+        expect(window.dialog.get_by_role("row").filter(has_text="unordered")).to_have_count(2)
+        expect(window.dialog).to_contain_text("cannot be ordered")
+        window.dialog.get_by_role("checkbox").check()
+        expect(window.button("Start with data loss", window.dialog)).to_have_attribute("aria-disabled", "true")
+        annex.answers["accept-loss"] = {"node": "n2", "stale": [], "replica": {"at_most_s": None}}
+        window.dialog.get_by_role("combobox").select_option("n2")
+        expect(window.dialog).to_contain_text("--accept-loss --node n2")
+        expect(window.dialog).to_contain_text("starts on n2")
+        assert window.findings() == []
+        window.page.screenshot(path=tmp_path / "choice.png")
+        window.confirm("Start with data loss")
+        last = [(one["node"], bool(one.get("dry_run"))) for one in asked(annex, "accept-loss")[-2:]]
+        assert last == [("n2", True), ("n2", False)]
+    finally:
+        annex.answers = {}
+        annex.asked.clear()
+        annex.show(STATUS)

@@ -1,14 +1,15 @@
 // Actions on replicated datasets.
 import { callOperation, hasRight } from "../base/api.js";
 import { h } from "../base/dom.js";
-import { formatBytes, translate, t } from "../base/language.js";
+import { formatBytes, formatTime, translate, t } from "../base/language.js";
 import { query } from "../base/query.js";
-import { banner, button, renderReply, state } from "../base/widgets.js";
+import { banner, button, renderReply, row, state, table } from "../base/widgets.js";
 import { flagField, openDialog } from "./dialog.js";
 import { progress } from "./groups.js";
 
 /** Less than the time for which the console waits for an action. */
 const WAIT_S = 600;
+const ORDER_TONES = { newest: "good", unordered: "warn" };
 
 /** Runs a task, and turns a failure on any node into an error. */
 async function runTask(cluster, op, args) {
@@ -60,16 +61,28 @@ function describeLoss({ node, replica }) {
       { node, n: replica.at_most_s }));
 }
 
+/** Compares the copies of a group whose source is unknown or lost. Returns nothing for any other group. */
+export function comparisonTable({ copies }) {
+  const rows = Object.entries(copies).filter(([, copy]) => copy.history).map(([node, { history }]) => row(node, node,
+    state(history.order, ORDER_TONES[history.order] ?? "idle"), translate(history.was_source ? "source" : "standby"),
+    formatTime(history.last_start), formatTime(history.last_round)));
+  const heads = [t("Node"), t("Copy"), t("Last role"), t("Last start"), t("Last round")];
+  return rows.length > 0 && table(t("Comparison of the copies"), heads, rows);
+}
+
 function acceptLoss(cluster, group) {
-  const preview = (now) => query(now, "accept-loss", { group, dry_run: true }, { once: true });
+  const { replica } = cluster.status.groups[group];
+  const preview = (now, node) => query(now, "accept-loss", { group, node, dry_run: true }, { once: true });
   openDialog(cluster, {
     title: `${t("Start with data loss")}: ${group}`, confirm: t("Start with data loss"), danger: true,
-    text: t("If the last owner returns, the group starts there without any loss."),
-    fields: [flagField("accepted", t("I accept this loss."))],
-    preview: (_, now) => renderReply(preview(now), describeLoss),
-    ready: ({ accepted }, now) => Boolean(accepted && preview(now)?.replica),
-    command: () => ["group", "online", group, "--accept-loss"],
-    run: () => callOperation(cluster.name, "accept-loss", { group, node: preview(cluster).node }),
+    text: replica.source && t("If the last owner returns, the group starts there without any loss."),
+    fields: [{ name: "node", label: t("Node"), options: [["", t("Newest copy")], ...Object.keys(replica.copies)] }],
+    preview: ({ node }, now) => [query(now, "replicas", { group })?.replicas?.map(comparisonTable),
+      renderReply(preview(now, node), describeLoss)],
+    consent: flagField("accepted", t("I accept this loss.")),
+    ready: ({ node }, now) => Boolean(preview(now, node)?.replica),
+    command: ({ node }) => ["group", "online", group, "--accept-loss", node && ["--node", node]],
+    run: ({ node }) => callOperation(cluster.name, "accept-loss", { group, node: preview(cluster, node).node }),
     follow: (now) => progress(now, [group]),
   });
 }

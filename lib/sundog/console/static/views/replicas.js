@@ -1,5 +1,5 @@
 // The replicated dataset of a group: the copy on each node, and the data that is kept after a failover.
-import { discardButton, replicaButtons } from "../actions/replicas.js";
+import { comparisonTable, discardButton, replicaButtons } from "../actions/replicas.js";
 import { h } from "../base/dom.js";
 import { formatBytes, formatDuration, formatTime, translate, t } from "../base/language.js";
 import { query } from "../base/query.js";
@@ -68,7 +68,7 @@ function details(cluster, replica) {
       fact(t("Interval"), replica.paused ? state("paused", "held") : formatDuration(replica.every_s)),
       fact(t("Largest loss at a failover"),
         replica.max_loss_s ? formatDuration(replica.max_loss_s) : t("Only with an operator's consent"))),
-    copyTable(cluster, replica), keptTable(cluster, replica),
+    copyTable(cluster, replica), comparisonTable(replica), keptTable(cluster, replica),
   ];
 }
 
