@@ -27,6 +27,7 @@ def replica(
     paused=False,
     state="online",
     down=(),
+    damaged=(),
     **standby,
 ):
     """Return the status of tank/web with the source n1 and the standby n2, which `copy` and `silent_s` describe."""
@@ -36,7 +37,7 @@ def replica(
     sent = duties.StandbyReport("n2", 7, None if lag_s is None else -lag_s, 4, **{"bytes_behind": 4096, **standby})
     messages = {
         "n1": (NodeReplicas((replace(report, standbys=(sent,)),)), report_age_s),
-        "n2": (NodeReplicas((replace(report, role=duties.ReplicaRole.STANDBY, copy=copy),), silent_s), 0.0),
+        "n2": (NodeReplicas((replace(report, role=duties.ReplicaRole.STANDBY, copy=copy),), silent_s, damaged), 0.0),
     }
     group = SimpleNamespace(name="web", nodes=("n1", "n2"), replica=spec)
     return build_replica_status(group, GroupEntry(state=state, replica=record), messages.get, down)

@@ -54,7 +54,7 @@ def _own_problems(replica: Replica, node: str) -> Iterator[Problem]:
     cause = copy["cause"]
     if cause is not None and cause["code"] == "no-service":
         yield Problem("replicad-down", "replicad", node, cause["detail"], cause["remedy"])
-    elif cause is not None:
+    elif cause is not None and not _is_damaged(copy):
         yield _failure_problem(replica, node)
     elif copy["state"] == "foreign" and copy["role"] == "standby":
         yield _foreign_data_problem(replica, node)
@@ -64,7 +64,7 @@ def _own_problems(replica: Replica, node: str) -> Iterator[Problem]:
             group,
             node,
             f"the state of {replica['dataset']} on {node} is unknown",
-            f"if this lasts, see 'sundog replica list {group}'",
+            f"if this lasts, run 'zpool status -x' on {node}, and then 'svcadm restart sundog/replication'",
             group,
         )
     skipped = copy["skipped_properties"]
@@ -92,6 +92,8 @@ def _own_problems(replica: Replica, node: str) -> Iterator[Problem]:
 def _standby_problems(replica: Replica, node: str, ledger: Ledger) -> Iterator[Problem]:
     group = replica["group"]
     copy = replica["copies"][node]
+    if _is_damaged(copy):
+        return
     member = ledger.members.get(node)
     # A node that is down and a silent service have their own problems.
     if member is not None and member.joined and copy["cause"] and copy["cause"]["code"] != "no-service":
@@ -112,6 +114,11 @@ def _standby_problems(replica: Replica, node: str, ledger: Ledger) -> Iterator[P
         group,
         planned=is_excused or maintenance.find_drain(ledger.maintenance, node) is not None,
     )
+
+
+def _is_damaged(copy: Mapping[str, Any]) -> bool:
+    """The problem pool-data-errors reports such a copy."""
+    return copy["cause"] is not None and copy["cause"]["code"] == "damaged"
 
 
 def _failure_problem(replica: Replica, node: str) -> Problem:

@@ -22,7 +22,7 @@ from sundog.replication.duties import (
 )
 from sundog.replication.execution import read_view
 from sundog.replication.intent_log import IntentLogs
-from sundog.replication.local_pool import is_pool_missing, pool_of
+from sundog.replication.local_pool import has_other_hostid, is_pool_missing, pool_of
 from sundog.replication.model import Dataset, PoolView, Round
 from sundog.replication.planning.copies import describe_copy
 from sundog.replication.planning.history import StartMark, list_timelines, read_start_mark
@@ -112,6 +112,12 @@ class DatasetCopy:
             if is_pool_missing(error):
                 remedy = f"check the disks of {node}; if it never had the pool, run 'zpool create {pool} DISK' there"
                 fault = ReplicationFault(FaultCode.NO_POOL, f"{node} has no pool {pool}", remedy)
+            elif has_other_hostid(error):
+                remedy = (
+                    f"if {node} was reinstalled and no other host uses these disks, "
+                    f"run 'zpool import -f -N -o cachefile=none {pool}' there"
+                )
+                fault = replace(fault, remedy=remedy)
             raise FaultError(fault) from None
         return read_view(zfs, self.dataset)
 

@@ -65,8 +65,8 @@ def old_copy_fault(group: str, node: str, has_kept: bool) -> ReplicationFault:
     )
 
 
-def refusal(detail: str) -> FaultError:
-    return FaultError(ReplicationFault(FaultCode.REFUSED, detail))
+def refusal(detail: str, remedy: str = "") -> FaultError:
+    return FaultError(ReplicationFault(FaultCode.REFUSED, detail, remedy))
 
 
 def property_fault(node: str, rejections: Sequence[str]) -> ReplicationFault:

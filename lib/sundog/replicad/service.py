@@ -175,12 +175,16 @@ class ReplicationService:
             return duty.role is role and address_replica(context.duties, duty, standby) == replica
 
         if not wants_source and not context.has_coordinator:
-            raise refusal(f"the replication service on {node} has no connection to its coordinator")
+            raise refusal(
+                f"the replication service on {node} has no connection to its coordinator",
+                f"run 'svcs -x sundog/coordinator' on {node}",
+            )
         worker = self._workers.get(replica.group)
         found = worker.await_role(is_expected, DUTY_WAIT_S) if worker else None
         if found is None:
             raise refusal(
-                f"{node} does not know {replica.source} as the source of {replica.group} at epoch {replica.epoch}"
+                f"{node} does not know {replica.source} as the source of {replica.group} at epoch {replica.epoch}",
+                f"if this lasts, run 'zpool status -x' on {node}, and then 'svcadm restart sundog/replication'",
             )
         return found
 

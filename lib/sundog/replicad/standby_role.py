@@ -21,6 +21,7 @@ from sundog.replication.execution import (
     run_step,
     with_all_clones,
 )
+from sundog.replication.local_pool import note_dropped_copy
 from sundog.replication.manifest_codec import decode_manifest
 from sundog.replication.model import DestroySnapshots, Plan, PoolView, SetProperties
 from sundog.replication.planning.rebuild import check_drop, plan_drop
@@ -126,6 +127,7 @@ class StandbyRole:
             view = with_all_clones(zfs, confirm_writes(zfs, self._copy.read()))
             check_drop(view, decode_manifest(request.manifest.encode()), request.kept, self._duty.group)
             run_job(zfs, self._copy.dataset, plan_stage, view)
+            note_dropped_copy(self._copy.dataset)
         log_line(f"{self._copy.dataset} was discarded on an operator's request")
 
     def _apply_round(self, job: _StandbyJob, is_cancelled: Callable[[], bool]) -> None:

@@ -6,6 +6,7 @@ The host does not import such a pool at boot, because it would mount a standby's
 from typing import Callable, Collection, Optional
 
 from sundog.errors import SundogError
+from sundog.replication.damage import record_old_errors
 from sundog.replication.model import store_name
 from sundog.replication.planning.names import is_within
 from sundog.solaris.storage import mnttab, mountpoints, zfs, zpool
@@ -23,6 +24,11 @@ def is_pool_missing(error: Exception) -> bool:
     return isinstance(error, zpool.PoolNotFound)
 
 
+def has_other_hostid(error: Exception) -> bool:
+    """Return whether an import has failed because the pool was last used under another hostid."""
+    return isinstance(error, zpool.PoolInUse)
+
+
 def is_pool_suspended(pool: str) -> Optional[bool]:
     """Return whether the kernel has suspended the pool, or None if it does not answer. Raises CommandNotRun."""
     return zpool.is_io_suspended(run, pool)
@@ -31,6 +37,14 @@ def is_pool_suspended(pool: str) -> Optional[bool]:
 def may_have_data_errors(dataset: str) -> bool:
     """Raises CommandFailed."""
     return may_be_damaged(run, dataset)
+
+
+def note_dropped_copy(dataset: str) -> None:
+    """A failure is only logged: the new copy then counts as damaged until the pool has been scrubbed."""
+    try:
+        record_old_errors(run, dataset)
+    except SundogError as error:
+        log(f"sundog: {error}")
 
 
 def mount_ancestors(dataset: str, run: Run = run) -> None:

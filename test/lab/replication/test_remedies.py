@@ -1,6 +1,6 @@
 """Every remedy works: cause a problem, follow the advice, reboot the host, and fail over with all data.
 
-Each code of a replication problem or fault needs a row in `REMEDIES`, or a reason in `NOT_RUN`.
+Each code of a replication problem or fault needs a row in `REMEDIES`.
 """
 
 import contextlib
@@ -33,6 +33,7 @@ def replica(zfs_host):
             node = ServiceNode(zfs_host, f"h{next(numbers)}", POOL_MIB, options)
             nodes.append(stack.enter_context(contextlib.closing(node)))
         made = Replica(zfs_host, nodes)
+        made.open_files = stack.enter_context(contextlib.ExitStack())
         yield made
     for node in nodes:
         assert "Traceback" not in node.log, node.log
@@ -146,6 +147,39 @@ def dead_service(replica):
 def start_service(replica):
     replica.standby.restart()
     replica.until(lambda: replica.report(replica.standby))
+
+
+def hung_reading(replica):
+    """The first reading after a boot never ends, because it meets a pipe in place of a file."""
+    begin(replica)
+    standby = replica.standby
+    advice.power_off(replica, standby)
+    pipe = Path(standby.directory, "receiver", replica.name(node=standby).replace("/", "+"))
+    pipe.parent.mkdir(parents=True)
+    os.mkfifo(pipe)
+    standby.start()
+    replica.open_files.enter_context(pipe.open("w"))
+    pipe.unlink()
+
+
+def dead_coordinator(replica):
+    begin(replica)
+    replica.standby.close_coordinator()
+
+
+def start_coordinator(replica):
+    replica.standby.open_coordinator()
+
+
+def reader_on_standby(replica):
+    begin(replica)
+    replica.mount(replica.name(node=replica.standby))
+    replica.open_files.enter_context((replica.path("/db", replica.standby) / "table").open())
+    rename_away(replica, replica.name("/db"))
+
+
+def close_file(replica):
+    replica.open_files.close()
 
 
 def other_platform(replica):
@@ -268,21 +302,20 @@ REMEDIES = [
     Remedy(absent_standby, "replicad-down", FaultCode.GIVEN_UP, "svcs -x", start_service),
     Remedy(old_copy_in_the_way, "replica-failing", FaultCode.NO_SPACE),
     Remedy(kept_copy_in_the_way, "replica-kept-data", FaultCode.NO_SPACE),
+    Remedy(hung_reading, "replica-unknown", None, "svcadm restart", start_service),
+    Remedy(hung_reading, "replica-failing", FaultCode.REFUSED, "svcadm restart", start_service),
+    Remedy(dead_coordinator, "replica-failing", FaultCode.REFUSED, "svcs -x sundog/coordinator", start_coordinator),
+    Remedy(reader_on_standby, "replica-failing", FaultCode.BUSY, "end the programs", close_file),
 ]
-NOT_RUN = {
-    "replica-unknown": "its advice is only to look; a cause is then reported as replica-failing",
-    "refused": "it ends when the coordinators agree, and these services have only stand-ins",
-    "busy": "no row holds a dataset busy on the standby",
-}
 
 
-def test_every_code_has_a_row_or_a_reason():
+def test_every_code_has_a_row():
     codes = {code for code in PROBLEM_TYPES if "replica" in code} | {
         "pool-data-errors",
         *(each.value for each in FaultCode),
     }
     rows = {row.problem for row in REMEDIES if row.problem} | {row.fault.value for row in REMEDIES if row.fault}
-    assert codes - rows == NOT_RUN.keys() and rows <= codes
+    assert codes == rows
 
 
 def read_advice(replica, row):
@@ -292,10 +325,12 @@ def read_advice(replica, row):
         return fault.remedy
 
     def has_fault():
-        fault = replica.progress().fault or replica.report(replica.standby).copy.skipped_properties
+        report = replica.report(replica.standby)
+        fault = replica.progress().fault or (report and report.copy.skipped_properties)
         return (fault and fault.code) is row.fault
 
-    if row.fault is None or not has_fault():  # pruning may free just enough for another round
+    # A round would give an unknown state a cause. After a fault, pruning may free just enough for another round.
+    if row.problem != "replica-unknown" and (row.fault is None or not has_fault()):
         replica.until(lambda: replica.try_sync() and has_fault())
     found = advice.list_damage(replica, replica.standby)
     return replica.until(
@@ -322,6 +357,14 @@ def test_after_the_advice_and_a_reboot_the_standby_takes_over_all_data(replica, 
     assert replica.verify().fault is None
     assert advice.list_damage(replica, replica.standby) == preflight(replica, replica.standby) == []
     replica.assert_standby_takes_over_all_data()
+
+
+def test_a_rebuilt_standby_is_ready_before_its_pool_is_scrubbed(replica):
+    damaged_standby(replica)
+    advice.type_commands(replica, f"'sundog replica rebuild {replica.group} --node {replica.standby.name}'")
+    assert preflight(replica, replica.standby) == [], replica.host.run("zpool", "status", "-v", replica.standby.pool)
+    (problem,) = advice.list_damage(replica, replica.standby)
+    assert "rebuild" not in problem.remedy
 
 
 def test_no_copy_is_dropped_while_the_source_is_stopped_or_damaged(replica):

@@ -30,6 +30,7 @@ CASES = [
     ({"source_copy": CopyReport(CopyState.FOREIGN)}, []),
     ({"silent_s": 60}, ["replicad-down"]),
     ({"copy": CopyReport()}, ["replica-unknown"]),
+    ({"damaged": ("web",)}, []),  # pool-data-errors reports it
     ({"copy": WITH_KEPT_DATA}, ["replica-kept-data"]),
     ({"copy": CopyReport(CopyState.COMPLETE, skipped_properties=NO_ZSTD)}, ["replica-property-skipped"]),
 ]

@@ -7,6 +7,7 @@ import pytest
 from sundog.config.replica_fields import ReplicatedDataset
 from sundog.errors import ConfigProblem, NotPermitted
 from sundog.kinds import RESET, Condition, Permit
+from sundog.replication import damage
 from sundog.replication.receive_guard import ReceiveGuard
 from sundog.resource import zfs_replica
 from sundog.resource.parts import mount_operations
@@ -196,8 +197,30 @@ def test_preflight_reports_files_in_the_mount_point(tmp_path):
     ],
 )
 def test_a_standby_is_not_ready_if_its_copy_may_have_data_errors(entry, is_source, accepted, is_ready):
+    assert (zfs_replica.preflight(damaged(entry, is_source, accepted)[0], SHOP) == []) == is_ready
+
+
+@pytest.mark.parametrize(
+    ("later", "is_ready"),
+    [
+        ("", True),
+        ("tank/shop2:/a", True),
+        ("tank/shop:/a", False),
+        ("<0x4a1>:<0xb>", False),
+        ("<metadata>:<0x1>", False),
+    ],
+)
+def test_the_nameless_errors_of_a_dropped_copy_do_not_count_against_the_new_one(later, is_ready):
+    here, script = damaged("<0x39c>:<0xb>")
+    damage.record_old_errors(here.run, "tank/shop")
+    recorded = script.asked[-1].split()[2].partition("=")[2]
+    here, _ = damaged(f"<0x39c>:<0xb>\n{later}", old_errors=recorded)
+    assert (zfs_replica.preflight(here, SHOP) == []) == is_ready
+
+
+def damaged(entry, is_source="false", accepted="-", old_errors="-"):
     listing = f"errors: Permanent errors have been detected in the following files:\n\n        {entry}\n"
-    here, _ = scripted(
+    return scripted(
         {
             "zpool status -x tank": (
                 0,
@@ -207,6 +230,7 @@ def test_a_standby_is_not_ready_if_its_copy_may_have_data_errors(entry, is_sourc
             "zpool status -v": (0, listing, ""),
             "zfs get -H -o value sundog:record": (0, f"[1,{is_source},null,[]]\n", ""),
             "zfs get -H -o value sundog:accept-damage": (0, f"{accepted}\n", ""),
+            "zfs get -H -o value sundog:old-errors": (0, f"{old_errors}\n", ""),
+            "zfs set": NOTHING,
         }
     )
-    assert (zfs_replica.preflight(here, SHOP) == []) == is_ready

@@ -13,8 +13,8 @@ class ReplicaFaultInfo(TypedDict):
     code: Annotated[
         str,
         "`unreachable`, `refused`, `no-pool`, `no-dataset`, `foreign-data`, `mixed-platforms`, `no-space`, `busy`, "
-        "`given-up`, `property-rejected`, `differs`, `no-service` (the replication service does not report) or "
-        "`failed`.",
+        "`given-up`, `property-rejected`, `differs`, `no-service` (the replication service does not report), "
+        "`damaged` (the copy may have data errors) or `failed`.",
     ]
     detail: Annotated[str, "The problem, for people."]
     remedy: Annotated[str, "The next step; may be empty."]

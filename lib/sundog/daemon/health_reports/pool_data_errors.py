@@ -13,12 +13,15 @@ from sundog.config.model import Cluster
 from sundog.daemon.tasks import in_thread, sleep_aligned
 from sundog.errors import SundogError
 from sundog.health.problem import Problem
-from sundog.replication.damage import is_damaged_standby, rebuild_command
+from sundog.replication.damage import is_damage_accepted, is_damaged_standby, rebuild_command
+from sundog.solaris.storage.data_errors import list_errors
 from sundog.solaris.storage.pool_status import read_unhealthy_pools
 from sundog.solaris.storage.zpool import QUERY_TIMEOUT_S
 from sundog.system.run import Run
 
 CHECK_INTERVAL_S = 30.0
+#: The groups whose standby copies on a pool may be affected, and for each whether an operator has accepted that.
+DamagedStandbys = Mapping[str, bool]
 
 
 class DataErrorMonitor:
@@ -28,7 +31,7 @@ class DataErrorMonitor:
         self._node = node
         self._cluster = cluster
         self._active = active
-        self._damaged: dict[str, list[str]] = {}
+        self._damaged: dict[str, DamagedStandbys] = {}
 
     async def watch(self, run: Optional[Run]) -> None:
         """Run one command at a time for all pools. If it fails or hangs, the last result stays.
@@ -58,6 +61,12 @@ class DataErrorMonitor:
         groups = self._cluster().groups.values()
         return {each.name: each.replica.dataset for each in groups if each.replica and self._node in each.nodes}
 
+    def unready_groups(self) -> tuple[str, ...]:
+        """Return the groups that a damaged copy keeps off this node."""
+        return tuple(
+            group for found in self._damaged.values() for group, is_accepted in found.items() if not is_accepted
+        )
+
     def problems(self) -> Iterator[Problem]:
         groups = self._groups_by_pool() if self._damaged else {}
         for pool, group in groups.items():
@@ -65,23 +74,25 @@ class DataErrorMonitor:
                 yield describe_damage(self._node, pool, group, self._damaged[pool])
 
 
-def find_damage(run: Run, replicas: Mapping[str, str]) -> dict[str, list[str]]:
-    """Return each pool with data errors, and the groups whose standby copies on it may be affected.
-
-    `replicas` has the dataset of each group. Raises CommandFailed.
-    """
+def find_damage(run: Run, replicas: Mapping[str, str]) -> dict[str, DamagedStandbys]:
+    """Return each pool with data errors. `replicas` has the dataset of each group. Raises CommandFailed."""
     return {
-        pool: [group for group, top in replicas.items() if top.startswith(f"{pool}/") and _needs_rebuild(run, top)]
+        pool: _find_standbys(run, pool, {group: top for group, top in replicas.items() if top.startswith(f"{pool}/")})
         for pool, status in read_unhealthy_pools(run, QUERY_TIMEOUT_S).items()
         if status.has_data_errors
     }
 
 
-def _needs_rebuild(run: Run, dataset: str) -> bool:
+def _find_standbys(run: Run, pool: str, replicas: Mapping[str, str]) -> DamagedStandbys:
     try:
-        return is_damaged_standby(run, dataset)
+        errors = list_errors(run, pool) if replicas else []
+        return {
+            group: is_damage_accepted(run, top)
+            for group, top in replicas.items()
+            if is_damaged_standby(run, top, errors)
+        }
     except SundogError:
-        return False  # the pool's errors are still reported, with the general advice
+        return {}  # the pool's errors are still reported, with the general advice
 
 
 def describe_damage(node: str, pool: str, group: str, standby_groups: Collection[str]) -> Problem:

@@ -7,6 +7,7 @@ from sundog.control.replies.replicas import ReplicaInfo
 from sundog.core.ledger.ledger import NEW_ENTRY
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.health_reports.pool_data_errors import DataErrorMonitor
 from sundog.daemon.replication import replica_status
 from sundog.daemon.replication.peer_reports import ReplicaReportExchange
 from sundog.daemon.replication.replica_status import ReplicaKnowledge
@@ -17,6 +18,7 @@ DATASETS_FILE = "replicated-datasets"
 
 
 class ReplicationContext(Coordinator, Protocol):
+    data_errors: DataErrorMonitor
     rollout: ConfigRollout
 
 
@@ -28,7 +30,7 @@ class ReplicationComponent:
     ) -> None:
         self._daemon = daemon
         self.bridge = ReplicationBridge(daemon, set_enabled, os.path.join(var, DATASETS_FILE))
-        self.exchange = ReplicaReportExchange(daemon, self.bridge, peers)
+        self.exchange = ReplicaReportExchange(daemon, self.bridge, peers, lambda: daemon.data_errors.unready_groups())
 
     def start(self, on_change: Callable[[], None]) -> None:
         """`on_change` is called when the state of a replica on this node changes."""

@@ -33,13 +33,17 @@ class NodeReplicas:
 
     replicas: tuple[ReplicaReport, ...] = ()
     silent_s: float = 0.0
+    damaged: tuple[str, ...] = ()  # the groups that data errors keep off this node
 
 
 class ReplicaReportExchange:
-    def __init__(self, daemon: Coordinator, bridge: ReplicationBridge, peers: PeerClient) -> None:
+    def __init__(
+        self, daemon: Coordinator, bridge: ReplicationBridge, peers: PeerClient, damaged: Callable[[], tuple[str, ...]]
+    ) -> None:
         self._daemon = daemon
         self._bridge = bridge
         self._peers = peers
+        self._damaged = damaged
         self._received: dict[str, tuple[NodeReplicas, float]] = {}
         self._sent: dict[str, tuple[object, float]] = {}
         self._busy: set[str] = set()
@@ -67,7 +71,8 @@ class ReplicaReportExchange:
             )
             for report in bridge.report.replicas
         )
-        return NodeReplicas(replicas, now - max(bridge.started_at, bridge.reported_at or bridge.started_at))
+        silent_s = now - max(bridge.started_at, bridge.reported_at or bridge.started_at)
+        return NodeReplicas(replicas, silent_s, self._damaged())
 
     async def run(self, on_change: Callable[[], None]) -> None:
         """Send this node's message when it changes, and at intervals. `on_change` is called at each such change."""
@@ -92,6 +97,7 @@ class ReplicaReportExchange:
             (
                 (report.group, report.source, report.epoch, report.copy.state, report.copy.fault),
                 report.copy.skipped_properties,
+                report.group in self._damaged(),
                 report.copy.history if entries.get(report.group, NEW_ENTRY).state == OFFLINE else (),
                 [kept.name for kept in report.copy.kept],
                 [

@@ -11,6 +11,7 @@ from sundog.core.ledger.replicas import ReplicaRecord
 from sundog.daemon.replication.copy_histories import compare_copies
 from sundog.daemon.replication.peer_reports import NodeReplicas
 from sundog.daemon.replication.service_bridge import SILENT_AFTER_S
+from sundog.replication.damage import rebuild_command
 from sundog.replication.duties import (
     SERVICE_FMRI,
     CopyReport,
@@ -35,6 +36,7 @@ class ReplicaKnowledge(NamedTuple):
     report: Optional[ReplicaReport] = None
     age_s: Optional[float] = None
     is_silent: bool = False
+    is_damaged: bool = False
 
     @property
     def copy(self) -> CopyReport:
@@ -53,7 +55,10 @@ def knowledge_of(group: Group, node: str, report_of: ReportLookup) -> ReplicaKno
     wanted = (group.name, group.replica.dataset)
     report = next((report for report in message.replicas if (report.group, report.dataset) == wanted), None)
     return ReplicaKnowledge(
-        report, None if report is None else round(age_s + message.silent_s, 1), message.silent_s > SILENT_AFTER_S
+        report,
+        None if report is None else round(age_s + message.silent_s, 1),
+        message.silent_s > SILENT_AFTER_S,
+        group.name in message.damaged,
     )
 
 
@@ -113,6 +118,9 @@ def _copy_status(
     if node in record.final:
         status["lag_s"] = 0.0
         status["lag_bytes"] = 0
+    if own.is_damaged and own.report and own.copy.state is CopyState.COMPLETE and node != record.source:
+        status["in_step"] = False
+        status["cause"] = status["cause"] or _damage_fault(own.report.group, node)
     status["condition"] = _condition(status, spec, is_source_known=source is not None)
     return status
 
@@ -153,6 +161,15 @@ def silent_service_fault(node: str) -> ReplicaFaultInfo:
         "code": "no-service",
         "detail": f"the replication service on {node} does not report",
         "remedy": f"run 'svcs -x {SERVICE_FMRI}' there",
+    }
+
+
+def _damage_fault(group: str, node: str) -> ReplicaFaultInfo:
+    command = rebuild_command(group, node)
+    return {
+        "code": "damaged",
+        "detail": "the copy may have data errors",
+        "remedy": f"to drop the old copy, run '{command}'",
     }
 
 

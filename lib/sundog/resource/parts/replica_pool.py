@@ -98,8 +98,10 @@ def pool_problems(host: Host, dataset: ReplicatedDataset) -> Iterator[Problem]:
 def damage_problems(run: Run, dataset: str) -> Iterator[Problem]:
     """Keep the group off a standby whose copy may be unreadable in places. Raises CommandFailed."""
     from sundog.replication import damage  # imported late, because health checks and stops do not need the planner
+    from sundog.solaris.storage.data_errors import find_errors
 
-    if damage.is_damaged_standby(run, dataset) and not damage.is_damage_accepted(run, dataset):
+    errors = find_errors(run, dataset.partition("/")[0])
+    if damage.is_damaged_standby(run, dataset, errors) and not damage.is_damage_accepted(run, dataset):
         store = store_name(dataset)
         yield Problem(
             f"this host's copy of {dataset} may have data errors",

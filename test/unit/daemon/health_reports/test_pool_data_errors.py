@@ -3,7 +3,7 @@
 import asyncio
 from types import SimpleNamespace
 
-from sundog.daemon.health_reports.pool_data_errors import CHECK_INTERVAL_S, DataErrorMonitor
+from sundog.daemon.health_reports.pool_data_errors import CHECK_INTERVAL_S, DataErrorMonitor, find_damage
 from unit.scripted import host
 from virtual.process import run_in_virtual_time
 
@@ -34,3 +34,19 @@ def test_errors_of_shared_pools_and_standby_copies_last_until_a_reading_shows_no
         assert await reported_after(0, damaged, "") == {"local": "web"}
 
     run_in_virtual_time(scene())
+
+
+def test_a_pool_is_read_once_for_all_its_replicas():
+    answers = {
+        "zpool status -x": DAMAGED.format("tank"),
+        "zpool status -v": "errors: Permanent errors have been detected in the following files:\ntank/a:/x\ntank/b:/x",
+        "mount": "",
+        "zfs list": "",
+        "zfs get": "-",
+        "zfs get -H -o value sundog:record": "[1,false,null,[]]",
+        "zfs get -H -o value sundog:accept-damage tank/b.sundog": "on",
+    }
+    here, script = host(**{line: (0, output, "") for line, output in answers.items()})
+    found = find_damage(here.run, {name: f"tank/{name}" for name in "abc"})
+    assert [line for line in script.asked if line.startswith("zpool")] == ["zpool status -x", "zpool status -v tank"]
+    assert found == {"tank": {"a": False, "b": True}}

@@ -109,3 +109,11 @@ def test_consent_goes_to_the_newest_copy_and_only_where_it_is_needed(record, cop
 def test_consent_never_picks_foreign_or_partial_data(record, copies, is_named):
     with pytest.raises(NotPermitted):
         choose_copy("shop", record, copies, is_named)
+
+
+def test_a_damaged_standby_is_not_shown_as_in_step():
+    damaged = replace(message(copy=NEW), damaged=("shop",))
+    status = status_of(replace(RECORD, in_step=("n2",)), n1=(damaged, 0.0), n2=(damaged, 0.0))
+    source, standby = status["copies"].values()
+    assert (source["condition"], standby["condition"], status["in_step"]) == ("source", "failing", [])
+    assert standby["cause"]["code"] == "damaged" and "replica rebuild shop --node n2" in standby["cause"]["remedy"]
