@@ -27,7 +27,8 @@ SERVER_TYPES: dict[str, type[Application]] = {
 def find_faults(server: Application, paths: ClonePaths) -> list[str]:
     """Return what would degrade the server after a failover. Raises SundogError, OSError."""
     facts = server.read_facts(discovery.load_setup(server) or discovery.discover_setup(server))
-    faults = [facts.restriction] if facts.restriction else []
+    # In a zone the server runs unchanged, so it may wait for a synchronous standby that only the drill keeps away.
+    faults = [facts.restriction] if facts.restriction and not server.shell.zone else []
     for path in list_missing_paths(server, facts.paths):
         if server.shell.zone or _stays_missing(paths, path):
             faults.append(f"{path} would be missing after a failover")
