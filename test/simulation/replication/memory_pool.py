@@ -227,6 +227,7 @@ class MemoryPool:
         count = owner.snapshots.index(clone.origin) + 1
         moved = owner.snapshots[:count]
         require(not {each.name for each in moved} & {each.name for each in clone.snapshots}, ZfsFailure.EXISTS, name)
+        self._check_transfer(owner, clone, sum(content.size for content in {each.content for each in moved}))
         if owner.key_root is owner and not owner.origin:
             for dataset in self.datasets.values():
                 if dataset.key_root is owner:
@@ -238,6 +239,15 @@ class MemoryPool:
         clone.snapshots[:0] = moved
         del owner.snapshots[:count]
         clone.origin, owner.origin = owner.origin, clone.origin
+
+    def _check_transfer(self, owner, clone, size):
+        """The snapshots that a promotion moves must fit under the quota of each ancestor that they enter."""
+        name = parent_of(clone.name)
+        while not is_within(owner.name, name):
+            used = sum(each.content.size for each in self.subtree(name) if each.content)
+            quota = int(self.datasets[name].properties.get("quota", 0))
+            require(not quota or size <= max(quota - used, 0), ZfsFailure.NO_SPACE, clone.name)
+            name = parent_of(name)
 
     def rename(self, name, new_name):
         if "@" in name:

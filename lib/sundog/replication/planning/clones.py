@@ -7,6 +7,7 @@ from graphlib import CycleError, TopologicalSorter
 from typing import Iterable, Mapping, Optional
 
 from sundog.replication.model import (
+    ClearProperty,
     CloneSnapshot,
     Dataset,
     DestroyDataset,
@@ -23,7 +24,7 @@ from sundog.replication.planning.names import (
     parent_of,
     staging_name,
 )
-from sundog.replication.store import is_of_drill
+from sundog.replication.store import drill_name, is_of_drill
 
 
 def mark_as_scratch(datasets: Iterable[Dataset]) -> list[PlanStep]:
@@ -73,6 +74,9 @@ def promote_clones(inventory: PoolInventory, clones: Iterable[Dataset]) -> list[
         for moved in origin.dataset.snapshots[: origin.number + 1]:
             if moved.name in own_names:
                 steps.append(Rename(prefix + moved.name, prefix + displaced_snapshot_name(moved)))
+        if is_of_drill(clone.name, inventory.store):
+            # The snapshots that move count against the drill's quota, and ZFS refuses if they do not fit.
+            steps.append(ClearProperty(drill_name(inventory.root), "quota"))
         steps.append(PromoteClone(clone.name))
     return steps
 
