@@ -4,16 +4,17 @@ All functions raise ZfsError. Mounting and unmounting the replica are left to th
 """
 
 import time
-from typing import Optional
+from typing import Optional, Sequence
 
 from sundog.errors import SundogError
 from sundog.replication import receive_guard
-from sundog.replication.execution import confirm_writes, new_token, read_view, run_job
+from sundog.replication.execution import confirm_writes, new_token, read_view, run_job, run_step
 from sundog.replication.intent_log import IntentLogs
 from sundog.replication.local_pool import mount_ancestors, pool_of
 from sundog.replication.model import CopySummary, Plan, PoolView, Round
+from sundog.replication.planning.anchor import write_anchor
 from sundog.replication.planning.copies import describe_copy
-from sundog.replication.planning.history import write_start_mark
+from sundog.replication.planning.history import is_behind, write_start_mark
 from sundog.replication.planning.names import is_round_snapshot
 from sundog.replication.planning.record import read_record
 from sundog.replication.planning.removal import plan_release
@@ -36,14 +37,16 @@ def take_over(
     *,
     may_adopt: bool,
     required_round: int = 0,
+    received: Sequence[Sequence[int]] = (),
     zfs: Optional[Zfs] = None,
     directory: str = receive_guard.DIRECTORY,
 ) -> None:
     """Make the local copy the source: import its pool, end all receives, and roll back to the last complete round.
 
     A copy that already is the source keeps its writes. A dataset without any round, or one that a user has replaced or
-    rolled back, is accepted only with `may_adopt`. The copy must have `required_round` or descend from it. Raises
-    PlanRefused, RoundMissing, CopyInUse, and the errors of an import.
+    rolled back, is accepted only with `may_adopt`. So is a source that is behind a timeline and txg that a standby has
+    `received`. The copy must have `required_round` or descend from it. Raises PlanRefused, RoundMissing, CopyInUse, and
+    the errors of an import.
     """
     zfs = zfs or open_zfs()
     zfs.import_pool(pool_of(dataset))
@@ -59,6 +62,10 @@ def take_over(
             if not intent_logs.are_replayed:
                 intent_logs.replay(zfs, read_view(zfs, dataset))
             view = read_view(zfs, dataset)
+            if any(is_behind(view, timeline, txg) for timeline, txg in received):
+                # No snapshot has the token as its GUID, so the copy counts as rolled back from now on.
+                SpaceReserve(zfs, dataset).run(lambda: run_step(zfs, write_anchor(view, token)))
+                view = read_view(zfs, dataset)
             if required_round:
                 _require_round(view, required_round)
             views = iter([view])  # a second attempt reads the pool again

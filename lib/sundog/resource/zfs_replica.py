@@ -75,6 +75,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
         permit.epoch,
         may_adopt=terms["is_original"],
         required_round=terms["base"] if terms["basis"] == "final" else 0,
+        received=terms.get("received", ()),
     )
     replica_pool.keep_from_boot(host, dataset)
     if zpool.has_encryption(host.run, dataset.pool):

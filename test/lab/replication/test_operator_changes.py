@@ -9,6 +9,7 @@ from lab.replication.test_troubles import SMALL, begin
 from sundog.replicad import rollback_retention
 from sundog.replication.duties import CopyState, ReleaseStage, TaskKind
 from sundog.replication.execution import read_view
+from sundog.replication.model import PlanRefused
 from sundog.replication.planning.anchor import ANCHOR_PROPERTY, read_anchor
 from sundog.replication.zfs.interface import DatasetSpace
 
@@ -31,8 +32,8 @@ def test_a_rollback_of_a_child_after_the_final_round_is_noticed_and_sent(replica
     assert os.listdir(replica.path("/db")) == ["first"]
 
 
-@pytest.mark.parametrize("has_restarted", [False, True])
-def test_a_rewound_pool_does_not_replace_the_final_round(replica, has_restarted):
+def rewind_after_final_round(replica):
+    """Return the final round. The source's service is left frozen."""
     begin(replica)
     earlier = replica.name(f"@sundog-{0:016x}")
     replica.source.process.send_signal(signal.SIGSTOP)
@@ -49,6 +50,26 @@ def test_a_rewound_pool_does_not_replace_the_final_round(replica, has_restarted)
     replica.run("rollback", "-r", earlier)
     (root,) = replica.zfs.read_tree(replica.name()).datasets
     replica.run("set", f"{ANCHOR_PROPERTY}={root.guid},{root.snapshots[-1].guid}", replica.name(".sundog"))
+    return final
+
+
+def test_a_rewound_pool_starts_only_with_consent(replica):
+    final = rewind_after_final_round(replica)
+    replica.source.kill()
+    copy = replica.until(lambda: (each := replica.report(replica.standby).copy).round == final.round and each)
+    received = [(end.timeline, end.txg) for end in copy.history]
+    for evidence in (received, ()):
+        with pytest.raises(PlanRefused, match="rolled back"):
+            replica.take_over(replica.source, received=evidence)
+    replica.source.start()
+    replica.take_over(replica.source, may_adopt=True, received=received)
+    replica.sync_eventually()
+    assert replica.kept()
+
+
+@pytest.mark.parametrize("has_restarted", [False, True])
+def test_a_rewound_pool_does_not_replace_the_final_round(replica, has_restarted):
+    final = rewind_after_final_round(replica)
     replica.source.restart() if has_restarted else replica.source.process.send_signal(signal.SIGCONT)
     replica.until(replica.report)
     assert not replica.send_final_round(replica.standby.name).nodes

@@ -263,14 +263,22 @@ def absent_standby(replica, share=0.2):
     replica.write("/db", "table", size)
 
 
-def old_copy_in_the_way(replica):
-    absent_standby(replica, 0.6)
+def start_service_and_discard(replica):
+    """The source no longer has the standby's round, so that is kept aside."""
     start_service(replica)
+    replica.sync_eventually()
+    advice.type_commands(replica, read_advice(replica, Remedy(absent_standby, "replica-kept-data")))
+
+
+def old_copy_in_the_way(replica):
+    begin(replica, 0.6)
+    for name in replica.snapshots("/db"):
+        replica.run("destroy", replica.name(f"/db@{name}"))
 
 
 def kept_copy_in_the_way(replica):
-    old_copy_in_the_way(replica)
-    replica.run("snapshot", replica.name("@mine", replica.standby))
+    absent_standby(replica, 0.6)
+    start_service(replica)
 
 
 class Remedy(NamedTuple):
@@ -299,7 +307,7 @@ REMEDIES = [
     Remedy(damaged_standby, "pool-data-errors"),
     Remedy(standby_at_quota, "replica-failing", FaultCode.NO_SPACE, "raise the quota", raise_quota),
     Remedy(full_source, "replica-failing", FaultCode.NO_SPACE, "delete files", delete_files, host="source"),
-    Remedy(absent_standby, "replicad-down", FaultCode.GIVEN_UP, "svcs -x", start_service),
+    Remedy(absent_standby, "replicad-down", FaultCode.GIVEN_UP, "svcs -x", start_service_and_discard),
     Remedy(old_copy_in_the_way, "replica-failing", FaultCode.NO_SPACE),
     Remedy(kept_copy_in_the_way, "replica-kept-data", FaultCode.NO_SPACE),
     Remedy(hung_reading, "replica-unknown", None, "svcadm restart", start_service),

@@ -17,6 +17,7 @@ from simulation.groups.test_replicas import (
 from simulation.hardware.replication import Copy
 from simulation.world import World
 from simulation.world_builder import with_replica
+from sundog.core.group.permits import make_permit
 from sundog.core.messages.requests import PauseReplica
 from sundog.core.replica.data_placement import AWAITS_REPORTS
 
@@ -51,6 +52,19 @@ def offline_with_final(**replica):
     world = in_step(**replica)
     world.ask("offline", "db")
     return world.run(until=lambda: record(world).final)
+
+
+@pytest.mark.parametrize("has_crashed", [False, True])
+def test_a_start_on_the_source_is_told_how_far_a_standby_has_come_even_if_that_is_down(has_crashed):
+    world = in_step(max_loss_s=0.0).power_off("n1") if has_crashed else offline_with_final()
+    world.run(30)
+    reached = world.replication.copy("n2", DATASET).timelines[0]
+    epoch = world.entry("db").epoch
+    world.power_off("n2")
+    world.boot("n1") if has_crashed else world.run(30).ask("online", "db")
+    world.run(until=lambda: world.entry("db").epoch > epoch)
+    assert make_permit("db", "n1", world.entry("db")).replica.received == (reached,)
+    assert not record(await_online(world, "n1").run(2)).received
 
 
 # ---- a start that ends before its takeover

@@ -8,6 +8,7 @@ import pytest
 from simulation.replication.replica_hosts import ROOT, finish
 from simulation.replication.test_replica_troubles import DB, KEPT, LOG, Shop, own_snapshots, refusal_of
 from sundog.replication.model import RefusalCode
+from sundog.replication.planning.history import is_behind
 from sundog.replication.store import drill_name
 
 REPORT = "tank/report"
@@ -143,13 +144,14 @@ def test_a_standby_that_is_reverted_to_an_old_image_catches_up(platform):
     shop.second.pool.datasets = image
     shop.excused.update(each.family for each in shop.first.contents())
     shop.sync_and_compare()
-    assert not shop.second.copy.kept
+    assert shop.second.copy.kept == (KEPT,)  # it cannot tell which of the two hosts has gone back
 
 
-def test_a_standby_keeps_the_writes_of_a_source_that_is_reverted_to_an_old_image(platform):
+@pytest.mark.parametrize("later_txgs", [0, 3, 100])
+def test_a_standby_keeps_the_writes_of_a_source_that_is_reverted_to_an_old_image(platform, later_txgs):
     shop = shop_with_snapshot(platform)
     pool = shop.first.pool
-    image = deepcopy(pool.datasets), pool.txg
+    image = deepcopy(pool.datasets), pool.txg + later_txgs
     for _ in range(4):
         content = pool.write(DB)
         shop.sync()
@@ -158,3 +160,17 @@ def test_a_standby_keeps_the_writes_of_a_source_that_is_reverted_to_an_old_image
     shop.restart_service()
     shop.sync_and_compare()
     assert content in shop.second.contents(KEPT)
+
+
+def test_a_start_tells_a_rewind_from_a_promotion_and_from_a_standby_that_lags(platform):
+    shop = Shop(platform)
+    pool = shop.first.pool
+    image, earlier = deepcopy(pool.datasets), shop.second.copy.round
+    shop.sync()
+    last = shop.second.copy.round
+    assert not any(is_behind(shop.first.view, each.timeline, each.txg) for each in (earlier, last))
+    pool.clone(latest(pool, ROOT), f"{ROOT}/next")
+    pool.promote(f"{ROOT}/next")
+    assert not is_behind(shop.first.view, last.timeline, last.txg)
+    pool.datasets = image
+    assert is_behind(shop.first.view, last.timeline, last.txg)

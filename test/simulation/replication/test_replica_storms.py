@@ -6,7 +6,7 @@ from simulation.replication.memory_pool import MemoryPool
 from simulation.replication.replica_hosts import Violation
 from simulation.replication.replica_storm import ReplicaStorm
 from sundog.replication.model import Plan, Round, SetProperties
-from sundog.replication.planning import arrangement, copies, keeping, names, retention, source, takeover, transfer
+from sundog.replication.planning import arrangement, keeping, names, retention, source, takeover, transfer
 
 
 @pytest.mark.parametrize("seed", range(36))
@@ -42,7 +42,7 @@ def order_rounds_by_the_clock(patch):
 
 
 def compare_rounds_without_ancestry(patch):
-    patch(copies, "_descends_from", lambda later, earlier: isinstance(earlier, Round))
+    patch(transfer, "is_proven_ancestor", lambda earlier, manifest: isinstance(earlier, Round))
 
 
 def mount_at_boot(patch):

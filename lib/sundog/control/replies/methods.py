@@ -14,6 +14,7 @@ class ReplicaTerms(TypedDict):
     basis: Annotated[str, "Why this node may start: `source`, `final`, `in-step` or `accepted`."]
     was_source: Annotated[bool, "True if this node was the source before this start."]
     is_original: Annotated[bool, "True if the dataset may never have been replicated."]
+    received: Annotated[list[list[int]], "Pairs of a timeline and the highest txg that a standby has received on it."]
 
 
 class PermitReply(Reply):

@@ -42,7 +42,8 @@ def _replica_permit(node: str, entry: GroupEntry) -> Optional[ReplicaPermit]:
         return None
     # Once the group has been online, a resource that starts again finds its own dataset.
     basis = record.basis if entry.state == STARTING else replicas.ON_SOURCE
-    return ReplicaPermit(record.dataset, record.base, basis, basis == replicas.ON_SOURCE, record.is_original)
+    was_source = basis == replicas.ON_SOURCE
+    return ReplicaPermit(record.dataset, record.base, basis, was_source, record.is_original, record.received)
 
 
 class PermitQueue:

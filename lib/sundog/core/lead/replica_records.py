@@ -36,6 +36,7 @@ def update_records(view: LeaderView, draft: PlanDraft) -> None:
             if entry.state == OFFLINE:
                 _choose_source(view, draft, name)
                 _record_final_round(view, draft, name)
+                _record_received(view, draft, name)
 
 
 def repeat_final_rounds(view: LeaderView, draft: PlanDraft, before: Ledger) -> None:
@@ -174,6 +175,20 @@ def _choose_source(view: LeaderView, draft: PlanDraft, name: str) -> None:
         put_record(draft, name, replace(record, source=source, base=copy.round, is_original=not copy.round))
         text = f"{source} has the newest data of {record.dataset}, and is the source of group {name}"
         draft.effects.append(JournalMessage("REPLICA-SOURCE", "notice", text, name, source))
+
+
+def _record_received(view: LeaderView, draft: PlanDraft, name: str) -> None:
+    """Record how far the standbys have come, so that a start on the source notices if its pool was rewound.
+
+    The start method compares, because the source's own report may be missing, or older than a standby's.
+    """
+    record = draft.entry(name).replica
+    if record is None or not record.source or draft.ledger.format < formats.FOURTH:
+        return
+    copies = reported_copies(view, draft.ledger, name)
+    ends = [copy.history[0] for node, copy in copies.items() if node != record.source and copy.history]
+    highest = dict(sorted([*record.received, *ends]))
+    put_record(draft, name, replace(record, received=tuple(highest.items())))
 
 
 def _record_final_round(view: LeaderView, draft: PlanDraft, name: str) -> None:

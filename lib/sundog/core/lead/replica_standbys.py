@@ -63,6 +63,7 @@ def _judge_standbys(
     return replace(
         record,
         fallback=fallback,
+        received=() if entry.state == ONLINE else record.received,
         in_step=tuple(in_step),
         following=tuple(following),
         carried=tuple(node for node in record.carried if node in (*following, *fallback)),

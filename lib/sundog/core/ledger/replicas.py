@@ -53,6 +53,8 @@ class ReplicaRecord:
     outdated: tuple[str, ...] = field(default=(), metadata=formats.IN_FOURTH)
     # While `source` is unknown: the source at the time when the dataset was removed from the configuration.
     former_source: str = field(default="", metadata=formats.IN_FOURTH)
+    # Until the group is online: each timeline with the highest txg that a standby has reported while it was offline.
+    received: tuple[tuple[int, int], ...] = field(default=(), metadata=formats.IN_FOURTH)
 
     def has_every_write(self, node: str) -> bool:
         """Return whether the node can start the offline group without any loss."""
@@ -94,6 +96,7 @@ class ReplicaRecord:
             repeats=0,
             outdated=(),
             former_source="",
+            received=self.received if node == self.source else (),
         )
 
     def after_unused_start(self) -> "ReplicaRecord":

@@ -117,6 +117,7 @@ class ReplicaPermit:
     basis: str  # as in ledger.replicas.ReplicaRecord
     was_source: bool  # the ledger named this node as the source before this start
     is_original: bool  # the dataset may be without any round
+    received: tuple[tuple[int, int], ...] = ()  # as in ReplicaRecord; a source that is behind these was rewound
 
 
 @dataclass(frozen=True)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Optional
 
-from sundog.replication.model import BranchPoint, CopySummary, PoolView, Round, RoundOrder, Snapshot
+from sundog.replication.model import BranchPoint, CopySummary, Manifest, PoolView, Round, RoundOrder, Snapshot
 from sundog.replication.planning.anchor import has_lost_anchor
 from sundog.replication.planning.arrangement import has_complete_round
 from sundog.replication.planning.inventory import PoolInventory
@@ -19,6 +19,12 @@ def compare_rounds(first: Round, second: Round) -> RoundOrder:
     if _descends_from(second, first):
         return RoundOrder.OLDER
     return RoundOrder.NEWER if _descends_from(first, second) else RoundOrder.DIVERGED
+
+
+def is_proven_ancestor(earlier: Round, manifest: Manifest) -> bool:
+    """Return whether the source shows by its GUID that it has had a round. A rewound pool uses its txgs again."""
+    is_named = earlier.guid in manifest.by_guid or any(each.guid == earlier.guid for each in manifest.round.history)
+    return is_named and compare_rounds(earlier, manifest.round) in (RoundOrder.SAME, RoundOrder.OLDER)
 
 
 def _descends_from(later: Round, earlier: Round) -> bool:

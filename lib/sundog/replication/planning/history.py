@@ -10,6 +10,7 @@ from typing import NamedTuple, Optional
 
 from sundog.replication.model import BranchPoint, PoolView, Round, SetProperties
 from sundog.replication.planning.copies import describe_copy
+from sundog.replication.planning.names import is_round_snapshot
 from sundog.replication.planning.record import HEAD_PROPERTY, read_record, store_properties
 
 START_PROPERTY = f"{HEAD_PROPERTY}.start"
@@ -41,6 +42,13 @@ def is_rewound(view: PoolView, sent: BranchPoint) -> bool:
         return False
     tip = list_timelines(view, summary.round)[0]
     return tip.timeline == sent.timeline and tip.txg < sent.txg
+
+
+def is_behind(view: PoolView, timeline: int, txg: int) -> bool:
+    """Like `is_rewound`, for a round whose GUID is unknown. A promotion may have moved its snapshot off the root."""
+    snapshots = (each for dataset in view.live.datasets for each in dataset.snapshots)
+    guid = next((each.guid for each in snapshots if each.createtxg == txg and is_round_snapshot(each)), 0)
+    return is_rewound(view, BranchPoint(guid, timeline, txg))
 
 
 def read_start_mark(view: PoolView, timeline: int) -> StartMark:

@@ -19,13 +19,12 @@ from sundog.replication.model import (
     ReceiveSnapshot,
     Rename,
     RollBack,
-    RoundOrder,
     SetProperties,
     Snapshot,
 )
 from sundog.replication.planning.arrangement import can_end_with, drop_snapshots_after
 from sundog.replication.planning.clones import branch_off, can_branch_below, can_move_below, clone_and_promote
-from sundog.replication.planning.copies import compare_rounds
+from sundog.replication.planning.copies import is_proven_ancestor
 from sundog.replication.planning.inventory import PoolInventory, SnapshotPlace
 from sundog.replication.planning.keeping import keep_aside
 from sundog.replication.planning.names import (
@@ -56,10 +55,7 @@ class RoundTransfer:
         self.recorded = inventory.lineage_of_guids(each.tip for each in record.datasets)
         expected = record.expected if record.expected_timeline == manifest.round.timeline else frozenset()
         self.received = expected | inventory.lineage_of_guids(record.retired)
-        self.is_diverged = record.round is not None and compare_rounds(record.round, manifest.round) not in (
-            RoundOrder.SAME,
-            RoundOrder.OLDER,
-        )
+        self.is_diverged = record.round is not None and not is_proven_ancestor(record.round, manifest)
         self.first_foreign = self._find_foreign_snapshots()
         self.bases: dict[str, Optional[SnapshotPlace]] = {}
         self.holders: dict[str, Dataset] = {}
