@@ -2,8 +2,10 @@
 
 import pytest
 
+from sundog.errors import SundogError
 from sundog.solaris.zone import root_datasets
 from sundog.solaris.zone.root_datasets import ZoneRootAmbiguous
+from sunlab.fs.zfs import NOT_LEGACY_MESSAGE
 from unit.scripted import Answer, Script
 
 ABOVE = "shop/web1\t/shop/web1\n"
@@ -39,6 +41,19 @@ def test_a_root_is_not_guessed() -> None:
     with pytest.raises(ZoneRootAmbiguous, match="could be any of shop/web1/ROOT/zbe-1, shop/web1/ROOT/zbe; import"):
         root_datasets.mount_last_root(run, "/shop/web1")
     assert changing_commands(run) == []
+
+
+def test_root_with_the_mount_point_of_an_earlier_zonepath_is_explained() -> None:
+    run = Script(
+        {
+            "zfs list -H -o name,mountpoint": (0, ABOVE, ""),
+            "zfs list -H -r": (0, (TOP + USED).format(last="-"), ""),
+            "zfs list -H -o mountpoint": (0, "/old/web1/root\n", ""),
+            "mount": (1, "", NOT_LEGACY_MESSAGE),
+        }
+    )
+    with pytest.raises(SundogError, match=r"/old/web1/root.*zfs set mountpoint=/shop/web1/root shop/web1/ROOT/zbe"):
+        root_datasets.mount_last_root(run, "/shop/web1")
 
 
 def test_mounted_root_is_kept_and_becomes_the_only_active_one_after_attach() -> None:

@@ -80,7 +80,7 @@ def list_roots_below(run: Run, zonepath_dataset: str, root_dataset: str = "") ->
 def mount_last_root(run: Run, zonepath: str) -> str:
     """Mount the root on which the zone last ran, as an attach requires. Return the zonepath's file system, or "".
 
-    Raises `ZoneRootAmbiguous`, CommandFailed.
+    Raises SundogError, such as `ZoneRootAmbiguous`.
     """
     zonepath_dataset, root_dataset = find_datasets(run, zonepath)
     is_mounted = root_dataset.rpartition("/")[0] == f"{zonepath_dataset}/ROOT"
@@ -100,8 +100,13 @@ def mount_last_root(run: Run, zonepath: str) -> str:
     try:
         _run_checked(run, MOUNT, "-F", "zfs", chosen[0].name, f"{zonepath}/root")
     except CommandFailed as failed:
-        if failed.done.timed_out or _read_mountpoint(run, chosen[0].name) != f"{zonepath}/root":
+        if failed.done.timed_out or (mountpoint := _read_mountpoint(run, chosen[0].name)) == "legacy":
             raise
+        if mountpoint != f"{zonepath}/root":  # a detached zone was renamed, or copied to another pool
+            raise SundogError(
+                f"the zone's root {chosen[0].name} has the mount point {mountpoint}, but its zonepath is {zonepath}",
+                f"run 'zfs set mountpoint={zonepath}/root {chosen[0].name}', and correct the datasets below it too",
+            ) from failed
         # An interrupted attach has set canmount=noauto, but has not made the mount point legacy yet.
         _run_checked(run, ZFS, "mount", chosen[0].name)
     return zonepath_dataset
