@@ -3,6 +3,7 @@ not running.
 """
 
 import os
+import time
 from pathlib import Path
 from typing import Optional
 
@@ -17,11 +18,15 @@ from sundog.config.install import DIRECTORY, files_to_write, install
 from sundog.config.model import Cluster
 from sundog.config.script_files import file_bytes
 from sundog.control.client import PACEMAKER_FILE, NoDaemon, Refused
+from sundog.directories import PRIVATE
 from sundog.errors import ConfigProblem, SundogError
 from sundog.json_types import Plain
 from sundog.net.key_files import load_key
 from sundog.resource.parts.platform_limits import require_supported
+from sundog.system.lock import has_instance
 from sundog.system.log import sanitize
+
+COORDINATOR_START_S = 30.0
 
 
 @click.command(epilog=EXITS)
@@ -85,7 +90,7 @@ def command(
     if os.path.abspath(into) == DIRECTORY:  # another directory may be that of another host's image
         require_supported(cluster)
     try:
-        change = preview_change(session, cluster, base or exported, check)
+        change = _preview_once_started(session, cluster, base or exported, check)
     except NoDaemon as error:
         if not error.absent:
             raise
@@ -140,6 +145,21 @@ def is_installed(cluster: Cluster, directory: str) -> bool:
         )
     except OSError:
         return False
+
+
+def _preview_once_started(session: Session, cluster: Cluster, base: Optional[int], check: bool) -> Plain:
+    """Like `preview_change`, but wait for a coordinator that does not listen yet: it has already read its files."""
+    lock = os.path.join(os.path.dirname(session.path), PRIVATE, "lock")
+    deadline = time.monotonic() + COORDINATOR_START_S
+    while True:
+        try:
+            return preview_change(session, cluster, base, check)
+        except NoDaemon as error:
+            if not error.absent or not has_instance(lock):
+                raise
+        if time.monotonic() >= deadline:
+            raise NoDaemon("the coordinator on this host is starting or stopping", "repeat the command in a moment")
+        time.sleep(0.2)
 
 
 def preview_change(session: Session, cluster: Cluster, base: Optional[int], check: bool) -> Plain:

@@ -56,6 +56,21 @@ class SingleInstanceLock:
             file.close()
 
 
+def has_instance(path: str) -> bool:
+    """Return whether another process holds the `SingleInstanceLock` at `path`. The test itself takes no lock."""
+    try:
+        descriptor = os.open(path, os.O_RDWR)
+    except OSError:
+        return False
+    try:
+        os.lockf(descriptor, os.F_TEST, 0)
+    except OSError as error:
+        return error.errno in _LOCK_BUSY_ERRNOS
+    finally:
+        os.close(descriptor)
+    return False
+
+
 @contextlib.contextmanager
 def exclusive_lock(path: str, wait: bool) -> Iterator[bool]:
     """Lock out other threads and processes, and yield whether the lock was acquired.

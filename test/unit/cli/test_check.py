@@ -2,6 +2,8 @@
 
 import json
 import os
+import subprocess
+import sys
 import threading
 from pathlib import Path
 from types import SimpleNamespace
@@ -338,6 +340,22 @@ def test_apply_without_a_coordinator_installs_the_files_here(file: Path, capsys:
         "files/zones/web1.cfg",
         "zones/web1.cfg",
     ]
+
+
+def test_apply_installs_nothing_behind_a_starting_coordinator(
+    file: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(apply, "COORDINATOR_START_S", 0.0)
+    etc, lock = file.parent / "etc", file.parent / "private" / "lock"
+    lock.parent.mkdir()
+    hold = "import fcntl, sys; fcntl.lockf(file := open(sys.argv[1], 'w'), fcntl.LOCK_EX); print(); sys.stdin.read()"
+    with subprocess.Popen([sys.executable, "-uc", hold, lock], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as holder:
+        assert holder.stdout is not None
+        holder.stdout.readline()
+        assert sundog(file, "apply", str(file), "--into", str(etc)) != 0
+        assert "is starting or stopping" in read_output(capsys)[1]
+        assert not etc.exists()
+    assert sundog(file, "apply", str(file), "--into", str(etc)) == 0
 
 
 def test_first_apply_lists_missing_passwords_and_keys(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
