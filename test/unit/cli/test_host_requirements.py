@@ -243,3 +243,9 @@ def test_group_that_could_not_start_on_this_host_is_reported() -> None:
         "install it, "
         "or correct its name"
     ]
+
+
+def test_python_that_cannot_pass_descriptors_gets_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delattr("socket.send_fds")
+    result = check_row("descriptor passing")
+    assert (result.state, result.is_blocking) == (requirements.DIFFERS, False)

@@ -172,6 +172,14 @@ REQUIREMENTS: tuple[HostRequirement, ...] = (
         must=False,
     ),
     HostRequirement(
+        "descriptor passing",
+        "a Python that lets the daemons start commands while a disk hangs",
+        "python3 -c 'from socket import send_fds'",
+        system_checks.check_descriptor_passing,
+        "use the Python of the operating system's own packages, or a failed disk can prevent an automatic failover",
+        must=False,
+    ),
+    HostRequirement(
         "real-time class",
         "a real-time class, so that other programs cannot delay the coordinator",
         "priocntl -l",

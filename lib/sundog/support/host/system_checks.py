@@ -6,6 +6,7 @@ As in support/host/command_checks.py, a check returns a description of the devia
 import ctypes
 import glob
 import os
+import socket
 import time
 from typing import Mapping
 
@@ -93,6 +94,10 @@ def check_libc_calls(host: Host) -> str:
     library = ctypes.CDLL(None)
     missing = [name for name in LIBC_CALLS if not hasattr(library, name)]
     return f"libc has no {', '.join(missing)}" if missing else ""
+
+
+def check_descriptor_passing(host: Host) -> str:
+    return "" if hasattr(socket, "send_fds") else "this Python has no socket.send_fds"
 
 
 def check_realtime_class(host: Host) -> str:
