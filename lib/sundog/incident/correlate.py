@@ -3,7 +3,8 @@ node.
 
 A failure opens an incident: a node is lost, or a group becomes unavailable. The incident tracks each of its groups
 until the group is available again, or is offline on request. A new failure within a minute of the last entry joins the
-incident. Planned work is tracked in the same way but separately, and becomes an incident only if it goes wrong.
+incident if it has the same origin (failure_origins.py). Planned work is tracked in the same way but separately, and
+becomes an incident only if it goes wrong.
 
 An incident's ID is the ledger version of its first entry, with the node's name if that entry is local to the node.
 Instants (`at`) are on the scale of `timestamps.Stopwatch`.
@@ -14,6 +15,7 @@ from typing import Iterable, Optional
 
 from sundog.core.cause import codes
 from sundog.incident import entry_fields
+from sundog.incident.failure_origins import NODE, FailureOrigin, find_origin, has_same_origin
 from sundog.incident.history_files import History
 from sundog.incident.history_merge import CONSEQUENCES
 from sundog.incident.model import BLOCKED as BLOCKED
@@ -144,6 +146,32 @@ class _IncidentTracker:
         self.leaderless = ""
         self.own = bool(entry.get("own"))
         self.entries: list[Entry] = []
+        self.origins: dict[tuple[str, ...], FailureOrigin] = {}  # the latest of each kind, node, group and resource
+        self.group_causes: dict[str, str] = {}  # group -> its first failure, or else the reason for the planned work
+        # Each lost node's cause without and with its last log line, which may be about any group.
+        self.node_causes: dict[str, tuple[str, str]] = {}
+        self._failed_groups: set[str] = set()
+
+    def add_origin(self, origin: FailureOrigin) -> None:
+        self.origins[origin.kind, origin.node, origin.group, origin.cause.resource] = origin
+
+    def add_group_failure(self, origin: FailureOrigin, reason: str) -> None:
+        """Record a failure of a group. The first one is the group's cause."""
+        self.add_origin(origin)
+        if origin.group in self._failed_groups:
+            return
+        if origin.kind == NODE:
+            reason, in_full = self.node_causes.get(origin.node, (reason, reason))
+            if not self._failed_groups and not self.leaderless:
+                self.cause = in_full  # and not a standby that was lost a moment earlier
+        self._failed_groups.add(origin.group)
+        self.group_causes[origin.group] = reason
+
+    def is_continued_by(self, origin: FailureOrigin) -> bool:
+        """Return whether a failure has the same origin, or is the loss of a node on which a group is recovering."""
+        if origin.kind == NODE and any(self.groups[name].node == origin.node for name in self.away):
+            return True
+        return any(has_same_origin(earlier, origin) for earlier in self.origins.values())
 
     def is_reportable(self) -> bool:
         """Return whether this is a real incident, and not a group's first start that waited for the nodes to boot."""
@@ -168,7 +196,9 @@ class _IncidentTracker:
             str(self.entries[-1]["time"]),
             self.asked,
             self.cause,
-            tuple(one.snapshot(now) for one in self.groups.values()),
+            tuple(
+                one.snapshot(now)._replace(cause=self.group_causes.get(name, "")) for name, one in self.groups.items()
+            ),
             tuple(self.nodes.values()),
             self.leaderless,
             any(one.get("late") for one in self.entries),
@@ -184,9 +214,8 @@ class _Correlator:
         self.incidents: list[_IncidentTracker] = []
         self._place = 0
         self._names: dict[str, int] = {}  # how often each ID was used
-        self._last_unplanned: Optional[_IncidentTracker] = None  # the latest unplanned incident that changed the ledger
+        self._recent: list[_IncidentTracker] = []  # the unplanned incidents that a new failure may join
         self._planned: Optional[_IncidentTracker] = None
-        self._own: dict[str, _IncidentTracker] = {}  # node -> the latest incident that it opened
         self._of_group: dict[str, _IncidentTracker] = {}  # group -> its latest incident
         self._served_at: dict[str, float] = {}  # group -> when it last became available
         self._lost: dict[str, tuple[_IncidentTracker, float]] = {}  # node -> its incident, and its last heartbeat
@@ -259,6 +288,8 @@ class _Correlator:
             planned = False
             cause = f"{entry['text']}; its last log line: {final_line['text']}"
         incident = self._incident_for(node, at, entry, planned, cause)
+        incident.node_causes[node] = str(entry["text"]), cause
+        incident.add_origin(find_origin(entry, at))
         silent_s = entry_fields.silent_s(entry)
         incident.nodes[node] = LostNode(node, format_timestamp(parse_timestamp(str(entry["time"])) - silent_s), "")
         self._lost[node] = incident, at - silent_s
@@ -318,6 +349,10 @@ class _Correlator:
         else:
             incident = None
         if incident is not None:
+            if planned:
+                incident.group_causes.setdefault(name, reason)
+            elif state not in (SERVES, OFF) or name not in incident.away:
+                incident.add_group_failure(find_origin(entry, at), reason or str(entry["text"]))
             self._change(incident, name, state, at, entry, reason)
         if state == SERVES:
             self._served_at[name] = at
@@ -371,27 +406,24 @@ class _Correlator:
             last = self._planned
             if last is None or last.ended or not last.asked or at - last.active_at > CORRELATION_WINDOW_S:
                 last = self._planned = self._open(at, entry, True, cause)
-                if self._last_unplanned is not None and self._last_unplanned.ended:
-                    self._last_unplanned = None  # a failure after an operator's action is a separate incident
+                # A failure after an operator's action is a separate incident.
+                self._recent = [one for one in self._recent if one.own or not one.ended]
             return last
         with_node = self._lost[node][0] if node in self._lost else None
         for known in (with_node, self._leaderless):
             if known is not None and (known.leaderless or at - known.active_at <= CORRELATION_WINDOW_S):
                 self._mark_unplanned(known, cause)
                 return known
-        local = self._own.get(node)
-        if local is not None and local.own and local.ended and entry["code"] == "NODE-DOWN":
-            local = None  # a restart that helped does not explain the loss of its node
-        for known in (self._last_unplanned, local):
-            if known is not None and at - known.active_at <= CORRELATION_WINDOW_S:
+        self._recent = [one for one in self._recent if at - one.active_at <= CORRELATION_WINDOW_S]
+        origin = find_origin(entry, at)
+        for known in reversed(self._recent):
+            if entry["code"] == "NO-LEADER" or known.is_continued_by(origin):
                 return known
         return self._open(at, entry, False, cause)
 
     def _open(self, at: float, entry: Entry, asked: bool, cause: str) -> _IncidentTracker:
         incident = _IncidentTracker(self._place, at, entry, self._allocate_id(entry), asked, cause)
         self.incidents.append(incident)
-        if incident.own:
-            self._own[str(entry["node"])] = incident
         return incident
 
     def _allocate_id(self, entry: Entry) -> str:
@@ -406,8 +438,8 @@ class _Correlator:
             # stay.
             if entry.get("seen", _NEVER) < incident.entries[0].get("order", 0):
                 incident.id = self._allocate_id(entry)
-        if not incident.own and not incident.asked:
-            self._last_unplanned = incident
+        if not incident.asked and incident not in self._recent:
+            self._recent.append(incident)
         incident.entries.append(entry)
         incident.update_end(at, entry)
 

@@ -2,7 +2,6 @@
 
 from typing import Optional, Sequence
 
-from sundog.incident import entry_fields
 from sundog.incident.model import Incident
 
 #: These entries tell only the states of nodes, which the status shows to every user with a right.
@@ -28,6 +27,4 @@ def _restrict(incident: Incident, groups: Sequence[str]) -> Incident:
     if len(entries) == len(incident.entries) and not incident.nodes:
         return incident
     # The cause may be another group's failure, or may quote a node's last log line.
-    first = entries[0]
-    reason = entry_fields.entry_reason(first) if first.get("group") else ""
-    return incident._replace(groups=outcomes, entries=entries, cause=reason or str(first["text"]))
+    return incident._replace(groups=outcomes, entries=entries, cause=outcomes[0].cause)

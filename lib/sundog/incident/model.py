@@ -30,6 +30,7 @@ class GroupOutcome(NamedTuple):
     away_s: Optional[float]
     why: str  # the reason for this state
     code: str  # the journal code that reported this state
+    cause: str = ""  # why this group became unavailable
 
 
 class LostNode(NamedTuple):

@@ -182,6 +182,11 @@ def render_report(
     ]
     lines += [translate(_describe_node_loss(LostNode(**item), planned)) for item in incident_json["nodes"]]
     lines += ["", f"{translate('Cause')}: {translate(incident_json['cause'])}"]
+    lines += [
+        f"{translate('Cause')} ({group['group']}): {translate(group['cause'])}"
+        for group in incident_json["groups"]
+        if group.get("cause", "") not in incident_json["cause"]
+    ]
     lines += [f"{translate('To do')}: {translate(item)}" for item in incident_json["todo"]]
     entries = [
         f"{format_local_time(str(item['time']))}  {item['code']:<16}  {entry_text(item)}"

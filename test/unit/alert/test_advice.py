@@ -80,6 +80,8 @@ def test_an_incident_is_shown_in_japanese(tmp_path, monkeypatch, capsys):
     lines = [*moved(f"ill on n3: {BY_MONITOR}"), lost(3, "n2")]
     (tmp_path / FILE).write_text("".join(json.dumps(one) + "\n" for one in lines))
     monkeypatch.setenv("LC_ALL", "ja_JP.UTF-8")
-    assert run(["incident", "show", "--directory", str(tmp_path)]) == 0
-    story_told = capsys.readouterr().out.rpartition("\n\n")[0]
+    story_told = ""
+    for incident in ("100", "103"):
+        assert run(["incident", "show", incident, "--directory", str(tmp_path)]) == 0
+        story_told += capsys.readouterr().out.rpartition("\n\n")[0]
     assert set(re.findall("[A-Za-z]{3,}", re.sub("'.*?'", "", story_told))) == {"sql", "page", "refused"}

@@ -65,6 +65,7 @@ class IncidentGroup(TypedDict):
     away_s: Annotated[Optional[float], "The downtime so far; null if no node saw all of it."]
     why: Annotated[str, "The reason for the state."]
     code: Annotated[str, "The journal code that reported the state."]
+    cause: NotRequired[Annotated[str, "Why this group became unavailable."]]
 
 
 class IncidentNode(TypedDict):
