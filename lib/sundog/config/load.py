@@ -7,7 +7,7 @@ The argument `types` maps the name of each resource type to its parameter class 
 configuration references are read from its directory and become part of the `Cluster`.
 """
 
-from functools import lru_cache
+from functools import lru_cache, partial
 from pathlib import Path
 from typing import Any, Mapping, NamedTuple, Optional
 
@@ -19,6 +19,7 @@ from sundog.config import (
     replicas,
     schema,
     size_limits,
+    tar_archive,
     zone_command_checks,
 )
 from sundog.config.fields import BadValue, quoted
@@ -79,8 +80,12 @@ def parse(text: str, *, name: str, types: Mapping[str, type], files: Mapping[str
 def validate_file(
     path: str, types: Mapping[str, type], in_force: bool = False, asks_host: bool = False
 ) -> ValidationResult:
-    """Validate the file at `path`. A missing or invalid file is reported in the result, and never raises."""
+    """Validate the YAML file or tar archive at `path`. A missing or invalid file is reported, and never raises."""
     try:
+        if tar_archive.is_archive(path):
+            fetch_member = partial(_decode_member, read_archive(Path(path)))
+            text = fetch_member(FILE)
+            return validate(text, name=path, types=types, fetch=fetch_member, in_force=in_force, asks_host=asks_host)
         text = read_text_file(Path(path))
     except BadValue as error:
         return ValidationResult(None, (Problem(ERROR, path, SourcePosition(1, 1), error.what, error.remedy),))
@@ -202,22 +207,39 @@ def read_referenced_file(directory: str, name: str) -> str:
     return decode_script(_read_limited(path)) if isinstance(name, ScriptFile) else read_text_file(path)
 
 
-def _read_limited(path: Path) -> bytes:
+def read_archive(path: Path) -> dict[str, bytes]:
+    """Return the files in a tar archive of a configuration, by name. Raises BadValue."""
+    return tar_archive.read_members(path.name, _read_limited(path, size_limits.MAX_MESSAGE_BYTES))
+
+
+def _decode_member(members: Mapping[str, bytes], name: str) -> str:
+    raw = members.get(Path(name).as_posix())
+    if raw is None:
+        raise BadValue(f"file {quoted(name)} is not in the archive", "create the file, or correct its name")
+    if len(raw) > MAX_FILE_BYTES:
+        raise BadValue(size_limits.larger_than_limit(name), "is it the right file?")
+    return decode_script(raw) if isinstance(name, ScriptFile) else _decode_text(Path(name), raw)
+
+
+def _read_limited(path: Path, limit: int = MAX_FILE_BYTES) -> bytes:
     try:
         with open(path, "rb") as file:  # read up to the limit, because a pipe or a device reports no size
-            raw = file.read(MAX_FILE_BYTES + 1)
+            raw = file.read(limit + 1)
     except PermissionError as error:
         raise BadValue(f"{path}: {error.strerror}", "use an account that may read it, such as root") from error
     except OSError as error:
         raise BadValue(f"{path}: {error.strerror}", "create the file, or correct its name") from error
-    if len(raw) > MAX_FILE_BYTES:
-        raise BadValue(size_limits.larger_than_limit(str(path)), "is it the right file?")
+    if len(raw) > limit:
+        raise BadValue(size_limits.larger_than_limit(str(path), limit), "is it the right file?")
     return raw
 
 
 def read_text_file(path: Path) -> str:
     """Return the text of a UTF-8 file. Raises BadValue."""
-    raw = _read_limited(path)
+    return _decode_text(path, _read_limited(path))
+
+
+def _decode_text(path: Path, raw: bytes) -> str:
     try:
         return raw.decode("utf-8-sig")
     except UnicodeDecodeError as error:

@@ -36,8 +36,8 @@ def transfer_size(name: str, text: str) -> int:
     return len(json.dumps({name: text}))
 
 
-def larger_than_limit(name: str) -> str:
-    return f"{name} is larger than {MAX_FILE_BYTES >> 20} MiB"
+def larger_than_limit(name: str, limit: int = MAX_FILE_BYTES) -> str:
+    return f"{name} is larger than {limit >> 20} MiB"
 
 
 def all_texts(source: str, files: Mapping[str, str]) -> Mapping[str, str]:

@@ -4,13 +4,13 @@ import codecs
 import io
 import tarfile
 import time
-from pathlib import PurePosixPath
 from typing import Mapping
 
 from sundog.config.fields import quoted
 from sundog.config.install import FILE, file_mode, path_inside
 from sundog.config.script_files import decode_script, file_bytes, is_script
 from sundog.config.size_limits import MAX_FILE_BYTES, larger_than_limit
+from sundog.config.tar_archive import is_archive, read_members
 from sundog.errors import ConfigProblem
 
 
@@ -34,26 +34,9 @@ def unpack_upload(name: str, raw: bytes) -> dict[str, str]:
 
     Raise `ConfigProblem` if the upload cannot be used.
     """
-    if not name.lower().endswith(".tar"):
+    if not is_archive(name):
         return {FILE if name.lower().endswith((".yaml", ".yml")) else name: decode_file(name, raw)}
-    try:
-        with tarfile.open(fileobj=io.BytesIO(raw), mode="r:") as archive:
-            members = {
-                PurePosixPath(member.name): raw[member.offset_data : member.offset_data + member.size]
-                for member in archive
-                if member.isfile()
-            }
-    except tarfile.TarError as error:
-        raise ConfigProblem(f"{quoted(name)} is not a tar archive", "create it with 'tar cf', uncompressed") from error
-    roots = sorted((path.parent for path in members if path.name == FILE), key=lambda path: len(path.parts))
-    if not roots:
-        raise ConfigProblem(f"{quoted(name)} has no {FILE}", "check that you chose the right file")
-    # macOS adds a ._NAME with the attributes of each file.
-    return {
-        str(path.relative_to(roots[0])): decode_file(str(path.relative_to(roots[0])), content)
-        for path, content in members.items()
-        if roots[0] in path.parents and not path.name.startswith("._")
-    }
+    return {path: decode_file(path, content) for path, content in read_members(name, raw).items()}
 
 
 def decode_file(name: str, raw: bytes) -> str:

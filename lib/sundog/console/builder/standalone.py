@@ -11,6 +11,7 @@ import os
 import re
 import secrets
 import socket
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, Optional
 
@@ -25,8 +26,9 @@ from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from sundog.config.fields import BadValue
 from sundog.config.install import FILE, path_inside
-from sundog.config.load import read_text_file
+from sundog.config.load import read_archive, read_text_file
 from sundog.config.size_limits import MAX_FILE_BYTES, MAX_MESSAGE_BYTES
+from sundog.config.tar_archive import is_archive
 from sundog.console import pages
 from sundog.console.builder import archive, drafts
 from sundog.console.builder import routes as builder
@@ -37,20 +39,33 @@ from sundog.errors import SundogError
 ADDRESS = "127.0.0.1"
 #: Any port is accepted, because an ssh tunnel may have another one.
 _LOCAL_HOST = re.compile(r"(127\.0\.0\.1|localhost|\[::1\])(:\d+)?", re.IGNORECASE)
+#: A zone's file or a script, in a text that cannot be parsed. Any other word might name a secret, such as `key`.
+_FILE_NAME = re.compile(r"""\bconfig["']?\s*:\s*["']?([^\s"',}]+)|(?<![\w./-])(scripts/[\w./+@-]+|[\w./-]+\.cfg\b)""")
 
 
 def read_draft(path: Path) -> drafts.Draft:
     """Return a configuration file, and those of the files that it names that exist. Raises ConfigProblem."""
+    if is_archive(path.name):
+        return {name: archive.decode_file(name, raw) for name, raw in read_archive(path).items()}
     draft = {FILE: read_text_file(path).replace("\r\n", "\n")}
     for name in drafts.check_draft(draft)["missing"]:
         try:
-            with open(path_inside(str(path.parent), name), "rb") as file:
-                draft[name] = archive.decode_file(name, file.read(MAX_FILE_BYTES + 1))
+            draft[name] = _read_named_file(path.parent, name)
         except FileNotFoundError:
             continue  # The page reports it, and lets the user write it.
         except OSError as error:
             raise BadValue(f"cannot read {error.filename}: {error.strerror}", "check its permissions") from error
+    if not drafts.check_draft(draft)["usable"]:
+        # An error can hide the names from the check, and the page needs the files once the user has repaired it.
+        for zone_file, other in _FILE_NAME.findall(draft[FILE]):
+            with suppress(OSError, ValueError, SundogError):
+                draft.setdefault(zone_file or other, _read_named_file(path.parent, zone_file or other))
     return draft
+
+
+def _read_named_file(directory: Path, name: str) -> str:
+    with open(path_inside(str(directory), name), "rb") as file:
+        return archive.decode_file(name, file.read(MAX_FILE_BYTES + 1))
 
 
 def listen(port: int) -> socket.socket:

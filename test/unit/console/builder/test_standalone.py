@@ -8,6 +8,7 @@ from urllib.parse import urlsplit
 import pytest
 
 from sundog.cli.main import run
+from sundog.console.builder.standalone import read_draft
 from sunlab.demo.shop import PARTS
 from unit.console.builder.builder_process import running_builder
 
@@ -60,3 +61,12 @@ def test_a_missing_file_and_a_port_in_use_are_explained(url, tmp_path, capsys):
     assert "none.yaml" in capsys.readouterr().err
     assert run(["builder", "--port", str(url.port)]) == 1
     assert "choose another with --port" in capsys.readouterr().err
+
+
+def test_a_file_with_a_syntax_error_is_opened_with_its_zone_files_and_scripts_and_no_others(tmp_path):
+    (tmp_path / "etc/scripts").mkdir(parents=True)
+    for name in ("etc/web1", "etc/scripts/start.sh", "etc/key", "outside.cfg"):
+        (tmp_path / name).write_text("text")
+    file = tmp_path / "etc/cluster.yaml"
+    file.write_text("# key\na: {config: web1, start: scripts/start.sh -v\nb: [config: ../outside.cfg, gone.cfg\n")
+    assert set(read_draft(file)) == {"cluster.yaml", "web1", "scripts/start.sh"}
