@@ -27,7 +27,8 @@ class QuorumContext(Coordinator, Protocol):
 async def build_quorum_status(daemon: QuorumContext) -> QuorumStatus:
     """Return the voters in this node's ledger, with the leader's view of their responses. Ages are in seconds.
 
-    Without a leader the responses are unknown, and `answered_s` is null for every voter.
+    Without a leader, the nodes are judged by their heartbeats, the quorum devices are unknown, and `answered_s` is null
+    for every voter.
     """
     node = daemon.node
     ledger = daemon.node.ledger
@@ -98,16 +99,15 @@ def explain_no_leader(daemon: QuorumContext) -> str:
     )
 
 
+def _is_heard(daemon: QuorumContext, node: str) -> bool:
+    """Return whether `node` is this node, or has sent it a heartbeat within the timeout."""
+    since = daemon.loop.time() - daemon.cluster.timing.timeout_s
+    return node == daemon.name or any(at >= since for at in daemon.node.last_heard_by_link(node).values())
+
+
 def _explain_missing_votes(daemon: QuorumContext) -> str:
     votes = daemon.node.ledger.voters
-    since = daemon.loop.time() - daemon.cluster.timing.timeout_s
-    silent = [
-        name
-        for name in votes
-        if name in daemon.cluster.nodes
-        and name != daemon.name
-        and max(daemon.node.last_heard_by_link(name).values(), default=float("-inf")) < since
-    ]
+    silent = [name for name in votes if name in daemon.cluster.nodes and not _is_heard(daemon, name)]
     if not silent:
         return ""
     return (
@@ -213,6 +213,8 @@ def _voter_state(
         return _tie_breaker_state(daemon)
     if name not in ledger.voters and name not in ledger.next_voters:
         return False, "is to be added"
+    if leader is None and name in daemon.cluster.nodes and ledger_store_id != voters.NO_STORE:
+        return (True, "answers") if _is_heard(daemon, name) else (False, "silent")
     if leader is None:
         return False, "unknown: no leader"
     if ledger_store_id == voters.NO_STORE or heard is None:
