@@ -1,6 +1,7 @@
 """The builder's form, its merge and its apply dialog in a browser, and `sundog builder`."""
 
 import re
+from unittest.mock import Mock
 
 import pytest
 from playwright.sync_api import expect
@@ -9,6 +10,7 @@ from lab.console.fake_coordinator import fake_coordinator_at, healthy_status
 from lab.console.window import PHONE, TIMEOUT_MS, Window
 from sundog.config.fence_offers import offer_devices
 from sundog.config.hypervisors import KVM, VirtualMachine
+from sundog.daemon.config.change_validation import OutdatedChange, check_base_version
 from unit.console.builder.builder_process import running_builder
 from unit.console.console_server import serve
 
@@ -77,6 +79,29 @@ def test_two_editors_choose_only_for_the_same_field_and_the_dialog_has_the_warni
     assert window.findings() == []
     window.confirm("Cancel")
     window.button("Discard changes").click()
+
+
+@pytest.mark.parametrize("version, is_announced", [(3, True), (5, False)])
+def test_an_apply_that_another_change_overtakes_offers_to_merge(window, coordinator, version, is_announced):
+    activate(coordinator, SOURCE, version)
+    window.go("cluster/shop/configuration")
+    expect(window.field("cluster.yaml")).to_have_value(SOURCE)
+    window.enter("cluster", "mine")
+    window.button("Review and apply").click()
+    expect(window.button("Apply", window.dialog)).to_be_enabled()
+    if not is_announced:
+        with pytest.raises(OutdatedChange) as refusal:
+            check_base_version(version, Mock(), Mock(config_version=version + 1))
+        coordinator.answers["apply"] = refusal.value.answer()
+        window.button("Apply", window.dialog).click()
+        expect(window.dialog).to_contain_text("Failed: Apply")
+    theirs = SOURCE.replace("100/24", "101/24")
+    activate(coordinator, theirs, version + 1)
+    expect(window.dialog).not_to_contain_text("--base")
+    window.confirm("Merge")
+    expect(window.field("cluster.yaml")).to_have_value(theirs.replace("shop", "mine"))
+    window.button("Discard changes").click()
+    window.settle()
 
 
 @pytest.fixture

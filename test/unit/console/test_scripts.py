@@ -1,6 +1,9 @@
-"""The console's JavaScript keeps the line length of the Python code. No formatter checks it."""
+"""The console's JavaScript keeps the line length of the Python code, and knows all of its problem codes."""
+
+import re
 
 from sundog.console.pages import HERE
+from sundog.health.problem_codes import PROBLEM_TYPES
 
 MAX_LINE_LENGTH = 120
 
@@ -14,3 +17,8 @@ def test_no_line_of_a_script_is_too_long():
         if len(line) > MAX_LINE_LENGTH
     ]
     assert scripts and too_long == []
+
+
+def test_every_problem_code_has_its_alarm():
+    script = (HERE / "static/views/alarms.js").read_text(encoding="utf-8")
+    assert sorted(re.findall(r'^  "([a-z-]+)": \[', script, re.MULTILINE)) == sorted(PROBLEM_TYPES)

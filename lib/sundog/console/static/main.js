@@ -57,6 +57,13 @@ const pages = () => [
 const current = (is) => ({ "aria-current": is ? "page" : null });
 const focusContent = () => document.querySelector("main")?.focus({ preventScroll: true });
 
+/** On a phone, the tabs are one row that scrolls sideways. */
+function revealCurrentTab() {
+  const shown = document.querySelector(".tabs [aria-current]");
+  const bar = shown?.parentElement;
+  if (bar) bar.scrollLeft = shown.offsetLeft - bar.offsetLeft - (bar.clientWidth - shown.offsetWidth) / 2;
+}
+
 function title(...parts) {
   document.title = [...parts, "Sundog"].join(" · ");
 }
@@ -92,7 +99,7 @@ function clusterPage(name, viewName, item) {
   return [
     h("div.page-head", h("h1", name), h("span.pill", { role: "status" }, state(stateLabel, tone)),
       status && h("span.muted", describeKind(status), " · ", describeSource(status))),
-    h("nav.tabs", { "aria-label": t("Views") },
+    h("nav.tabs", { "aria-label": t("Views"), created: revealCurrentTab },
       offered.map((entry) => tab(cluster, entry, entry.name === (view.tab ?? view.name)))),
     !cluster.reachable && banner("bad", h("div", h("strong", t("This cluster is unreachable.")), " ",
       status && t("This is the last state that it reported."), h("p", translate(cluster.error)))),
@@ -157,7 +164,7 @@ function page() {
     h("main", { key: "content", tabindex: -1 }, cutOff, upgraded, guarded(content)),
     guarded(lastAction),
     guarded(actionDialog),
-    session.ended && loginDialog(),
+    loginDialog(),
   ];
 }
 
@@ -170,4 +177,5 @@ addEventListener("hashchange", () => {
   if (!document.activeElement.closest(".tabs")) focusContent();
   scrollTo(0, 0);
   redraw();
+  setTimeout(revealCurrentTab);
 });

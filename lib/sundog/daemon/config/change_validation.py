@@ -31,6 +31,7 @@ def check_base_version(version: Optional[int], new: Cluster, ledger: Ledger) -> 
             f"the change is based on configuration {version}, but {ledger.config_version} is active",
             "'sundog rollback --list' shows what has changed; make your change again in a new 'sundog export', or "
             f"overwrite the other changes with --base {ledger.config_version}",
+            fields={"active_version": ledger.config_version},
         )
 
 

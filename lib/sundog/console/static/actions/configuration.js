@@ -1,11 +1,11 @@
 // Applies a draft or rolls back to an earlier configuration. Both first show which groups will stop.
-import { call, callOperation } from "../base/api.js";
+import { call, callOperation, live } from "../base/api.js";
 import { h } from "../base/dom.js";
 import { MAIN } from "../base/draft.js";
 import { formatTime, translate, t } from "../base/language.js";
 import { query } from "../base/query.js";
 import { renderReply, banner, button, card, errorBanner, loading, row, state, table } from "../base/widgets.js";
-import { openDialog, flagField } from "./dialog.js";
+import { closeDialog, openDialog, flagField } from "./dialog.js";
 import { expectedDuration } from "./groups.js";
 
 const REMOVAL_TIMEOUT_MS = 120000;
@@ -82,12 +82,20 @@ async function applyChange(cluster, op, args) {
   return answer;
 }
 
+function outdatedBanner(version, merge) {
+  return banner("bad",
+    h("div", h("p", t("Configuration {n} was applied while you were editing.", { n: version })),
+      !merge && h("p", t("Close this dialog, and make the change again."))),
+    merge && button(t("Merge"), (event) => { merge(); closeDialog(event); }));
+}
+
 /**
  * Opens the dialog for a configuration change.
  * `command` gets "--yes" if the change interrupts service or removes a node.
  * If `undone` is given, a failed change is rolled back. Without `warnings`, a new text is checked for them.
+ * `merge` is offered if another change comes first.
  */
-export function change(cluster, op, args, base, { command, done, undone, warnings, ...action }) {
+export function change(cluster, op, args, base, { command, done, undone, merge, warnings, ...action }) {
   let forecast;
   let report = { ok: true, problems: [] };
   if (args.source && !warnings) {
@@ -96,13 +104,18 @@ export function change(cluster, op, args, base, { command, done, undone, warning
     call("POST", "builder/check", { draft, base: draft }).then((answer) => { report = answer; });
   }
   callOperation(cluster.name, "diff", args).then((answer) => { forecast = answer; });
-  const isOutdated = () => forecast.diff.version !== base;
+  let isSent = false;
+  let refusedFor = 0;
+  // Once the change is sent, a new version in the status may be its own.
+  const activeVersion = () =>
+    Math.max(forecast.diff.version, refusedFor, isSent ? 0 : live.clusters.get(cluster.name).status.config_version);
+  const isOutdated = () => activeVersion() !== base;
   openDialog(cluster, {
     ...action,
     fields: [{ name: "comment", label: t("Comment (optional)"), maxlength: 1000 },
       ...undone ? [flagField("keep", t("Keep the change even if a healthy group fails"))] : []],
     preview: () => renderReply(forecast, (answer) => isOutdated()
-      ? banner("bad", t("Configuration {n} was applied while you were editing.", { n: answer.diff.version }))
+      ? outdatedBanner(activeVersion(), merge)
       : [warnings?.map((text) => banner("warn", translate(text))), changePreview(answer, checkWarnings(report))]),
     ready: () => Boolean(report && forecast?.ok && !forecast.diff.refusal && !isOutdated()),
     command({ comment, keep }) {
@@ -110,6 +123,7 @@ export function change(cluster, op, args, base, { command, done, undone, warning
       return [...command(needsYes && "--yes"), keep && "--no-rollback", comment && ["--comment", comment]];
     },
     async run({ comment, keep }) {
+      isSent = true;
       const answer = await applyChange(cluster, op, {
         ...args,
         base_version: base,
@@ -118,6 +132,8 @@ export function change(cluster, op, args, base, { command, done, undone, warning
         comment: comment || undefined,
         rollback: undone && !keep,
       });
+      refusedFor = answer.fields?.active_version ?? 0;
+      if (refusedFor) return { ...answer, remedy: "" };
       if (answer.rolled_back) undone?.(answer.version);
       if (answer.rolled_back || answer.not_rolled_back) return failure(answer);
       if (answer.ok) done?.(answer.version);
@@ -133,7 +149,7 @@ export function applyDraft(cluster, draft) {
   const { [MAIN]: source, ...files } = sent;
   change(cluster, "apply", { source, files }, draft.version, { title: t("Apply the configuration"), confirm: t("Apply"),
     command: (yes) => ["apply", MAIN, yes], done: (version) => draft.applied(sent, version),
-    undone: (version) => draft.restored(version) });
+    undone: (version) => draft.restored(version), merge: () => draft.merge() });
 }
 
 export function versions(cluster) {

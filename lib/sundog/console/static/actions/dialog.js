@@ -78,7 +78,7 @@ async function submit(event, current) {
   redraw();
 }
 
-const closeDialog = (event) => event.target.closest("dialog").close();
+export const closeDialog = (event) => event.target.closest("dialog").close();
 
 /** Shows the reply. It is scrolled into view, because a long preview may fill the dialog. */
 function outcome(action, answer) {

@@ -13,6 +13,7 @@ import { actionButton, greyedButton, optionField } from "./unsupported.js";
 
 const MAX_SHOWN = 5;
 const STEP_TIMEOUT_MS = 300000;
+const FAILURE_CAUSES = ["failed", "cannot-start", "final-round-failed", "stop-aborted", "stop-failed"];
 
 export const forceField = () =>
   flagField("anyway", t("Force the stop despite blocking processes. If the stop fails, the host may be reset."));
@@ -39,9 +40,11 @@ const remainderNote = (names) =>
 
 export const noForecastNote = () => h("p.note", t("This cluster gives no forecast of the effects or the downtime."));
 
+const queryPreview = (cluster, group, verb, node = "") => query(cluster, "preview", { group, request: verb, node });
+
 export function forecasts(cluster, names, verb, node = "") {
   if (!isSupported(cluster, "preview")) return noForecastNote();
-  const preview = (group) => renderReply(query(cluster, "preview", { group, request: verb, node }), forecast);
+  const preview = (group) => renderReply(queryPreview(cluster, group, verb, node), forecast);
   return [names.slice(0, MAX_SHOWN).map((group) => [h("h3", group), preview(group)]), remainderNote(names)];
 }
 
@@ -52,6 +55,38 @@ export function progress({ status }, names) {
     return h("p", h("strong", name), " ", state(groupState(status, name)), " ", nodesOf(group).join(", "), h("br"),
       h("span.muted", translate(String(group.waits_for ?? "")) || reasonText(group.why, group.cause)));
   }), remainderNote(names)];
+}
+
+/** Returns "done" or "failed" for a request that was made in the state `before`, or nothing while it is under way. */
+function requestOutcome(before, group, verb, target) {
+  const isNew = ({ node }) => !before.failures.some((failure) => failure.node === node);
+  const hasChanged = ["epoch", "why", "since"].some((key) => group[key] !== before[key]);
+  if (group.failures.some(isNew) || (hasChanged && FAILURE_CAUSES.includes(group.cause?.code))) return "failed";
+  if (verb === "offline") return group.state === "offline" ? "done" : undefined;
+  if (group.state !== "online" || (group.epoch === before.epoch && group.owner === ownerOf(before))) return undefined;
+  return (target ? group.owner === target : verb !== "move" || group.owner !== ownerOf(before)) ? "done" : "failed";
+}
+
+/**
+ * Returns a function that shows the progress of a request that is about to be sent.
+ * A group is often online again after a failed request, so its state alone would read as a success.
+ */
+function followRequest(cluster, names, verb, label, target) {
+  const before = live.clusters.get(cluster.name).status.groups;
+  const outcomes = new Map();
+  return (now) => {
+    const { groups } = now.status;
+    const known = names.filter((name) => before[name] && groups[name]);
+    for (const name of known) {
+      outcomes.set(name, outcomes.get(name) ?? requestOutcome(before[name], groups[name], verb, target));
+    }
+    const failed = known.filter((name) => outcomes.get(name) === "failed");
+    const failure = (name) => banner("bad", h("div", h("strong.state.bad", t("Failed: {text}", { text: label })),
+      h("p", reasonText(groups[name].why, groups[name].cause)),
+      h("p", h("strong", name), " ", translate(groupState(now.status, name)), " ", nodesOf(groups[name]).join(", "))));
+    const others = names.filter((name) => !failed.includes(name));
+    return [failed.slice(0, MAX_SHOWN).map(failure), remainderNote(failed), progress(now, others)];
+  };
 }
 
 async function requestEach(cluster, names, args) {
@@ -84,6 +119,7 @@ function request(cluster, verb, names, target = "") {
     .filter((host) => names.some((name) => ownerOf(cluster.status.groups[name]) !== host));
   const options = [["", t("Best available node")], ...hosts];
   const nodeField = { name: "node", label: t("Target node"), value: target, options };
+  let follow;
   openDialog(cluster, {
     title: `${label}: ${names.length > MAX_SHOWN ? t("{n} groups", { n: names.length }) : names.join(", ")}`,
     confirm: label, danger: verb === "offline",
@@ -95,12 +131,19 @@ function request(cluster, verb, names, target = "") {
     ].filter(Boolean),
     preview: ({ node }, now) => forecasts(now, names, verb, node),
     command: ({ node, anyway }) => ["group", verb, names, node && ["--node", node], anyway && "--force"],
-    run: ({ node, anyway }) => requestEach(cluster, names, { request: anyway ? `${verb}-anyway` : verb, node }),
-    follow: (now) => progress(now, names),
+    // The preview knows nothing of force. A start that is impossible now is remembered, and happens later.
+    ready: ({ node, anyway }, now) => anyway || verb === "online"
+      || !names.slice(0, MAX_SHOWN).some((group) => queryPreview(now, group, verb, node)?.preview?.refusal),
+    run({ node, anyway }) {
+      follow = followRequest(cluster, names, verb, label, node);
+      return requestEach(cluster, names, { request: anyway ? `${verb}-anyway` : verb, node });
+    },
+    follow: (now) => follow(now),
   });
 }
 
 export const moveGroup = (cluster, name, host) => request(cluster, "move", [name], host);
+export const bringOnline = (cluster, name) => request(cluster, "online", [name]);
 
 /** Waits until `holds` is true for each of the groups. Returns false on a timeout. */
 export async function waitForGroups(clusterName, names, holds) {
@@ -114,19 +157,21 @@ export async function waitForGroups(clusterName, names, holds) {
 
 function restart(cluster, group) {
   const now = () => live.clusters.get(cluster.name).status.groups[group];
+  let follow;
   openDialog(cluster, {
     title: `${t("Restart")}: ${group}`, confirm: t("Restart"), danger: true,
     preview: (_, present) => forecasts(present, [group], "offline"),
     command: () => ["group", "restart", group],
     async run() {
       const before = now();
+      follow = followRequest(cluster, [group], "restart", t("Restart"));
       const answer = await callOperation(cluster.name, "request", { request: "restart", group });
       if (!answer.ok) return answer;
       await waitForGroups(cluster.name, [group], (item) => item.epoch > before.epoch || item.state === "stop-failed"
         || (item.cause.code === "stop-aborted" && (item.why !== before.why || item.since !== before.since)));
       return now().epoch > before.epoch ? answer : { ok: false, error: now().why, remedy: `sundog explain ${group}` };
     },
-    follow: (present) => progress(present, [group]),
+    follow: (present) => follow(present),
   });
 }
 
@@ -140,6 +185,9 @@ function plainButton(cluster, group, verb, label, text) {
   });
   return actionButton(cluster, `request:${verb}`, label, open, group);
 }
+
+export const clearButton = (cluster, group, label) =>
+  plainButton(cluster, group, "clear", label, t("Allows the group to run again on the nodes where it failed."));
 
 /** Returns the name of the action that an operator most likely wants next. */
 function mainAction(status, group) {
@@ -159,14 +207,13 @@ export function groupButtons(cluster, name) {
   const offer = (key, label, open) => actionButton(cluster, key, label, open, name);
   const buttons = {
     move: isPlaced && offer("request:move", t("Move"), () => moveGroup(cluster, name)),
-    online: !isPlaced && offer("request:online", t("Bring online"), () => request(cluster, "online", [name])),
+    online: !isPlaced && offer("request:online", t("Bring online"), () => bringOnline(cluster, name)),
     restart: group.state === "online" && offer("request:restart", t("Restart"), () => restart(cluster, name)),
     offline: (isPlaced || group.wanted === "online")
       && offer("request:offline", t("Take offline"), () => request(cluster, "offline", [name])),
     suspend: !held && offer("maintain:suspend", t("Suspend"), () => suspend(cluster, name)),
     resume: held && resumeButton(cluster, held),
-    clear: plainButton(cluster, name, "clear", t("Clear failures"),
-      t("Allows the group to run again on the nodes where it failed.")),
+    clear: clearButton(cluster, name, t("Clear failures")),
     accept: hasRight(cluster, "manage") && plainButton(cluster, name, "accept", t("Accept new pools"),
       t("At its next start, the group accepts the pools with the configured names, even if their GUIDs have changed.")),
   };

@@ -105,7 +105,7 @@ function confirmOff(cluster, node) {
   });
 }
 
-function testFence(cluster, node) {
+export function testFence(cluster, node) {
   openDialog(cluster, {
     title: `${t("Test fence devices")}: ${node}`,
     confirm: t("Test"),

@@ -82,10 +82,10 @@ function resumeRequest(status, { factor, scope: { node, group, name } }) {
   return [[verb, monitorName({ group, monitor: name })], "freeze", { request, group, name }];
 }
 
-export function resumeButton(cluster, held) {
+export function resumeButton(cluster, held, label = t("Resume")) {
   const [command, op, args] = resumeRequest(cluster.status, held);
   if (!hasRight(cluster, "manage", op !== "stretch" && args.group)) return false;
-  return actionButton(cluster, `${op}:resume`, t("Resume"), () => openDialog(cluster, {
+  return actionButton(cluster, `${op}:resume`, label, () => openDialog(cluster, {
     title: `${t("Resume")}: ${translate(held.what)}`,
     text: t("Normal operation resumes. Recovery of anything that is down or unhealthy starts at once."),
     confirm: t("Resume"), command: () => command, run: () => callOperation(cluster.name, op, args),

@@ -53,6 +53,9 @@ function pauseButton(cluster, group, verb, label, text) {
   }));
 }
 
+export const resumeReplicationButton = (cluster, group) =>
+  pauseButton(cluster, group, "resume", t("Resume replication"), t("The standbys catch up with the source."));
+
 function describeLoss({ node, replica }) {
   if (!replica) return h("p", t("The group can start without a loss beyond max_loss. Use Bring online."));
   return banner("warn", replica.at_most_s == null
@@ -98,7 +101,7 @@ export function replicaButtons(cluster, name) {
       taskButton(cluster, name, "verify", t("Verify"),
         t("Compares the datasets, snapshots and properties of the standbys with the source.")),
       replica.paused
-        ? pauseButton(cluster, name, "resume", t("Resume replication"), t("The standbys catch up with the source."))
+        ? resumeReplicationButton(cluster, name)
         : pauseButton(cluster, name, "pause", t("Pause replication"),
           t("The standbys fall behind, and the group cannot fail over automatically.")),
     ],

@@ -14,7 +14,7 @@ function result({ running, last }) {
     last.skipped > 0 && h("p.muted", t("steps not tried: {count}", { count: last.skipped }))];
 }
 
-function drillButton(cluster, group, node, isRunning) {
+export function drillButton(cluster, group, node, isRunning) {
   const label = isRunning ? t("Abort drill") : t("Run drill");
   return button(label, () => openDialog(cluster, {
     title: `${label}: ${group}`,

@@ -40,12 +40,17 @@ export function fleet() {
   const tools = session.administrator && h("div.tools.end", addClusterButton());
   if (!clusters.length && !live.loaded) return loading();
   if (!clusters.length) return [empty(t("There is no cluster that you may see.")), tools];
-  const statuses = clusters.filter((item) => item.reachable && item.status).map((item) => item.status);
+  // An unreachable cluster counts with its last known size, and none of it counts as working.
+  const total = (flagsOf) => clusters.flatMap(({ status, reachable }) =>
+    status ? flagsOf(status).map((flag) => reachable && flag) : []);
+  const uncounted = clusters.filter(({ status }) => !status).map(({ name }) => name).join(", ");
   return [
     clusters.length > 1 && h("div.figures",
       h("div.card", figure(t("Clusters healthy"), clusters.map((item) => health(item).stateLabel === "healthy"))),
-      h("div.card", figure(t("Nodes up"), statuses.flatMap(nodesUp))),
-      h("div.card", figure(t("Groups online"), statuses.flatMap(groupsOnline)))),
+      h("div.card", figure(t("Nodes up"), total(nodesUp))),
+      h("div.card", figure(t("Groups online"), total(groupsOnline)))),
+    clusters.length > 1 && uncounted
+      && h("p.note", t("The totals lack the nodes and groups of {names}, which are unknown.", { names: uncounted })),
     clusters.map(summary),
     tools,
   ];

@@ -27,7 +27,7 @@ function logTitle(log) {
   return t("{resource} ended unexpectedly on {node}", log);
 }
 
-function logExcerpt(log) {
+export function logExcerpt(log) {
   const line = (text) => h("span", { class: /^sundog: /.test(text) ? "muted" : "" }, text, "\n");
   return h("div.method-log", { key: `${log.node} ${log.resource} ${log.method}` },
     h("div.card-head", h("h3.state.bad", logTitle(log)), h("span.muted", { lang: "en" }, log.logged)),

@@ -4,7 +4,7 @@ import { freezeButton } from "../actions/maintenance.js";
 import { hasRight } from "../base/api.js";
 import { isSupported, serviceManagerOf } from "../base/capabilities.js";
 import { h } from "../base/dom.js";
-import { liveGroupState, nodesOf, ownerOf } from "../base/health.js";
+import { isReasonPast, liveGroupState, nodesOf, ownerOf } from "../base/health.js";
 import { formatTime, reasonText, translate, t } from "../base/language.js";
 import { query } from "../base/query.js";
 import { renderReply, button, card, commandLine, empty, row, state, table, toneOf } from "../base/widgets.js";
@@ -69,7 +69,7 @@ export function groupPage(cluster, name) {
         fact(t("State"), state(liveGroupState(cluster, name))),
         fact(t("Node"), nodesOf(group).map((node) => nodeWithRole(group, node)).join(", ") || "–"),
         fact(t("Since"), `${group.earlier ? "< " : ""}${formatTime(group.since)}`),
-        fact(t("Reason"), reasonText(group.why, group.cause)),
+        fact(isReasonPast(group) ? t("Last move") : t("Reason"), reasonText(group.why, group.cause)),
         fact(t("Waits for"), translate(String(group.waits_for ?? ""))),
         fact(t("Placement"), translate(group.misplaced)))),
     failureCard(cluster, name, failed),

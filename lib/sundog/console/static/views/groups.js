@@ -2,7 +2,7 @@
 import { groupActions, manyGroupButtons } from "../actions/groups.js";
 import { hasRight } from "../base/api.js";
 import { h } from "../base/dom.js";
-import { liveGroupState, nodesOf, toneRank } from "../base/health.js";
+import { isReasonPast, liveGroupState, nodesOf, toneRank } from "../base/health.js";
 import { reasonText, translate, t } from "../base/language.js";
 import { filter, link } from "../base/route.js";
 import { sortableTable } from "../base/sortable.js";
@@ -12,6 +12,8 @@ import { groupPage } from "./group-page.js";
 import { replicaSummary } from "./replicas.js";
 
 const PAGE = 50;
+
+const reason = (group) => reasonText(group.why, group.cause);
 
 function resources(group) {
   return h("div.words", Object.entries(group.resources).map(([name, reported]) => {
@@ -32,7 +34,7 @@ function columns(cluster, hasReplicas) {
     {
       name: "state",
       label: t("State"),
-      cell: ({ stateLabel }) => state(stateLabel),
+      cell: ({ group, stateLabel }) => [state(stateLabel), !isReasonPast(group) && h("p.muted", reason(group))],
       sort: ({ stateLabel }) => `${toneRank(toneOf(stateLabel))} ${stateLabel}`,
     },
     {
@@ -43,7 +45,7 @@ function columns(cluster, hasReplicas) {
     },
     { name: "resources", label: t("Resources"), cell: ({ group }) => resources(group) },
     hasReplicas && { name: "replica", label: t("Replication"), cell: ({ name }) => replicaSummary(cluster, name) },
-    { name: "reason", label: t("Reason"), cell: ({ group }) => reasonText(group.why, group.cause) },
+    { name: "reason", label: t("Last move"), cell: ({ group }) => isReasonPast(group) && reason(group) },
     { name: "actions", label: t("Actions"), cell: ({ name }) => groupActions(cluster, name) },
   ];
 }

@@ -5,6 +5,7 @@ import { t } from "../base/language.js";
 import { labelled, errorBanner } from "../base/widgets.js";
 
 let refused = null;
+let interrupted = null; // the element that had the focus when the session ended
 
 async function submit(event) {
   event.preventDefault();
@@ -34,7 +35,20 @@ export function loginPage(preferences) {
     h("div.card.stack", h("h1.brand", h("img", { src: "static/logo.svg", alt: "" }), "Sundog"), form()), preferences);
 }
 
+function restoreFocus() {
+  interrupted.focus({ preventScroll: true });
+  interrupted = null;
+  if (document.activeElement !== document.body) return;
+  (document.querySelector("dialog[open]") ?? document.querySelector("main")).focus({ preventScroll: true });
+}
+
+/** Returns the dialog while the session has ended. It is removed and never closed, so the browser restores no focus. */
 export function loginDialog() {
+  if (!session.ended) {
+    if (interrupted) queueMicrotask(restoreFocus);
+    return null;
+  }
+  interrupted ??= document.activeElement;
   return h("dialog.narrow", { key: "login", "aria-labelledby": "ended", created: (dialog) => dialog.showModal(),
     onclose: (event) => event.target.showModal() },
   h("div.stack", h("h2", { id: "ended" }, t("Your session has ended")),

@@ -107,11 +107,16 @@ function votes(cluster) {
   const answers = ([, item]) => item.answers;
   const drawn = voters.length > 7 ? voters.filter((item) => item[1].kind !== "node" || !answers(item)) : voters;
   const counts = { n: voters.filter(answers).length, all: voters.length, needed: quorum.majority[0] ?? "–" };
+  // Only a leader hears from the quorum devices.
+  const isUnknown = (item) => quorum.leader === null && !item.answers && !["node", "ping"].includes(item.kind);
+  const tally = voters.some(([, item]) => isUnknown(item))
+    ? t("At least {n} of {all} votes present, {needed} needed for quorum", counts)
+    : t("{n} of {all} votes present, {needed} needed for quorum", counts);
   const vote = ([name, item]) => h("div.vote", { key: name }, icon(item.kind),
     h("div", h("strong", name), " ", h("span.muted", translate(item.kind)),
       h("div", state(item.state, item.answers ? "good" : "bad"))));
   return h("div.votes",
-    h("div", h("h3", t("Votes")), h("span.muted", t("{n} of {all} votes present, {needed} needed for quorum", counts))),
+    h("div", h("h3", t("Votes")), h("span.muted", tally)),
     drawn.map(vote));
 }
 

@@ -1,19 +1,29 @@
-// The problems that a cluster reports: a short list for the page of all clusters, and a table with remedies.
+// The problems that a cluster reports: a short list for the page of all clusters, and a table.
 import { isCurrent, hasRight } from "../base/api.js";
 import { h } from "../base/dom.js";
 import { health, problemTone } from "../base/health.js";
-import { formatTime, problemText, translate, t } from "../base/language.js";
+import { formatTime, problemText, t } from "../base/language.js";
 import { link } from "../base/route.js";
 import { card, commandLine, paged, row, state, table } from "../base/widgets.js";
+import { alarmButton, alarmSentence, subjectName } from "./alarms.js";
 
 const PAGE = 10;
 const VIEWS = { monitor: "monitors", check: "monitors", alert: "operations", maintenance: "operations" };
 
 /** Returns a link to the view that has the details. */
 function subject(cluster, problem, props = {}) {
-  const { kind, name } = problem.subject;
+  const { kind } = problem.subject;
   const href = problem.group ? link(cluster, "groups", problem.group) : link(cluster, VIEWS[kind] ?? "hosts");
-  return h("a", { href, ...props }, kind === "maintenance" ? translate(name) : name);
+  return h("a", { href, ...props }, subjectName(problem));
+}
+
+const keyOf = (problem) => `${problem.code} ${problem.subject.name} ${problem.node}`;
+
+/** Returns the problem's sentence, which unfolds to the coordinator's message and remedy. */
+function alarm(problem) {
+  return h("details.alarm", h("summary", { title: t("Show details") }, alarmSentence(problem)),
+    h("p", problemText(problem), " ", h("span.tag", { lang: "en" }, problem.code)),
+    h("p.muted", problemText(problem, "remedy")));
 }
 
 /** Returns the note that replaces an empty list of problems. */
@@ -31,17 +41,16 @@ export function problemList(cluster, most) {
     return h("p.muted", stateLabel === "healthy" ? t("Nothing needs attention.") : withoutProblems(cluster));
   }
   return h("ul.problems", problems.slice(0, most).map((item) =>
-    h("li.words", subject(cluster, item, { class: `state ${problemTone(item)}` }), h("span", problemText(item)))),
+    h("li.words", { key: keyOf(item) }, subject(cluster, item, { class: `state ${problemTone(item)}` }),
+      alarm(item), alarmButton(cluster, item))),
   problems.length > most && h("li.muted", t("and {n} more", { n: problems.length - most })));
 }
 
 function problemTable(cluster, problems) {
-  return table(t("Problems"), [t("Subject"), t("Severity"), t("Problem"), t("Since")], problems.map((item) =>
-    row(`${item.code} ${item.subject.name} ${item.node}`, subject(cluster, item),
-      state(item.severity, problemTone(item)),
-      [h("p", problemText(item), " ", h("span.tag", { lang: "en" }, item.code)),
-        h("p.muted", problemText(item, "remedy"))],
-      h("time", formatTime(item.since)))));
+  const heads = [t("Subject"), t("Severity"), t("Problem"), t("Since"), t("Actions")];
+  return table(t("Problems"), heads, problems.map((item) =>
+    row(keyOf(item), subject(cluster, item), state(item.severity, problemTone(item)), alarm(item),
+      h("time", formatTime(item.since)), alarmButton(cluster, item))));
 }
 
 /** Returns the card of problems, or nothing for a healthy cluster. With `group`, it has only that group's. */
@@ -54,7 +63,7 @@ export function problemCard(cluster, group) {
 
 /** Returns the card of risks that do not change the health, or nothing. */
 export function noticeCard(cluster) {
-  const notices = cluster.status?.notices ?? [];
+  const notices = (cluster.status?.notices ?? []).map((item) => ({ subject: { name: cluster.name }, ...item }));
   return notices.length > 0 && card(t("Notices"), null, notices.map((item) =>
-    [h("p", problemText(item)), h("p.muted", problemText(item, "remedy"))]));
+    h("div.tools", alarm(item), alarmButton(cluster, item))));
 }
