@@ -8,13 +8,14 @@ from sundog.codes.remedies import PLATFORM_REMEDIES, find_remedy
 from sundog.incident.journal_entries import with_remedy
 from sundog.language import translate_line
 
-SMF_WORDS = re.compile("svc|SMF|FMRI")
+SMF_WORDS = re.compile("svc|SMF|FMRI|(ip|dl|fm|/var/)adm|pfiles|prstat|pstack|iostat -E|pkg ")
 
 
 def test_no_advice_on_linux_names_smf(monkeypatch):
     monkeypatch.setenv(platforms.OVERRIDE_VARIABLE, "linux")
     naming_smf = {code for code in CODES if SMF_WORDS.search(with_remedy({"code": code})["remedy"])}
-    assert naming_smf == {"REPLICATION-SETUP-FAILED"}, "only a code that a single host never logs may name SMF"
+    cluster_only = {"REPLICATION-SETUP-FAILED", "LINK-NO-ADDRESS", "DISK-FAILED"}
+    assert naming_smf == cluster_only, "only a code that a single host never logs may name SMF"
     advice = platforms.current().commands.describe_resource_log("web1", "web", "nginx")
     assert 'journalctl -u "sundog-resource-*:web.nginx.service"' in advice
 

@@ -5,12 +5,12 @@ from typing import Any, Mapping
 
 import click
 
-from sundog import runtime
+from sundog import platforms, runtime
 from sundog.cli.group import continues_after_interrupt, force_option, wait_for, wait_options
 from sundog.cli.parts.cause_codes import has_older_leader, require_supported
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut
 from sundog.cli.parts.group_request_outcome import Entry, GroupGoal, is_restarting
-from sundog.control.client import START_COMMAND, Refused
+from sundog.control.client import Refused
 from sundog.terminal import formatting
 
 STOP_NOTICE = "nothing starts until 'sundog cluster start', also after a reboot"
@@ -91,7 +91,8 @@ def start(session: Session, wait: bool, timeout: float) -> None:
     )
     away = [name for name, node in status["nodes"].items() if node["state"] != "up"]
     if away:
-        print_progress(session, f"not in the cluster: {', '.join(away)}; if the host is up: {START_COMMAND}")
+        start = platforms.current().commands.enable_sundog()
+        print_progress(session, f"not in the cluster: {', '.join(away)}; if the host is up: {start}")
     run_request(session, "start-cluster", stopped, timeout if wait else None, bool(stopped))
 
 

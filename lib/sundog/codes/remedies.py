@@ -9,6 +9,8 @@ _USE_SUNDOG = "start groups with `sundog group online`; do not start their units
 #: The remedies that differ, by platform and code. Codes that only a cluster of several nodes logs are left out.
 PLATFORM_REMEDIES = {
     "linux": {
+        "CLIENTS-FULL": "find the process that keeps connections open: `ss -xp`",
+        "TAKEOVER": "find out why the host went down: `journalctl -b -1 -e`",
         "DISABLED-HERE": _USE_SUNDOG,
         "FAILFAST-OLD": "restart failfast while no group runs on this node: `systemctl restart sundog-failfast`",
         "FAILFAST-SILENT": "find out why failfast is not running: `systemctl status sundog-failfast`",

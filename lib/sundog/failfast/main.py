@@ -96,7 +96,10 @@ def main(arguments: list[str] | None = None) -> int:
         return MISCONFIGURED
     try:
         if not acquire_instance_lock():
-            log_line("another sundog-failfast is already running on this host; svcs -p %s" % FMRI)
+            log_line(
+                "another sundog-failfast is already running on this host; "
+                "svcs -p %s, or on Linux systemctl status sundog-failfast" % FMRI
+            )
             return RETRY
     except OSError as error:
         log_line("%s: %s; SMF runs it as root" % (error.filename, error.strerror))

@@ -77,13 +77,17 @@ def _node_problems(evidence: Evidence) -> Iterator[Problem]:
     view = evidence.view
     is_stopped = cluster_stop.is_stopped(ledger)
     for node in evidence.cluster.nodes:
+        # A single host, which may run Linux, reports on itself. Its coordinator therefore needs no start.
+        see_log = f"see 'sundog log --local' on {node}"
         if node in ledger.detached:
             yield Problem(
                 "node-detached",
                 node,
                 node,
                 f"{node} runs its groups without a coordinator, so they have no health checks and no failover",
-                f"run 'svcadm enable -r sundog' on {node}; if you have verified that {node} is powered off, run "
+                see_log
+                if evidence.cluster.single
+                else f"run 'svcadm enable -r sundog' on {node}; if you have verified that {node} is powered off, run "
                 f"'sundog fence confirm {node}'",
                 planned=True,
             )
@@ -93,7 +97,10 @@ def _node_problems(evidence: Evidence) -> Iterator[Problem]:
                 node,
                 node,
                 f"{node} is down or not in the cluster",
-                f"boot {node} if it is off, else check the network and run 'svcs -x sundog' there; see 'sundog log'",
+                see_log
+                if evidence.cluster.single
+                else f"boot {node} if it is off, else check the network and run 'svcs -x sundog' there; "
+                "see 'sundog log'",
                 planned=is_stopped or maintenance.find_drain(ledger.maintenance, node) is not None,
             )
         elif node in evidence.older:

@@ -324,7 +324,7 @@ def _describe_log() -> str:
     """Return how to find this instance's log. The operator reads the message in a status, far from that log."""
     fmri = own_unit()
     if not _is_exec_unit(fmri):
-        return "the log of this instance: svcs -L"
+        return f"the log of this instance: {platforms.current().commands.show_log('').strip()}"
     return f"the log: {platforms.current().commands.show_log(fmri.rpartition('/')[2])}"
 
 

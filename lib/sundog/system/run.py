@@ -11,7 +11,7 @@ import signal
 import time
 from typing import Callable, Mapping, NamedTuple, Optional, Sequence
 
-from sundog.errors import SundogError
+from sundog.errors import CHECK_MEMORY, SundogError
 from sundog.system import host_speed, process, stuck_processes
 
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin", "LC_ALL": "C"}
@@ -155,16 +155,18 @@ def _check_stuck_limit(argv: Sequence[str]) -> None:
         raise CommandNotRun(
             f"'{describe_command(argv)}' is not started again: {len(pids)} earlier runs were killed and have "
             "not exited",
-            f"they are blocked on a device: ps -fp {','.join(map(str, pids))}; iostat -En; a host reset ends them",
+            f"they are blocked on a device: ps -fp {','.join(map(str, pids))}; iostat -En, or on Linux dmesg; "
+            "a host reset ends them",
         )
 
 
 def _start_error(command: str, error: OSError) -> CommandNotRun:
     message = f"{command} cannot be run: {error.strerror}"
     if error.errno in (errno.EAGAIN, errno.ENOMEM):
-        return CommandNotRun(message, "'prstat -s rss' and 'swap -s' show what uses this host's memory")
+        return CommandNotRun(message, CHECK_MEMORY)
     if error.errno in (errno.EMFILE, errno.ENFILE):
-        return CommandNotRun(message, f"'pfiles {os.getpid()}' lists the open files")
+        pid = os.getpid()
+        return CommandNotRun(message, f"'pfiles {pid}', or on Linux 'ls -l /proc/{pid}/fd', lists the open files")
     # A script is also reported as missing if its interpreter is missing.
     return CommandMissing(message, f"ls -l {command}; if it is a script: head -1 {command}")
 

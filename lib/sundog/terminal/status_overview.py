@@ -7,6 +7,7 @@ The coordinator reports the problems. A coordinator of an earlier version sends 
 from datetime import datetime, timezone
 from typing import Any, Collection, Iterable, Mapping, Sequence
 
+from sundog import platforms
 from sundog.language import localise
 from sundog.terminal import drills, formatting, problems, replicas
 from sundog.terminal.colour import coloured
@@ -146,9 +147,8 @@ def maintenance_lines(status: Status) -> list[str]:
 
 def detached_node_lines(status: Status) -> list[str]:
     return [
-        f"{name} runs its groups without a coordinator, so they have no health checks and no failover: 'svcadm "
-        "enable -r "
-        f"sundog' there; if it is off, 'sundog fence confirm {name}'"
+        f"{name} runs its groups without a coordinator, so they have no health checks and no failover: "
+        f"'{platforms.current().commands.enable_sundog()}' there; if it is off, 'sundog fence confirm {name}'"
         for name, node in status["nodes"].items()
         if node.get("detached")
     ]

@@ -4,7 +4,7 @@ from typing import Any, Mapping, Optional
 
 import click
 
-from sundog import runtime
+from sundog import platforms, runtime
 from sundog.cli.parts.cause_codes import require_supported
 from sundog.cli.parts.command_context import Failed, Session, TimedOut
 from sundog.core.ledger.timeouts import MAX_MULTIPLIER
@@ -21,7 +21,9 @@ def timeouts_of(status: Mapping[str, Any]) -> Mapping[str, float]:
     """
     require_supported(status, "stretch")
     if "timeouts" not in status:
-        raise Failed("the coordinator that runs here is of an earlier version", "svcadm restart sundog/coordinator")
+        commands = platforms.current().commands
+        restart = commands.restart(commands.short_daemon_name("coordinator"))
+        raise Failed("the coordinator that runs here is of an earlier version", restart)
     return dict(status["timeouts"])
 
 

@@ -298,8 +298,9 @@ class LocalReportBuilder:
                 else "is absent or hangs"
             )
             # alertd is a process of monitord's service, and a restart does nothing while that is disabled.
+            service = platforms.current().commands.short_daemon_name("monitor")
             remedy = (
-                f"see the log of system/sundog/monitor on {name}, and restart that service"
+                f"see the log of {service} on {name}, and restart that service"
                 if self._daemon.health_tracker.liveness.is_connected
                 else self._enable_monitor_remedy()
             )

@@ -7,6 +7,7 @@ failfast refuses these messages but still holds the lease deadline; that is logg
 import asyncio
 from typing import Callable, Optional
 
+from sundog import platforms
 from sundog.config.model import Protection, Watchdog
 from sundog.solaris.ipmitool import INTERRUPTS, watchdog_command
 
@@ -121,11 +122,13 @@ class FailfastSettings:
     def _handle_refusal(self, name: str) -> None:
         if self._pending.pop(name, None) is not None and not self._is_old_version:
             self._is_old_version = True
+            commands = platforms.current().commands
+            restart = commands.restart(commands.short_daemon_name("failfast"))
             self.log(
                 "FAILFAST-OLD",
                 "warning",
                 "failfast is of an earlier version: it holds the lease deadline, but does not support panic, the "
-                "watchdog or a shutdown timeout; run 'svcadm restart failfast'",
+                f"watchdog or a shutdown timeout; run '{restart}'",
             )
 
     def _handle_state(self, state: dict[str, str]) -> None:

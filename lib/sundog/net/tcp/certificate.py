@@ -11,6 +11,7 @@ import ssl
 import tempfile
 from typing import NamedTuple
 
+from sundog import platforms
 from sundog.errors import SundogError
 from sundog.system.run import CommandFailed, Run, run
 
@@ -34,7 +35,9 @@ def find_openssl() -> str:
     """Return the path of the host's openssl. Raises SundogError."""
     tool = next((path for path in _OPENSSL if shutil.which(path)), None)
     if tool is None:
-        raise SundogError("this host has no openssl, which Sundog needs for encryption", "pkg install openssl")
+        has_ips = platforms.current() is platforms.SOLARIS
+        remedy = "pkg install openssl" if has_ips else "apt install openssl, or dnf install openssl"
+        raise SundogError("this host has no openssl, which Sundog needs for encryption", remedy)
     return tool
 
 
