@@ -12,6 +12,7 @@ from sundog.control.client import NoDaemon, Refused
 from sundog.incident import queries
 from sundog.incident.failover_timeline import PHASE_KINDS, GroupMove, TimelinePhase, TimelineStep, from_plain
 from sundog.incident.history_files import DIRECTORY
+from sundog.language import localise
 from sundog.support.fetch_journal_entries import report_skipped
 from sundog.terminal import formatting
 
@@ -55,7 +56,7 @@ def command(session: Session, group: str, count: int, directory: str, files: Seq
     The phases of the latest move are drawn as bars, followed by a table with the earlier moves. The time of each
     resource comes from the node where it stopped or started.
 
-    AWAY is the downtime: from the last good health check or heartbeat until the group was online again. FIRST ANSWER is
+    AWAY is the downtime: from the last good health check or heartbeat until the group served again. FIRST ANSWER is
     the time from then until all its monitors passed. It is empty for a group without monitors.
 
     \b
@@ -101,12 +102,17 @@ def format_timeline(group: str, moves: Sequence[GroupMove], width: int) -> str:
             move.source or "-",
             move.target or "-",
             *(format_duration(move.lasted(kind)) for kind in PHASE_KINDS),
-            format_duration(move.away_s),
+            _format_downtime(move),
             move.why or "-",
         )
         for move in reversed(moves)
     ]
     return "\n".join([*lines, "", formatting.table(COLUMNS, rows, cut=True)])
+
+
+def _format_downtime(move: GroupMove) -> str:
+    age = format_duration(move.away_s)
+    return localise(f"at least {age}") if move.at_least and move.away_s else age
 
 
 def describe_route(move: GroupMove) -> str:

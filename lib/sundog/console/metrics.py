@@ -49,6 +49,7 @@ METRICS = {
     "group_failures": ("group", "Number of recorded failures that have not been cleared"),
     "group_failovers": ("group window", "Number of failovers within the window"),
     "group_away_seconds": ("group window cause", "Downtime within the window, planned or unplanned"),
+    "group_away_is_lower_bound": ("group window", "1 if no node saw the beginning of an outage within the window"),
     "replica_state": (
         "group node state",
         "1 for the copy's current state, else 0: source, in-step, following, behind, copying, no-copy, failing "
@@ -352,6 +353,7 @@ def _outage_samples(windows: Answer, status: Answer) -> Samples:
     for window, groups in windows.items():
         for name, totals in {**dict.fromkeys(status["groups"], no_outage), **groups}.items():
             yield "group_failovers", totals["failovers"], name, window
+            yield "group_away_is_lower_bound", int(totals.get("at_least", False)), name, window
             for cause in ("planned", "unplanned"):
                 yield "group_away_seconds", round(totals[f"{cause}_s"], 1), name, window, cause
 

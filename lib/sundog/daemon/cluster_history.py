@@ -14,9 +14,11 @@ from typing import Any, Callable, Collection, Iterable, Iterator, Mapping, Optio
 from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
 from sundog.core.lead import cluster_stop, journal_entries
+from sundog.core.ledger import formats
 from sundog.core.ledger import maintenance as ledger_maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOPPING, GroupEntry, Ledger
 from sundog.core.messages.effects import JournalMessage as Line
+from sundog.daemon.recent_outages import SETTLE_S, RecentOutages
 from sundog.incident import entry_fields
 from sundog.incident.cluster_clock import ClusterClock
 from sundog.incident.history_files import FILE
@@ -77,8 +79,8 @@ class HistoryRecorder:
         self._version = ledger().version
         self._generation = ledger().generation
         self._orders: dict[str, float] = {}  # node -> `order` of its newest local entry
-        self._down_since: dict[str, tuple[float, int]] = {}  # group -> start of its downtime, and its epoch before
-        self._failed_checks: dict[str, dict[str, Mapping[str, Any]]] = {}  # group -> resource -> RESOURCE-ILL
+        self.outages = RecentOutages(self.clock, log)
+        self._changed_at: Optional[float] = None  # when a change of the ledger was last written, by this host's clock
         self._resumed: dict[
             str, tuple[ledger_maintenance.MaintenanceRecord, float]
         ] = {}  # maintenance that has ended, with its end time
@@ -100,11 +102,11 @@ class HistoryRecorder:
             if code == "RESOURCE-ILL":
                 self._withheld[key] = entry
         elif code == "RESOURCE-ILL":
-            self._write_local({**entry, "silent_s": round(self._downtime_s(*key), 3)})
+            self._write_local({**entry, "silent_s": round(self.unsuspended_failure_s(*key), 3)})
         else:
             self._write_local(entry)
 
-    def _downtime_s(self, group: str, resource: str) -> float:
+    def unsuspended_failure_s(self, group: str, resource: str) -> float:
         """Return the seconds since the last good result, but count from no earlier than the end of a suspension."""
         now = self.clock.reading().seconds
         resumed = [
@@ -114,6 +116,20 @@ class HistoryRecorder:
             or ledger_maintenance.suspended_parts({name: maintenance}, group)
         ]
         return max(min([self.failing_for_s(group, resource), *resumed]), 0.0)
+
+    def record_evidence(self, entry: Entry) -> None:
+        """Record evidence for outages. An owner of an earlier release would never end an outage that it opens."""
+        if self._ledger().format >= formats.FOURTH:
+            age = {} if self._changed_at is None else {"ledger_s": round(self.clock.monotonic() - self._changed_at, 3)}
+            self._write_local({**entry, **age})
+
+    def record_last_heard(self, heard: Mapping[str, float], wait_s: float) -> None:
+        """Record the seconds since each owner was last known to run. This holds until the next LEADER-BACK."""
+        text = f"{self._node} has no leader, and records when it last heard each owner"
+        self._must_record_leader = True
+        self.record_evidence(
+            {**make_entry("LAST-HEARD", "notice", text, "", self._node), "heard": heard, "wait_s": wait_s}
+        )
 
     def record_shutdown(self) -> None:
         """Record an orderly shutdown of the coordinator, so that the silence after it counts as planned."""
@@ -149,9 +165,9 @@ class HistoryRecorder:
     def _write_local(self, entry: Entry) -> None:
         order = round(max(self._orders.get(self._node, 0.0) + 0.001, self.clock.reading().seconds), 3)
         epoch = {"epoch": self._ledger().groups.get(entry["group"], NEW_ENTRY).epoch} if entry["group"] else {}
-        self.track_record(self._write({**entry, "was": entry["node"], "own": 1, "order": order, **epoch}))
+        self._write({**entry, "was": entry["node"], "own": 1, "order": order, **epoch})
 
-    def _write(self, entry: Entry) -> Entry:
+    def _write(self, entry: Entry) -> None:
         entry = {
             **entry,
             "time": format_timestamp(self.clock.time_of_day()),
@@ -165,26 +181,15 @@ class HistoryRecorder:
             entry["generation"] = self._generation
         self._file.put(entry)
         self.on_written(entry)
-        return entry
+        self.track_record(entry)
 
     def track_record(self, record: Mapping[str, Any]) -> None:
-        """Update the entry order and the failed checks from a history record of any node."""
+        """Update the entry order and the recent outages from a history record of any node."""
+        self.outages.add(record)
         if not record.get("own"):
             return
         author = record.get("by", "")
         self._orders[author] = max(self._orders.get(author, 0.0), record.get("order", 0.0))
-        if record["code"] == "RESOURCE-ILL":
-            failed = self._failed_checks.setdefault(record["group"], {})
-            resource = entry_fields.entry_check_result(record).resource
-            if resource not in failed or failed[resource].get("epoch") != record.get("epoch"):
-                failed[resource] = record
-        elif record["code"] == "RESOURCE-WELL":
-            self._failed_checks.get(record["group"], {}).pop(entry_fields.entry_check_result(record).resource, None)
-        elif record["code"] == "ADOPTED":
-            self._failed_checks = {
-                group: {name: failure for name, failure in failed.items() if failure["node"] != author}
-                for group, failed in self._failed_checks.items()
-            }
 
     # ---- the ledger
 
@@ -193,12 +198,18 @@ class HistoryRecorder:
         return self._awaits_first_ledger and not leads
 
     def record_ledger_change(
-        self, before: Ledger, after: Ledger, leads: bool, leaving: Collection[str], silent_s: Callable[[str], float]
+        self,
+        before: Ledger,
+        after: Ledger,
+        leads: bool,
+        leaving: Collection[str],
+        silent_s: Callable[[str], float],
+        describe_loss: Callable[[GroupEntry], Mapping[str, Any]] = lambda entry: {},
     ) -> None:
         """Record the changes between two ledgers.
 
         `leaving` holds the nodes whose coordinators are shutting down. `silent_s` returns how long a lost node has been
-        silent.
+        silent, and `describe_loss` the fields that say when the lost owner of a group last ran.
         """
         skipped = after.version != before.version + 1
         late = self.is_late(leads) or (self._was_isolated and skipped)
@@ -217,12 +228,15 @@ class HistoryRecorder:
                 extra_keys["epoch"] = entry.epoch
                 if line.cause == entry.cause and len(entry.causes) > 1:
                     fields = {**fields, "further_causes": [cause.as_json() for cause in entry.causes[1:]]}
+            if not late and _is_owner_lost(before.groups.get(line.group, NEW_ENTRY), after):
+                extra_keys.update(describe_loss(before.groups[line.group]))
             if line.code == "OFFLINE" and all_leave:
                 extra_keys["planned"] = 1
             if line.code == "NODE-DOWN":
                 extra_keys["silent_s"] = silent_s(line.node)
-            if (previous_node or line.node) in self._orders:
-                extra_keys["seen"] = self._orders[previous_node or line.node]
+            subject = _holder(before.groups.get(line.group, NEW_ENTRY)) or line.node
+            if subject in self._orders:
+                extra_keys["seen"] = self._orders[subject]
             self._write(
                 {
                     **make_entry(line.code, line.severity, line.text, line.group, line.node, fields),
@@ -230,57 +244,16 @@ class HistoryRecorder:
                     **marks,
                 }
             )
-            if line.group and not late:
-                self._track_downtime(line.group, before, after, leads, silent_s)
+            self._changed_at = self.clock.monotonic()
         self._awaits_first_ledger = self._was_isolated = False
         for name in sorted(before.maintenance.keys() - after.maintenance.keys()):
             self._resumed[name] = before.maintenance[name], self.clock.reading().seconds
         self._release_withheld(after)
+        if after.format < formats.FOURTH:
+            self._log_outages(leads)
 
-    def _track_downtime(
-        self, group: str, before: Ledger, after: Ledger, leads: bool, silent_s: Callable[[str], float]
-    ) -> None:
-        """Measure the downtime of a group.
-
-        Every node does, because any node may be the leader when the group is back.
-        """
-        old_entry = before.groups.get(group, NEW_ENTRY)
-        entry = after.groups.get(group, NEW_ENTRY)
-        previous_node = _serving_node(old_entry)
-        node = _serving_node(entry)
-        now = self.clock.reading().seconds
-        if previous_node and not node:
-            lost = previous_node in after.members and not after.members[previous_node].joined
-            down_at = now - (silent_s(previous_node) if lost else 0.0)
-            self._down_since[group] = self._last_good_at(group, old_entry.epoch, down_at), old_entry.epoch
-        elif node and group in self._down_since:
-            down_at, epoch = self._down_since.pop(group)
-            downtime_s = max(now - self._last_good_at(group, epoch, down_at), 0.0)
-            if leads and not (old_entry.state == STOPPING and entry.cause.code == codes.STOP_ABORTED):
-                self._log(
-                    "GROUP-BACK",
-                    "notice",
-                    f"group {group} is online again on {node}; downtime {downtime_s:.1f} s",
-                    group,
-                    node,
-                )
-        if entry.cause.code == codes.REMOVED:
-            self._down_since.pop(group, None)
-
-    def _last_good_at(self, group: str, epoch: int, at_latest: float) -> float:
-        clock = self.clock.reading().id
-        return float(
-            min(
-                [
-                    at_latest,
-                    *(
-                        failure["clock"][1] - entry_fields.silent_s(failure)
-                        for failure in self._failed_checks.get(group, {}).values()
-                        if failure.get("epoch") == epoch and failure.get("clock", [""])[0] == clock
-                    ),
-                ]
-            )
-        )
+    def _log_outages(self, leads: bool) -> None:
+        self.outages.log_ended(leads, SETTLE_S if self._ledger().format >= formats.FOURTH else 0.0)
 
     # ---- the leader
 
@@ -297,6 +270,7 @@ class HistoryRecorder:
             self.clock.lead()
         if leader:
             self._report_leader(leader)
+            self._log_outages(leader == self._node)
         elif now >= self._leader_seen_at + NO_LEADER_DELAY_S:
             self._report_no_leader(now - self._leader_seen_at, waits, speaks)
         if not leader and now >= self._leader_seen_at + _ISOLATION_S:
@@ -387,6 +361,11 @@ def describe_changes(before: Ledger, after: Ledger, leaving: Collection[str] = (
 
 def _holder(entry: GroupEntry) -> Optional[str]:
     return None if entry.state == OFFLINE else entry.owner
+
+
+def _is_owner_lost(entry: GroupEntry, after: Ledger) -> bool:
+    member = after.members.get(entry.owner or "")
+    return entry.state != OFFLINE and (member is None or not member.joined or member.boot_id != entry.boot_id)
 
 
 def _find_proof(name: str, before: Ledger, after: Ledger) -> Optional[Cause]:

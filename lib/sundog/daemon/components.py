@@ -61,6 +61,7 @@ from sundog.daemon.quorum.worker_manager import QuorumDevices
 from sundog.daemon.remote_events.service import RemoteEventService
 from sundog.daemon.replication.component import ReplicationComponent
 from sundog.daemon.scsi_reservations import ScsiReservations
+from sundog.daemon.service_evidence import ServiceEvidence
 from sundog.daemon.status.cluster_status import explain_group
 from sundog.daemon.status.disk_heartbeats import DiskHeartbeatWatch
 from sundog.daemon.status.link_matrix import build_link_matrix
@@ -182,6 +183,9 @@ class Daemon(LocalNode):
         )
         self.history_recorder.failing_for_s = self.health_tracker.failing_for_s
         self.history_recorder.bad_monitors = lambda: self.health_tracker.failed_host_monitors
+        self.service_evidence = ServiceEvidence(
+            self, execution, self.health_tracker, self.history_recorder, self.defects
+        )
         rollout.link_states = lambda peer: self.node.link_states(self.loop.time(), peer)
         self._unknown_groups = UnknownGroups(self.node, execution)
         self._connect_event_loop()
@@ -194,6 +198,7 @@ class Daemon(LocalNode):
             self.group_timestamps,
             self.defects,
             lambda: explain_no_leader(self),
+            lambda: self.deadline.at,
         )
         self.journal.follow(history_feed.record_journal_entry)
         disk_heartbeats = DiskHeartbeatWatch(self.node, self.log)

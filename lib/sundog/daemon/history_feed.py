@@ -1,14 +1,18 @@
 """Passes journal entries, ledger changes and the leader's state on to the cluster history."""
 
-from typing import Callable
+from typing import Any, Callable, Optional
 
-from sundog.core.ledger.ledger import Ledger
+from sundog.core.ledger.ledger import OFFLINE, GroupEntry, Ledger
 from sundog.daemon.cluster_history import HistoryRecorder
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.health_reports.exception_guard import HISTORY, InternalErrors
+from sundog.daemon.timestamps.boot_contacts import BootContacts
 from sundog.daemon.timestamps.group_state_times import GroupTimestamps
 from sundog.daemon.timestamps.node_state_times import NodeTimestamps
 from sundog.journal.writer import Entry
+
+#: An owner without a leader records that it still runs when this fraction of the timeout is left until its reset.
+_LAST_FRACTION = 0.25
 
 
 class HistoryFeed:
@@ -22,7 +26,11 @@ class HistoryFeed:
         group_timestamps: GroupTimestamps,
         defects: InternalErrors,
         explain_no_leader: Callable[[], str],
+        reset_at: Callable[[], Optional[float]],
     ) -> None:
+        self.contacts = BootContacts()
+        self._reset_at = reset_at
+        self._led_at = float("inf")  # when this node last had a leader, until it has reported the loss
         self._daemon = daemon
         self._recorder = recorder
         self._node_timestamps = node_timestamps
@@ -46,12 +54,59 @@ class HistoryFeed:
                 daemon.node.ledger,
                 leads,
                 leaving,
-                lambda node: self._node_timestamps.lost_for_s(node, now, daemon.node.ledger, leads, wait_s),
+                lambda node: self._silent_s(node, now, before, wait_s),
+                lambda entry: self._describe_loss(entry, now, before, wait_s),
             )
+
+    def _silent_s(self, node: str, now: float, before: Ledger, wait_s: float) -> float:
+        """Return how long a node that the ledger has just lost has been silent."""
+        core = self._daemon.node
+        decides = core.leader == self._daemon.name or core.ledger.generation != before.generation
+        at = self.contacts.last_known_at(node, before.members[node].boot_id, wait_s)
+        if decides and at is not None:
+            return round(now - at, 3)
+        return self._node_timestamps.lost_for_s(node, now, core.ledger, decides, wait_s)
+
+    def _describe_loss(self, entry: GroupEntry, now: float, before: Ledger, wait_s: float) -> dict[str, Any]:
+        """Return the fields that say when the lost owner of a group last ran."""
+        owner = entry.owner or ""
+        if before.is_detached(owner, entry.boot_id):  # its groups ran without heartbeats
+            return {"heard_s": 0.0, "unseen": 1}
+        at = self.contacts.last_known_at(owner, entry.boot_id, wait_s)
+        if at is None:
+            return {"heard_s": round(now - self._node_timestamps.began_at, 3), "unseen": 1}
+        core = self._daemon.node
+        decides = core.leader == self._daemon.name or core.ledger.generation != before.generation
+        return {"heard_s": round(now - at, 3)} if decides else {}
+
+    def _follow_owners(self, now: float) -> None:
+        """Record when the owners last ran, once the leader is lost. The next leader may have booted since."""
+        daemon = self._daemon
+        ledger = daemon.node.ledger
+        wait_s = ledger.wait_s(daemon.cluster.timing)
+        self.contacts.follow_leader(daemon.node.leader or "", now, wait_s)
+        if daemon.node.leader:
+            self._led_at = now
+            return
+        reset_at = self._reset_at()
+        is_ending = reset_at is not None and reset_at - now < _LAST_FRACTION * daemon.cluster.timing.timeout_s
+        if now < self._led_at + (0 if is_ending else wait_s):
+            return
+        self._led_at = float("inf")
+        heard = {daemon.name: 0.0} if is_ending else {}
+        for entry in ledger.groups.values():
+            owner = entry.owner or ""
+            if entry.state != OFFLINE and owner != daemon.name and not ledger.is_detached(owner, entry.boot_id):
+                at = self.contacts.last_known_at(owner, entry.boot_id, wait_s)
+                if at is not None:
+                    heard[owner] = round(now - at, 3)
+        if heard:
+            self._recorder.record_last_heard(heard, wait_s)
 
     def check_leader(self, now: float) -> None:
         daemon = self._daemon
         with self._defects.suppress(HISTORY):
+            self._follow_owners(now)
             self._recorder.check_leader(
                 now,
                 daemon.node.leader or "",

@@ -79,6 +79,7 @@ class StepDispatcher:
         daemon = self._daemon
         if isinstance(event, events.FrameReceived):
             daemon.node_timestamps.record_heartbeat(event.sender, now)
+            self._history_feed.contacts.record_frame(event.sender, event.boot_id, now)
         elif isinstance(event, events.Configured):
             daemon.lan.reconfigure(event.cluster)
             daemon.quorum_devices.reconfigure(event.cluster)

@@ -1,6 +1,6 @@
 """Finds the problems of groups in the ledger: outages, broken placement rules and recorded failures."""
 
-from typing import Iterator, Optional, Sequence
+from typing import Collection, Iterator, Mapping, Optional, Sequence
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
@@ -65,6 +65,21 @@ def find_group_problems(evidence: Evidence) -> Iterator[Problem]:
             yield outage
         yield from _placement_problems(group, entry, evidence, load)
         yield from _recorded_problems(name, entry)
+
+
+def find_unreported_outages(
+    evidence: Evidence, failed_checks: Mapping[str, Collection[str]], known: Sequence[Problem]
+) -> Iterator[Problem]:
+    """Yield the open outages that the reports lack. A new owner's report arrives after the ledger has it online."""
+    records = evidence.ledger.maintenance
+    for name, checks in failed_checks.items() if evidence.has_quorum else ():
+        entry = evidence.ledger.groups.get(name, NEW_ENTRY)
+        is_suspended = maintenance.find_suspension(records, name) or maintenance.suspended_parts(records, name)
+        is_known = entry.is_unhealthy or any((one.code, one.group) == ("group-unhealthy", name) for one in known)
+        if entry.state == ONLINE and not (is_suspended or is_known):
+            reason = f"health check {min(checks)} has not passed since it failed"
+            message = f"group {name} is unhealthy on {entry.owner}: {reason}"
+            yield Problem("group-unhealthy", name, entry.owner, message, f"see 'sundog explain {name}'", name)
 
 
 def _find_outage(name: str, entry: GroupEntry, evidence: Evidence) -> Optional[Problem]:

@@ -17,11 +17,18 @@ _STOPPED_STATES = ("maintenance", "disabled")
 
 
 def find_group_check_problems(
-    group: Group, node: str, ledger: Ledger, states: Mapping[str, str], rows: Mapping[str, Row], online_s: float
+    group: Group,
+    node: str,
+    ledger: Ledger,
+    states: Mapping[str, str],
+    rows: Mapping[str, Row],
+    online_s: float,
+    outage: str = "",
 ) -> Iterator[Problem]:
     """Yield the problems of a group that has been online on `node` for `online_s` seconds.
 
-    `states` has the SMF states of its resources, and `rows` the check results by resource or monitor.
+    `states` has the SMF states of its resources, and `rows` the check results by resource or monitor. `outage`
+    says what an unplanned outage of the group waits for.
     """
     frozen = maintenance.suspended_parts(ledger.maintenance, group.name)
     is_suspended = maintenance.find_suspension(ledger.maintenance, group.name) is not None
@@ -50,12 +57,12 @@ def find_group_check_problems(
         if problem is not None:
             is_planned = is_paused or (is_starting and problem.code == "check-unknown")
             yield problem._replace(group=group.name, planned=is_planned)
-    if failures:
+    if failures or outage:
         yield Problem(
             "group-unhealthy",
             group.name,
             node,
-            f"group {group.name} is unhealthy on {node}: {', '.join(failures)}",
+            f"group {group.name} is unhealthy on {node}: {', '.join(failures) or outage}",
             f"see 'sundog explain {group.name}'",
             group.name,
         )

@@ -32,7 +32,7 @@ class ClusterClock:
         wall: Callable[[], float] = lambda: runtime.current().time(),
     ) -> None:
         self._path = path
-        self._monotonic = monotonic
+        self.monotonic = monotonic
         self._wall = wall
         self._leader_wall_offset: Optional[float] = None
         kept = _load_offset(path)
@@ -41,12 +41,12 @@ class ClusterClock:
             self._save_offset()
 
     def reading(self) -> ClusterClockReading:
-        return ClusterClockReading(self._offset.id, round(self._monotonic() + self._offset.seconds, 3))
+        return ClusterClockReading(self._offset.id, round(self.monotonic() + self._offset.seconds, 3))
 
     def time_of_day(self) -> float:
         """Return the seconds since 1970 by the leader's wall clock."""
         own = self._wall()
-        leaders = own if self._leader_wall_offset is None else self._monotonic() + self._leader_wall_offset
+        leaders = own if self._leader_wall_offset is None else self.monotonic() + self._leader_wall_offset
         return own if abs(leaders - own) < _AGREE_S else leaders
 
     def lead(self) -> None:
@@ -54,7 +54,7 @@ class ClusterClock:
 
     def follow(self, reading: ClusterClockReading, time_of_day: float) -> None:
         """Adopt the clock readings from the leader's latest reply."""
-        now = self._monotonic()
+        now = self.monotonic()
         self._leader_wall_offset = time_of_day - now
         offset = ClusterClockReading(reading.id, reading.seconds - now)
         # A delayed reply makes the leader's clock look slow, so the highest offset is the most accurate.

@@ -6,6 +6,8 @@ until the group is available again, or is offline on request. A new failure with
 incident if it has the same origin (failure_origins.py). Planned work is tracked in the same way but separately, and
 becomes an incident only if it goes wrong.
 
+The downtime of a group, and whether it serves again, come from its outages (outages.py).
+
 An incident's ID is the ledger version of its first entry, with the node's name if that entry is local to the node.
 Instants (`at`) are on the scale of `timestamps.Stopwatch`.
 """
@@ -15,8 +17,8 @@ from typing import Iterable, Optional
 
 from sundog.core.cause import codes
 from sundog.incident import entry_fields
+from sundog.incident.entry_fields import SERVICE_DOWN, SERVICE_STOPS, SERVICE_UP
 from sundog.incident.failure_origins import NODE, FailureOrigin, find_origin, has_same_origin
-from sundog.incident.history_files import History
 from sundog.incident.history_merge import CONSEQUENCES
 from sundog.incident.model import BLOCKED as BLOCKED
 from sundog.incident.model import DOWN as DOWN
@@ -32,6 +34,7 @@ from sundog.incident.model import GroupOutcome as GroupOutcome
 from sundog.incident.model import Incident as Incident
 from sundog.incident.model import NodeFinding as NodeFinding
 from sundog.incident.node_incidents import NodeIncidents, end_time
+from sundog.incident.outages import REPORTED_AFTER_S, Outage, OutageIndex, find_outages
 from sundog.incident.timestamps import Stopwatch
 from sundog.incident.timestamps import format_timestamp as format_timestamp
 from sundog.incident.timestamps import parse_timestamp as parse_timestamp
@@ -39,8 +42,6 @@ from sundog.incident.timestamps import parse_timestamp as parse_timestamp
 CORRELATION_WINDOW_S = 60.0
 #: A node whose groups have left for its shutdown is expected to stop its heartbeats within this time.
 _SHUTDOWN_WINDOW_S = 600.0
-#: A first start that waits this long may have been reported by an alert, so it stays an incident.
-_REPORTED_AFTER_S = 55.0
 _NEVER = float("-inf")
 
 _STATES = {
@@ -59,6 +60,9 @@ _STATES = {
     "RESOURCE-ILL": ILL,
     "RESTARTING": ILL,
     "RESOURCE-WELL": SERVES,
+    SERVICE_DOWN: ILL,
+    SERVICE_STOPS: STOPPING,
+    SERVICE_UP: SERVES,
 }
 
 
@@ -67,15 +71,15 @@ def build_incidents(entries: Iterable[Entry], now: float, warnings: bool = False
 
     `now` is in seconds since 1970. With `warnings`, each warning is returned as an incident too.
     """
-    correlator = _Correlator()
+    entries = entries if isinstance(entries, list) else list(entries)
+    correlator = _Correlator(find_outages(entries, now))
     of_nodes = NodeIncidents()
     stopwatch = Stopwatch()
     for position, entry in enumerate(entries):
         at = stopwatch.read(entry)
         correlator.add_entry(position, at, entry)
         of_nodes.add_entry(position, at, entry)
-    now_at = stopwatch.now(now, entries.now if isinstance(entries, History) else None)
-    of_groups = [(one.place, one.snapshot(now_at)) for one in correlator.incidents if one.is_reportable()]
+    of_groups = [(one.place, one.snapshot()) for one in correlator.incidents if one.is_reportable()]
     others = [
         (position, one) for position, one in of_nodes.found if warnings or not (one.finding and one.finding.warning)
     ]
@@ -83,50 +87,44 @@ def build_incidents(entries: Iterable[Entry], now: float, warnings: bool = False
 
 
 class _GroupTracker:
-    """Tracks one group within an incident. While the group is unavailable, `away_at` is the start of its downtime."""
+    """Tracks one group within an incident."""
 
     def __init__(self, name: str, was: str) -> None:
         self.name = name
         self.was = was
-        self.away_at = 0.0
-        self.away_s = 0.0
+        self.outages: list[Outage] = []
         self.state = SERVES
         self.node = was
         self.since = ""
         self.why = ""
         self.code = ""
-        self.late = False
 
-    def snapshot(self, now: float) -> GroupOutcome:
-        away_s = self.away_s + (0.0 if self.is_settled else max(now - self.away_at, 0.0))
+    def snapshot(self) -> GroupOutcome:
+        away_s = sum((outage.downtime_s for outage in self.outages), 0.0)
+        at_least = any(outage.is_lower_bound for outage in self.outages)
         return GroupOutcome(
             self.name,
             self.state,
             self.was,
             self.node,
             self.since,
-            None if self.late else round(away_s, 1),
+            None if at_least and not away_s else round(away_s, 1),
             self.why,
             self.code,
+            at_least=at_least,
         )
 
     @property
     def is_settled(self) -> bool:
         return self.state in (SERVES, OFF)
 
-    def change_state(self, state: str, at: float, gone_at: float, entry: Entry, why: str) -> None:
-        """Record a new state. `gone_at` is the start of the downtime, if the group was available until now."""
-        if self.is_settled and state not in (SERVES, OFF):
-            self.away_at = gone_at
-        elif not self.is_settled and state in (SERVES, OFF):
-            self.away_s += max(at - self.away_at, 0.0)
+    def change_state(self, state: str, entry: Entry, why: str) -> None:
         self.state = state
         self.node = str(entry["node"])
         self.since = str(entry["time"])
         self.why = why
         self.code = str(entry["code"])
         self.was = self.was or str(entry.get("was", ""))  # a group's first start may have come before
-        self.late = self.late or bool(entry.get("late"))
 
 
 class _IncidentTracker:
@@ -179,7 +177,7 @@ class _IncidentTracker:
             bool(self.nodes or self.leaderless)
             or not self.ended
             or any(one.was for one in self.groups.values())
-            or self.ended_at - self.began_at >= _REPORTED_AFTER_S
+            or self.ended_at - self.began_at >= REPORTED_AFTER_S
         )
 
     def update_end(self, at: float, entry: Entry) -> None:
@@ -187,7 +185,7 @@ class _IncidentTracker:
         self.active_at = self.ended_at = at
         self.ended = "" if self.away or self.leaderless else str(entry["time"])
 
-    def snapshot(self, now: float) -> Incident:
+    def snapshot(self) -> Incident:
         lasted_s = max(self.ended_at - self.began_at, 0.0)
         return Incident(
             self.id,
@@ -196,9 +194,7 @@ class _IncidentTracker:
             str(self.entries[-1]["time"]),
             self.asked,
             self.cause,
-            tuple(
-                one.snapshot(now)._replace(cause=self.group_causes.get(name, "")) for name, one in self.groups.items()
-            ),
+            tuple(one.snapshot()._replace(cause=self.group_causes.get(name, "")) for name, one in self.groups.items()),
             tuple(self.nodes.values()),
             self.leaderless,
             any(one.get("late") for one in self.entries),
@@ -210,32 +206,25 @@ class _IncidentTracker:
 
 
 class _Correlator:
-    def __init__(self) -> None:
+    def __init__(self, outages: list[Outage]) -> None:
+        self._outages = OutageIndex(outages)
+        self._counted: set[Outage] = set()
         self.incidents: list[_IncidentTracker] = []
         self._place = 0
         self._names: dict[str, int] = {}  # how often each ID was used
         self._recent: list[_IncidentTracker] = []  # the unplanned incidents that a new failure may join
         self._planned: Optional[_IncidentTracker] = None
         self._of_group: dict[str, _IncidentTracker] = {}  # group -> its latest incident
-        self._served_at: dict[str, float] = {}  # group -> when it last became available
-        self._lost: dict[str, tuple[_IncidentTracker, float]] = {}  # node -> its incident, and its last heartbeat
+        self._lost: dict[str, _IncidentTracker] = {}  # node -> its incident
         self._expected_until: dict[str, float] = {}  # node -> until when its silence is planned
         self._shut_down: set[str] = set()  # groups that have stopped without the ledger's knowledge
         self._final_lines: dict[str, tuple[float, Entry]] = {}
         self._leaderless: Optional[_IncidentTracker] = None  # only in the history of an earlier release
-        self._no_quorum: Optional[tuple[float, float]] = None  # when lost and when noticed, until the next version
-        self._last_quorum_gap = (_NEVER, _NEVER)  # the start and end of the last period without a leader
 
     def add_entry(self, position: int, at: float, entry: Entry) -> None:
         code = str(entry["code"])
         node = str(entry["node"])
         self._place = position
-        if self._no_quorum is not None and not entry.get("own") and code != "NO-LEADER":
-            # If the next version is older than the report, the other nodes had a leader, and only that node was cut
-            # off.
-            since, noticed_at = self._no_quorum
-            self._last_quorum_gap = (since, at) if at > noticed_at else self._last_quorum_gap
-            self._no_quorum = None
         if entry.get("group") and code in _STATES:
             self._on_group_entry(str(entry["group"]), at, entry)
         elif code == "LAST-WORDS":
@@ -292,20 +281,18 @@ class _Correlator:
         incident.add_origin(find_origin(entry, at))
         silent_s = entry_fields.silent_s(entry)
         incident.nodes[node] = LostNode(node, format_timestamp(parse_timestamp(str(entry["time"])) - silent_s), "")
-        self._lost[node] = incident, at - silent_s
+        self._lost[node] = incident
         self._add(incident, at, entry)
 
     def _on_node_back(self, node: str, entry: Entry) -> None:
         if node in self._lost:
-            incident, _ = self._lost.pop(node)
+            incident = self._lost.pop(node)
             incident.nodes[node] = incident.nodes[node]._replace(
                 back=str(entry["time"]), removed=entry["code"] == "NODE-REMOVED"
             )
             incident.entries.append(entry)
 
     def _on_quorum_lost(self, node: str, at: float, entry: Entry) -> None:
-        if not entry.get("planned") and node not in self._lost:
-            self._no_quorum = self._no_quorum or (at - entry_fields.silent_s(entry), at)
         if not entry.get("own"):
             self._leaderless = self._leaderless or self._incident_for(node, at, entry, False, str(entry["text"]))
             self._leaderless.leaderless = node
@@ -313,9 +300,6 @@ class _Correlator:
 
     def _on_quorum_regained(self, node: str, at: float, entry: Entry) -> None:
         self._expected_until.pop(node, None)  # its coordinator runs again
-        if self._no_quorum is not None:
-            self._last_quorum_gap = (self._no_quorum[0], at)
-            self._no_quorum = None
         if self._leaderless is not None:
             self._leaderless.leaderless = ""
             self._add(self._leaderless, at, entry)
@@ -337,11 +321,18 @@ class _Correlator:
             entry = {key: value for key, value in entry.items() if key != "was"}
             if entry["code"] in ("OFFLINE", "ASSIGNED", "TAKEOVER", "GROUP-ONLINE"):
                 self._shut_down.remove(name)
-        planned = self._is_planned(name, cause)
+        planned = entry["code"] == SERVICE_STOPS or self._is_planned(name, cause)
         incident = self._of_group.get(name)
         if incident is not None and name in incident.away:
-            if entry["code"] in entry_fields.HEALTH_CHECK_CODES and incident.groups[name].state != ILL:
-                return  # the group is already moving, which supersedes a health check on its former owner
+            group = incident.groups[name]
+            outage = self._count_outage(group)
+            if _adds_nothing(entry["code"], group, outage is not None and outage.last == self._place, incident.asked):
+                return
+            if state == SERVES and outage is not None and outage.last > self._place:
+                if not entry.get("own"):  # It is online, but does not serve yet.
+                    reason = incident.group_causes.get(name, reason)
+                    self._change(incident, name, STARTING if incident.asked else ILL, at, entry, reason)
+                return
             if state not in (SERVES, OFF) and not planned:
                 self._mark_unplanned(incident, reason)
         elif _is_interrupted(state, was, str(entry["node"])):
@@ -354,8 +345,6 @@ class _Correlator:
             elif state not in (SERVES, OFF) or name not in incident.away:
                 incident.add_group_failure(find_origin(entry, at), reason or str(entry["text"]))
             self._change(incident, name, state, at, entry, reason)
-        if state == SERVES:
-            self._served_at[name] = at
 
     def _is_planned(self, name: str, cause: codes.Cause) -> bool:
         if cause.code in CONSEQUENCES and cause.group in self._of_group:
@@ -367,36 +356,32 @@ class _Correlator:
 
     def _change(self, incident: _IncidentTracker, name: str, state: str, at: float, entry: Entry, reason: str) -> None:
         group = incident.groups.setdefault(name, _GroupTracker(name, str(entry.get("was", ""))))
-        gone_at = self._downtime_start(name, at, entry)
+        outage = self._count_outage(group)
         if not incident.entries and entry_fields.silent_s(entry):
-            incident.began = format_timestamp(parse_timestamp(incident.began) - (at - gone_at))
-            incident.began_at = gone_at
-        group.change_state(state, at, gone_at, entry, reason)
+            began = outage.began if outage else incident.began
+            incident.began_at -= parse_timestamp(incident.began) - parse_timestamp(began)
+            incident.began = began
+        group.change_state(state, entry, reason)
         (incident.away.discard if group.is_settled else incident.away.add)(name)
         self._of_group[name] = incident
         self._add(incident, at, entry)
 
-    def _downtime_start(self, name: str, at: float, entry: Entry) -> float:
-        """Return when a group was last available: at its last good health check, or when its node or the leader was
-        lost.
-        """
-        times = [at - entry_fields.silent_s(entry)]
-        if entry.get("was") in self._lost:
-            times.append(self._lost[entry["was"]][1])
-        if entry.get("was") and not entry.get("own") and at - self._last_quorum_gap[1] < CORRELATION_WINDOW_S:
-            times.append(self._last_quorum_gap[0])
-        return min(max(min(times), self._served_at.get(name, _NEVER)), at)
+    def _count_outage(self, group: _GroupTracker) -> Optional[Outage]:
+        """Return the group's outage at the current entry. It counts for the first incident that meets it."""
+        outage = self._outages.find(group.name, self._place)
+        if outage is not None and outage not in self._counted:
+            self._counted.add(outage)
+            group.outages.append(outage)
+        return outage
 
     def _forget_checks(self, node: str, at: float, entry: Entry) -> None:
-        """Mark the node's unhealthy groups as recovered.
-
-        A new coordinator knows no failed checks, and reports them again.
-        """
+        """Mark the unhealthy groups of a new coordinator as recovered, unless their outages last."""
         for name, incident in list(self._of_group.items()):
             group = incident.groups[name]
             if not group.is_settled and group.node == node and group.code in entry_fields.HEALTH_CHECK_CODES:
-                self._change(incident, name, SERVES, at, entry, "")
-                self._served_at[name] = at
+                outage = self._outages.find(name, self._place)
+                if outage is None or outage.last == self._place:
+                    self._change(incident, name, SERVES, at, entry, "")
 
     # ---- incidents
 
@@ -409,7 +394,7 @@ class _Correlator:
                 # A failure after an operator's action is a separate incident.
                 self._recent = [one for one in self._recent if one.own or not one.ended]
             return last
-        with_node = self._lost[node][0] if node in self._lost else None
+        with_node = self._lost.get(node)
         for known in (with_node, self._leaderless):
             if known is not None and (known.leaderless or at - known.active_at <= CORRELATION_WINDOW_S):
                 self._mark_unplanned(known, cause)
@@ -449,6 +434,16 @@ class _Correlator:
         if incident.asked:
             incident.asked = False
             incident.cause = cause
+
+
+def _adds_nothing(code: str, group: _GroupTracker, ends_outage: bool, is_planned: bool) -> bool:
+    """Return whether an owner's entry about a group that is already unavailable leaves its incident as it is."""
+    if code in (SERVICE_STOPS, SERVICE_UP):
+        return not ends_outage
+    if code == SERVICE_DOWN:
+        return not is_planned
+    # A move supersedes a health check on the former owner.
+    return code in entry_fields.HEALTH_CHECK_CODES and group.state != ILL and group.code != SERVICE_STOPS
 
 
 def _state(entry: Entry, cause: str) -> str:

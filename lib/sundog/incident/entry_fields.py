@@ -19,8 +19,13 @@ WARNING_SOURCES = {
     "STRAY-ACTIVE": "standby",
     "STRAY-EXPIRED": "standby",
 }
+#: The evidence for outages, which is only in the history: a group has failed, begins to stop, or serves again.
+SERVICE_DOWN = "SERVICE-DOWN"
+SERVICE_STOPS = "SERVICE-STOPS"
+SERVICE_UP = "SERVICE-UP"
+LAST_HEARD = "LAST-HEARD"
 #: The codes of the owner's health checks. A local restart of a resource changes nothing in the ledger.
-HEALTH_CHECK_CODES = ("RESOURCE-ILL", "RESTARTING", "RESOURCE-WELL")
+HEALTH_CHECK_CODES = ("RESOURCE-ILL", "RESTARTING", "RESOURCE-WELL", SERVICE_DOWN)
 
 
 def entry_cause(entry: Entry) -> Cause:
@@ -55,6 +60,16 @@ def entry_reason(entry: Entry) -> str:
     return sentences.render_reason(
         (entry_cause(entry), *(codes.from_json(one) for one in further if isinstance(one, dict)))
     )
+
+
+def names_in(entry: Entry, field: str) -> list[str]:
+    names = entry.get("fields", {}).get(field)
+    return list(map(str, names)) if isinstance(names, list) else []
+
+
+def clock_id(entry: Entry) -> str:
+    """Return the ID of the cluster clock that stamped a record, or "" for a record of the first release."""
+    return str(entry["clock"][0]) if "clock" in entry else ""
 
 
 def silent_s(entry: Entry) -> float:

@@ -7,6 +7,7 @@ from typing import Any, Iterable, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.core.cause import codes
 from sundog.incident import entry_fields, timestamps
+from sundog.incident.outages import Outage, OutageIndex, find_outages
 
 NOTICED = "noticed"
 STOPPED = "stopped"
@@ -74,7 +75,7 @@ class GroupMove(NamedTuple):
     """One failover, switchover, start or stop of a group.
 
     `source` is empty if the group was offline before, and `target` if it is offline afterwards. `away_s` is the
-    downtime, or None if that is unknown.
+    downtime of the outage (outages.py) whose last move this is, or None if there is none or it is unknown.
     """
 
     source: str
@@ -82,6 +83,7 @@ class GroupMove(NamedTuple):
     why: str
     phases: tuple[TimelinePhase, ...]
     away_s: Optional[float]
+    at_least: bool = False
 
     def lasted(self, kind: str) -> Optional[float]:
         found = [phase.took_s for phase in self.phases if phase.kind == kind]
@@ -100,6 +102,7 @@ class GroupMove(NamedTuple):
             "to": self.target or None,
             "why": self.why,
             "away_s": None if self.away_s is None else round(self.away_s, 3),
+            "at_least": self.at_least,
             "phases": [
                 {"kind": phase.kind, **span(phase), "steps": [span(step) for step in phase.steps]}
                 for phase in self.phases
@@ -114,7 +117,9 @@ def from_plain(data: Mapping[str, Any]) -> GroupMove:
         return TimelineStep(one["text"], data["begin"] + one["at_s"], data["begin"] + one["at_s"] + one["took_s"])
 
     phases = tuple(TimelinePhase(one["kind"], *span(one), tuple(map(span, one["steps"]))) for one in data["phases"])
-    return GroupMove(data["from"] or "", data["to"] or "", data["why"], phases, data["away_s"])
+    return GroupMove(
+        data["from"] or "", data["to"] or "", data["why"], phases, data["away_s"], data.get("at_least", False)
+    )
 
 
 def with_steps(move: GroupMove, node_entries: Sequence[Entry]) -> GroupMove:
@@ -187,34 +192,44 @@ def with_first_checks(group_moves: Sequence[GroupMove], entries: Iterable[Entry]
     return answered
 
 
-def find_moves(entries: Iterable[Entry], group: str) -> list[GroupMove]:
-    """Return the completed moves since the group was last created, oldest first."""
+def find_moves(entries: Iterable[Entry], group: str, outages: Optional[Sequence[Outage]] = None) -> list[GroupMove]:
+    """Return the completed moves since the group was last created, oldest first.
+
+    `outages` are those of the same entries, if the caller has them.
+    """
+    entries = list(entries)
+    index = OutageIndex(find_outages(entries, 0.0) if outages is None else outages)
     reader = _MoveBuilder()
     stopwatch = timestamps.Stopwatch()
-    for entry in entries:
+    for position, entry in enumerate(entries):
         at = stopwatch.read(entry)
         if entry.get("group") == group or entry.get("code") == "NODE-DOWN":
-            reader.read(at, entry)
-    return reader.moves
+            reader.read(position, at, entry)
+    # The owner may report that the group serves before the ledger has it online.
+    found = [index.find(group, last) or index.find(group, before) for _, before, last in reader.moves]
+    return [
+        move._replace(away_s=outage.known_s, at_least=outage.is_lower_bound) if outage and outage != following else move
+        for (move, _, _), outage, following in zip(reader.moves, found, [*found[1:], None])
+    ]
 
 
 class _MoveBuilder:
     """Builds moves from entries. Each entry ends the open phase, and may begin the next."""
 
     def __init__(self) -> None:
-        self.moves: list[GroupMove] = []
+        self.moves: list[tuple[GroupMove, int, int]] = []  # with the positions at which its last phase began and ended
+        self._position = self._phase_position = 0
         self._phases: list[TimelinePhase] = []
         self._why = self._source = self._owner = ""
-        self._lost_at: Optional[float] = None  # when the downtime began
         self._silent: dict[str, tuple[float, float]] = {}  # node -> its last heartbeat, and when it was declared down
         self._released: dict[str, tuple[float, float]] = {}  # the same for an owner whose group awaits a new one
         self._unhealthy_step: Optional[TimelineStep] = None
-        self._failed_at: Optional[float] = None  # the last good result of a health check that fails
         self._starts_on = ""
         self._is_removed = False
         self._to_wall_s = 0.0  # from the stopwatch to the time of day, at the last entry
 
-    def read(self, at: float, entry: Entry) -> None:
+    def read(self, position: int, at: float, entry: Entry) -> None:
+        self._position = position
         handler = _HANDLERS.get(str(entry.get("code")))
         if handler is None:
             return
@@ -227,13 +242,11 @@ class _MoveBuilder:
         if entry.get("late"):  # this node learned of the move after its end, so the duration is unknown
             self._phases = []
             self._silent = {}
-            self._lost_at = None
 
     def _follow_existence(self, cause: str) -> None:
         """Forget the moves of a removed group when a new group is created under its name."""
         if not self._phases and cause != codes.REMOVED and self._is_removed:
             self.moves = []
-            self._lost_at = None
             self._owner = ""
             self._silent = {}
         self._is_removed = cause == codes.REMOVED
@@ -242,6 +255,7 @@ class _MoveBuilder:
         self._close(at)
         if not self._phases:
             self._why, self._source = reason, self._owner
+        self._phase_position = self._position
         self._phases.append(TimelinePhase(kind, text, at, at, node=node))
 
     def _close(self, at: float, entry: Optional[Entry] = None) -> None:
@@ -253,23 +267,21 @@ class _MoveBuilder:
     def _is_in_phase(self, kind: str) -> bool:
         return bool(self._phases) and self._phases[-1].kind == kind
 
-    def _finish(self, at: float, target: str, served: bool) -> None:
+    def _finish(self, at: float, target: str) -> None:
         """Complete the move, if one is open.
 
         The leader reports a group as online after its owner has already done so.
         """
         if self._phases:
-            away_s = at - self._lost_at if served and self._lost_at is not None else None
             phases = tuple(phase.shifted(self._to_wall_s) for phase in self._phases)
-            self.moves.append(GroupMove(self._source, target, self._why, phases, away_s))
+            self.moves.append(
+                (GroupMove(self._source, target, self._why, phases, None), self._phase_position, self._position)
+            )
         self._phases = []
         self._unhealthy_step = None
-        self._failed_at = None
         self._silent = {}
         self._released = {}
         self._owner = target
-        if served:
-            self._lost_at = None
 
     # ---- entry handlers, which get the time, the entry's node and the entry
 
@@ -279,11 +291,10 @@ class _MoveBuilder:
 
     def on_unhealthy(self, at: float, node: str, entry: Entry) -> None:
         if self._unhealthy_step is None:
-            self._failed_at = at - entry_fields.silent_s(entry)
-            self._unhealthy_step = TimelineStep(f"unhealthy on {node}", self._failed_at, at)
+            self._unhealthy_step = TimelineStep(f"unhealthy on {node}", at - entry_fields.silent_s(entry), at)
 
     def on_healthy(self, at: float, node: str, entry: Entry) -> None:
-        self._unhealthy_step = self._failed_at = None
+        self._unhealthy_step = None
 
     def on_stopping(self, at: float, node: str, entry: Entry) -> None:
         """Handle the leader's decision to stop the group, or the start of the stop on its owner."""
@@ -292,8 +303,6 @@ class _MoveBuilder:
         if not self._is_in_phase(STOPPED):
             self._open(STOPPED, f"stops on {node}", at, entry_fields.entry_reason(entry), node)
         self._source = self._source or node
-        if self._lost_at is None:
-            self._lost_at = at if self._failed_at is None else self._failed_at
 
     def on_stopped(self, at: float, node: str, entry: Entry) -> None:
         if self._is_in_phase(STOPPED):
@@ -306,21 +315,18 @@ class _MoveBuilder:
             return  # several journals report the same start
         if entry_fields.entry_cause(entry).code == codes.FIRST_START and not self._phases:
             self.moves = []
-            self._lost_at = None
             self._owner = ""
         if self._released and node not in self._released and entry["code"] == "TAKEOVER" and not self._phases:
             self._silent.update(self._released)
             [self._owner] = self._released
         gone = self._owner
-        if not gone and entry["code"] == "TAKEOVER" and self._lost_at is None and "ledger" not in entry:
+        if not gone and entry["code"] == "TAKEOVER" and not self.moves and "ledger" not in entry:
             gone = next(reversed(self._silent), "")  # a journal may begin after the group's last start
         if gone in self._silent and not self._phases and at - self._silent[gone][1] < _RECENT_S:
             heard_at, given_up_at = self._silent[gone]
             self._owner = gone
             self._open(NOTICED, f"no heartbeat from {gone}", heard_at, entry_fields.entry_reason(entry))
             self._open(PASSED_ON, f"failover from {gone}", given_up_at)
-            self._lost_at = heard_at if self._lost_at is None else self._lost_at
-            self._lost_at = self._lost_at if self._failed_at is None else min(self._failed_at, self._lost_at)
         self.on_starting(at, node, entry)
 
     def on_starting(self, at: float, node: str, entry: Entry) -> None:
@@ -332,7 +338,7 @@ class _MoveBuilder:
 
     def on_online(self, at: float, node: str, entry: Entry) -> None:
         self._close(at, entry)
-        self._finish(at, node, served=True)
+        self._finish(at, node)
 
     def on_offline(self, at: float, node: str, entry: Entry) -> None:
         released = {}
@@ -340,19 +346,16 @@ class _MoveBuilder:
         if self._owner in self._silent and not self._phases and is_proven_down:
             # A new leader may have the proof before it knows which nodes are ready for the group.
             released = {self._owner: self._silent[self._owner]}
-        if self._owner in self._silent and self._lost_at is None:
-            self._lost_at = self._silent[self._owner][0]  # no node could take it over at once
         if self._is_in_phase(PASSED_ON) and len(self._phases) > 1:
             self._phases.pop()
         else:
             self._close(at)
-        self._finish(at, "", served=False)
+        self._finish(at, "")
         self._released = released
 
     def on_stop_aborted(self, at: float, node: str, entry: Entry) -> None:
         """Discard the open phases, because an aborted stop is not a move."""
         self._phases = []
-        self._lost_at = None
         self._owner = node
 
 

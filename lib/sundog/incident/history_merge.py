@@ -19,6 +19,10 @@ Records are ordered by the ledger's version, never by a clock.
 | `silent_s` | the seconds since the node's last heartbeat, or since the last good health check |
 | `own`, `order` | the entry is not about the ledger; a number that grows with each such entry of a node |
 | `seen` | the newest `order` that the writer knew of the node that the entry is about |
+| `heard_s` | the seconds since the boot from which the group is taken was last known to run |
+| `heard`, `wait_s` | the same for each owner, from a node without a leader; how long a leader waits for a lease |
+| `unseen` | `heard_s` or `silent_s` is only a lower bound |
+| `ledger_s` | the seconds since the writer last recorded a change of the ledger |
 | `planned` | the cluster was stopped, or all its nodes were shutting down |
 """
 
@@ -51,7 +55,7 @@ _GROUP_CODES = (
 _SAME_STATE = {"STAYS": "GROUP-ONLINE", "GROUP-WELL": "GROUP-ONLINE", "TAKEOVER": "ASSIGNED"}
 #: Causes which mean that a group changes because another group does.
 CONSEQUENCES = (codes.FOLLOWS_PARTNER, codes.DISPLACED)
-_NUMBERS = ("silent_s", "order", "seen")
+_NUMBERS = ("silent_s", "order", "seen", "heard_s", "wait_s", "ledger_s")
 _LARGEST = 1e11
 
 
@@ -61,6 +65,7 @@ def is_valid(entry: Entry) -> bool:
     """
     clock = entry.get("clock", ["", 0])
     steps = entry.get("steps", {})
+    heard = entry.get("heard", {})
     return (
         "1970" <= entry["time"] < "5000"
         and all(type(entry.get(name, 0)) is int for name in ("ledger", "generation", "epoch"))
@@ -71,6 +76,8 @@ def is_valid(entry: Entry) -> bool:
         and _is_seconds(clock[1])
         and isinstance(steps, dict)
         and all(_is_pair(one) and all(map(_is_seconds, one)) for one in steps.values())
+        and isinstance(heard, dict)
+        and all(map(_is_seconds, heard.values()))
         and "seen_as" not in entry
     )
 

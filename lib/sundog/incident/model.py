@@ -19,7 +19,7 @@ OFF = "off"
 class GroupOutcome(NamedTuple):
     """The outcome of an incident for one group.
 
-    `away_s` is the downtime, up to now if the group is still down. It is None if no node saw the outage begin and end.
+    `away_s` is the downtime, up to now if the group is still down. It is None if no node saw any of it.
     """
 
     group: str
@@ -31,6 +31,7 @@ class GroupOutcome(NamedTuple):
     why: str  # the reason for this state
     code: str  # the journal code that reported this state
     cause: str = ""  # why this group became unavailable
+    at_least: bool = False  # `away_s` is a lower bound
 
 
 class LostNode(NamedTuple):

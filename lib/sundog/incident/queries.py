@@ -16,6 +16,7 @@ from sundog.incident.failover_timeline import OWNER_CODES, find_moves, with_firs
 from sundog.incident.group_view import restrict_to_groups
 from sundog.incident.journal_entries import Entry, EntryFilter
 from sundog.incident.model import Incident
+from sundog.incident.outages import find_outages
 from sundog.json_types import Answer
 
 #: A timeline uses at most this many of the latest entries about its group from each journal file.
@@ -126,18 +127,21 @@ def timeline(folder: str, group: str, count: int, files: Sequence[str] = (), for
     ]
     copies = [_read_journal_copy(group, one, skipped) for one in files]
     if history.is_shared:
-        known: Sequence[Entry] = [*history.earlier, *history]
+        known: Sequence[Entry] = history
+        history[:0] = history.earlier
         foreign = journal_entries.merge_journals([foreign or own, *copies])
     else:
         known = journal_entries.merge_journals(
             [history, [one for one in own if one["code"] in OWNER_CODES or not history], *copies]
         )
-    found = find_moves(known, group)[-count - 1 :]
+    outages = [one for one in find_outages(known, runtime.current().time()) if one.group == group]
+    found = find_moves(known, group, outages)[-count - 1 :]
     details = [one for one in (*known, *foreign) if one.get("group") == group and one["code"] in OWNER_CODES]
     found = [with_handover(move, foreign) if history.is_shared else move for move in found]
     found = with_first_checks([with_steps(move, foreign) for move in found], details)[-count:]
     return {
         "moves": [move.plain() for move in found],
+        "outages": [outage.to_plain() for outage in outages[-count:]],
         "skipped": skipped,
         "gaps": any(one.get("late") and one.get("group") == group for one in known),
     }

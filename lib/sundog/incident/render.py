@@ -141,7 +141,7 @@ def _first_failure(incident: Incident) -> list[str]:
 
 def _failure_of_entry(entry: Entry) -> Optional[Cause]:
     """Return the failure of a group that an entry reports, with the node where it happened."""
-    if entry["code"] in ("RESOURCE-ILL", "RESTARTING"):
+    if entry["code"] in ("RESOURCE-ILL", "RESTARTING", entry_fields.SERVICE_DOWN):
         return entry_fields.entry_check_result(entry).with_code(codes.UNHEALTHY, str(entry["node"]))
     if not entry.get("group") or entry["code"] in entry_fields.HEALTH_CHECK_CODES:
         return None
@@ -305,9 +305,13 @@ def _describe_downtime(outcome: GroupOutcome) -> str:
         return f"since {format_local_time(outcome.since)}"
     if outcome.away_s is None:
         return f"downtime unknown (the reporting node was out of the cluster until {format_local_time(outcome.since)})"
-    if outcome.state == SERVES:
-        return f"available since {format_local_time(outcome.since)}, downtime {format_duration(outcome.away_s)}"
-    return f"downtime {format_duration(outcome.away_s)} so far"
+    since = format_local_time(outcome.since)
+    age = format_duration(outcome.away_s)
+    if outcome.state != SERVES:
+        return f"downtime at least {age} so far" if outcome.at_least else f"downtime {age} so far"
+    if outcome.at_least:
+        return f"available since {since}, downtime at least {age}"
+    return f"available since {since}, downtime {age}"
 
 
 def describe_duration(incident: Incident) -> str:

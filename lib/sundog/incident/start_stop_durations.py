@@ -56,7 +56,7 @@ def measure_durations(entries: Iterable[Entry], groups: Iterable[str]) -> dict[s
 
 
 def _durations_of_group(entries: Sequence[Entry], group: str) -> GroupDurations:
-    past = find_moves(entries, group)[-RECENT_MOVES:]
+    past = find_moves(entries, group, outages=())[-RECENT_MOVES:]
     return GroupDurations(
         starts=[move.phases[-1].took_s for move in past if move.target and move.phases[-1].kind == STARTED],
         stops=[phase.took_s for move in past for phase in move.phases if phase.kind == STOPPED],

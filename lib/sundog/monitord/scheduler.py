@@ -55,8 +55,8 @@ OVERDUE_AFTER = 4
 UNKNOWN_WARNING_S = 300.0
 #: A good result becomes unknown this long after the next one was due, if the host was too busy to trust any other.
 STALE_S = 60.0
-#: After a start, a monitor also runs between its regular checks, to time its first good result. This is the shortest
-#: pause.
+#: After a start, a monitor also runs between its regular checks, to time its first good result. So does any check
+#: that an outage waits for. This is the shortest pause.
 EARLY_S = 0.25
 #: Checks that are spread over time share a command's result, such as the process list, for this fraction of their
 #: interval. A fault that occurs in that time is found one check later.
@@ -80,6 +80,7 @@ class ScheduledCheck:
         self.is_new_monitor = (
             False  # a monitor added during this run, which may itself be wrong until its first good result
         )
+        self.is_awaited = False  # an outage lasts until it passes
         self.restart_run = 0  # the run number of its last restart by SMF
         self.renewals = 0  # preceding restarts that no good result followed
         self.timeouts = 0  # consecutive secondary checks that timed out
@@ -174,6 +175,11 @@ class CheckScheduler:
                     for resource, one in {**definition["resources"], **definition.get("monitors", {})}.items()
                 },
             )
+            for item in self.groups[name].items.values():
+                if item.resource in definition.get("awaited", ()) and not item.is_awaited:
+                    item.is_awaited = True
+                    if item.checked_at < item.since:
+                        self._schedule_early_check(item, now)
         if first:
             self._report_all_again(now)
 
@@ -211,9 +217,8 @@ class CheckScheduler:
         return item
 
     def _schedule_early_check(self, item: ScheduledCheck, at: float) -> None:
-        if not (item.has_been_good or item.is_new_monitor) and at < min(
-            item.wake_at, item.since + (item.spec.start_wait_s or 0)
-        ):
+        period_s = max(item.spec.start_wait_s or 0, item.spec.every_s if item.is_awaited else 0)
+        if not (item.has_been_good or item.is_new_monitor) and at < min(item.wake_at, item.since + period_s):
             item.early_at = at
             self._schedule(item, at)
 

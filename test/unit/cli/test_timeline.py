@@ -135,7 +135,7 @@ def test_phase_that_ended_before_this_node_knew_of_it_has_no_duration():
     assert (move.source, move.away_s) == ("n2", 3.0)
 
 
-def test_downtime_of_an_offline_group_lasts_until_it_is_online():
+def test_only_the_stop_is_downtime_when_a_group_is_offline_on_request():
     stop = [
         entry(30.0, "STOPPING", "n1", "group web is to stop on n1: an operator took it offline"),
         entry(30.5, "OFFLINE", "n1", "group web is offline: an operator took it offline"),
@@ -145,8 +145,8 @@ def test_downtime_of_an_offline_group_lasts_until_it_is_online():
         entry(51.0, "GROUP-ONLINE", "n1", ""),
     ]
     _, off, on = find_moves([*FIRST, *stop, *start], "web")
-    assert (off.source, off.target, off.away_s) == ("n1", "", None)
-    assert (on.source, on.target, on.away_s) == ("", "n1", 21.0)
+    assert (off.source, off.target, off.away_s) == ("n1", "", 0.5)
+    assert (on.source, on.target, on.away_s) == ("", "n1", None)
 
 
 def test_aborted_stop_is_not_a_move():

@@ -175,7 +175,8 @@ def test_node_that_was_down_gets_the_downtime_from_another_node(tmp_path):
         )
     )
     assert [asyncio.run(history.sum_outages(call, here))["outages"]["1d"]["web"] for here in (True, False)] == [
-        {"failovers": 1, "planned_s": 0, "unplanned_s": away_s} for away_s in (0, 7)
+        {"failovers": 1, "planned_s": 0, "unplanned_s": 0, "at_least": True},
+        {"failovers": 1, "planned_s": 0, "unplanned_s": 7},
     ]
 
 

@@ -18,7 +18,7 @@ def render_availability(groups: Sequence[Mapping[str, Any]]) -> str:
             group["group"],
             time.strftime("%Y-%m-%d", time.localtime(group["since"])),
             format_percent(group["percent"]),
-            (">" if group["unmeasured"] else "") + format_duration(group["unplanned_s"]),
+            _format_downtime(group["unplanned_s"], group["unmeasured"] > 0),
             format_duration(group["planned_s"]),
             str(group["failovers"]),
             _count_ready(group["standbys"]),
@@ -36,6 +36,11 @@ def render_availability(groups: Sequence[Mapping[str, Any]]) -> str:
 def format_percent(percent: Optional[float]) -> str:
     """Round down, so that a group that had an outage never shows 100 %."""
     return "unknown" if percent is None else f"{math.floor(percent * 1000) / 1000:.3f} %"
+
+
+def _format_downtime(seconds: float, is_lower_bound: bool) -> str:
+    age = format_duration(seconds)
+    return localise(f"at least {age}") if is_lower_bound else age
 
 
 def _count_ready(standbys: Optional[Mapping[str, Any]]) -> str:

@@ -24,7 +24,7 @@ class DowntimeFigures(TypedDict):
     failovers: Annotated[int, "The number of failovers."]
     planned_s: Annotated[float, "Planned downtime in seconds."]
     unplanned_s: Annotated[float, "Unplanned downtime in seconds."]
-    unmeasured: Annotated[int, "The number of outages whose duration no node saw. They add no downtime."]
+    unmeasured: Annotated[int, "The number of outages whose downtime is only a lower bound."]
 
 
 class DailyDowntime(DowntimeFigures):

@@ -62,7 +62,8 @@ class IncidentGroup(TypedDict):
     was: Annotated[str, "The node on which it served before; may be empty."]
     node: Annotated[str, "The node on which it runs, or is about to."]
     since: Annotated[str, "The time at which this state began, in UTC."]
-    away_s: Annotated[Optional[float], "The downtime so far; null if no node saw all of it."]
+    away_s: Annotated[Optional[float], "The downtime so far; null if no node saw any of it."]
+    at_least: NotRequired[Annotated[bool, "True if the downtime is a lower bound."]]
     why: Annotated[str, "The reason for the state."]
     code: Annotated[str, "The journal code that reported the state."]
     cause: NotRequired[Annotated[str, "Why this group became unavailable."]]
@@ -143,13 +144,25 @@ class GroupMove(_GroupMoveEnds):
 
     begin: Annotated[float, "Its start, in seconds since 1970."]
     why: Annotated[str, "The reason."]
-    away_s: Annotated[Optional[float], "The downtime in seconds; null if unknown."]
+    away_s: Annotated[Optional[float], "The downtime of the outage whose last move this is, or null."]
+    at_least: NotRequired[Annotated[bool, "True if the downtime is a lower bound."]]
     phases: Annotated[list[MovePhase], "The phases, in order."]
+
+
+class GroupOutage(TypedDict):
+    """One period in which a group did not serve."""
+
+    began: Annotated[str, "Its start, in UTC."]
+    ended: Annotated[Optional[str], "Its end, in UTC; null while it lasts."]
+    away_s: Annotated[float, "The downtime so far, in seconds."]
+    at_least: Annotated[bool, "True if the downtime is a lower bound."]
+    planned: Annotated[bool, "True for planned work in which nothing failed."]
 
 
 class TimelineReply(Reply):
     """The last moves of a group."""
 
+    outages: NotRequired[Annotated[list[GroupOutage], "The last outages, also those without a move."]]
     group: Annotated[str, "The group."]
     moves: Annotated[list[GroupMove], "The moves, the oldest first."]
     missing: Annotated[dict[str, str], "The error for each node that did not reply."]
@@ -162,6 +175,7 @@ class OutageTotals(TypedDict):
     failovers: Annotated[int, "The number of failovers."]
     planned_s: Annotated[float, "Planned downtime in seconds."]
     unplanned_s: Annotated[float, "Unplanned downtime in seconds."]
+    at_least: NotRequired[Annotated[bool, "True if the downtime is a lower bound."]]
 
 
 class OutagesReply(Reply):

@@ -97,6 +97,7 @@ class GroupCheckSpecs(TypedDict):
 
     epoch: Annotated[int, "The number of the group's current assignment."]
     run: Annotated[int, "Grows each time that the group comes online here, and when SMF restarts one of its resources."]
+    awaited: NotRequired[Annotated[list[str], "The checks that must pass to end an outage, and so run at once."]]
     first_run: NotRequired[Annotated[int, "After a restart by SMF: the value of `run` before it."]]
     again: NotRequired[
         Annotated[dict[str, int], "After a restart by SMF: the `run` of each resource or monitor concerned."]

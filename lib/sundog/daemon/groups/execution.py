@@ -122,6 +122,12 @@ class GroupExecutor:
         #: Confirms a stop that the service manager has finished. Takes the group and whether the stop was graceful
         #: (daemon/strays/stop_confirmation.py).
         self.confirmation: Callable[[Group, bool], Optional[Coroutine[Any, Any, str]]] = lambda group, gentle: None
+        #: Called with a group's name after each order, poll and method.
+        self.on_progress: Callable[[str], None] = lambda group: None
+        #: Called with the group and resource of each start method that begins.
+        self.on_permit: Callable[[str, str], None] = lambda group, resource: None
+        #: Called with the group, resource, method, success and error of each method.
+        self.on_outcome: Callable[[str, str, str, bool, str], None] = lambda *outcome: None
         self._confirming: "dict[str, asyncio.Future[str]]" = {}
 
     def _describe_failed(self, subject: str, unit: Unit) -> str:
@@ -180,6 +186,7 @@ class GroupExecutor:
     def _begin_restart(self, track: GroupStateMachine, epoch: int, resource: str, cause: str) -> None:
         self.variables.record_restart(track.group.name, cause)
         self.requests.stop(track.group.name, track.restart(epoch, resource))
+        self.on_progress(track.group.name)
         preparation = self._preparations.get(track.group.name)
         if preparation is None or preparation.done():  # otherwise the pending stop of the group would be lost
             self._begin_stop_checks(track)
@@ -202,6 +209,7 @@ class GroupExecutor:
         self._handle_findings(track, track.finish_additions())
         self.variables.record_restart(group, RECONFIGURED)
         self.requests.stop(group, track.pause(resources))
+        self.on_progress(group)
         self._begin_stop_checks(track)
 
     def resume(self, group: str) -> None:
@@ -244,6 +252,7 @@ class GroupExecutor:
             self._confirming.pop(order.group).cancel()
         self.variables.record_stop(order.group, order.cause.code)
         self.requests.stop(order.group, track.deactivate(order.epoch, order.graceful))
+        self.on_progress(order.group)
         self._begin_stop_checks(track)
 
     async def _prepare_stop(
@@ -289,6 +298,7 @@ class GroupExecutor:
         """Record that a start method has been granted its permit."""
         if group in self.tracks:
             self.tracks[group].record_permit(resource)
+            self.on_permit(group, resource)
 
     def command_variables(self, group: str, name: str, method: str) -> dict[str, str]:
         """Return the variables of a resource's start or stop command; nothing if its type runs no such command."""
@@ -355,6 +365,7 @@ class GroupExecutor:
         if track is None:
             return True
         was_ordered = track.is_stopping
+        self.on_outcome(group, unit.resource, method, ok, error)
         self._handle_findings(track, track.record_outcome(unit, method, ok, error, refused))
         if not ok or (method == "stop" and was_ordered):
             self.poller.follow_outcome()
@@ -451,6 +462,7 @@ class GroupExecutor:
                 self._handle_findings(track, track.handle_poll(self.loop.time(), states))
 
     def _handle_findings(self, track: GroupStateMachine, findings: list[GroupAction]) -> None:
+        self.on_progress(track.group.name)
         for finding in findings:
             if isinstance(finding, Enable):
                 self.requests.start(track.group.name, finding.units)

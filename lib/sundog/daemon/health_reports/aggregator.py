@@ -15,12 +15,13 @@ from sundog.config.model import Cluster
 from sundog.control.replies.status import ClusterHealth, HealthProblem, NodeReportAge
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.placement.constraints import NodeConditions
+from sundog.daemon.cluster_history import HistoryRecorder
 from sundog.daemon.config.unit_setup_failures import LayoutReports
 from sundog.daemon.health_reports.exception_guard import HEALTH, InternalErrors
 from sundog.daemon.health_reports.groups_without_standby_cache import StandbySearch
 from sundog.daemon.health_reports.local_report import LocalReportBuilder
 from sundog.daemon.status.quorum import QuorumContext, explain_no_leader
-from sundog.health import assessment, core_evidence, evidence_codec, unfenced_vms
+from sundog.health import assessment, core_evidence, evidence_codec, group_problems, unfenced_vms
 from sundog.health.assessment import Assessment
 from sundog.health.evidence import ClusterView, Evidence, NodeReport
 from sundog.health.problem import Problem, overall_health, sort_worst_first
@@ -35,6 +36,7 @@ _VIEW_CACHE_S = 0.2
 
 
 class AggregatorContext(QuorumContext, Protocol):
+    history_recorder: HistoryRecorder
     layouts: LayoutReports
 
 
@@ -133,6 +135,9 @@ class HealthAggregator:
         problems: list[Problem] = []
         with self._defects.suppress(HEALTH):
             problems = assessment.assess_health(evidence)
+            failed_checks = daemon.history_recorder.outages.failed_checks()
+            unreported = list(group_problems.find_unreported_outages(evidence, failed_checks, problems))
+            problems = sort_worst_first([*problems, *unreported]) if unreported else problems
         defects = self._defects.problems()
         if defects:
             problems = sort_worst_first([*problems, *defects])

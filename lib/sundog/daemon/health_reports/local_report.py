@@ -16,8 +16,7 @@ from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.drills.controller import DrillController
 from sundog.daemon.fencing import Fencer
 from sundog.daemon.groups.execution import GroupExecutor
-from sundog.daemon.groups.requested_restarts import RequestedRestarts
-from sundog.daemon.groups.state_machine import ACTIVE, RESTARTING
+from sundog.daemon.groups.state_machine import ACTIVE
 from sundog.daemon.health_reports import disk_space
 from sundog.daemon.health_reports.pool_data_errors import DataErrorMonitor
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
@@ -25,6 +24,7 @@ from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.daemon.protection.host_health import HostHealth
 from sundog.daemon.quorum.pinger import Pinger
 from sundog.daemon.scsi_reservations import ScsiReservations
+from sundog.daemon.service_evidence import ServiceEvidence
 from sundog.daemon.tasks import in_thread
 from sundog.daemon.timestamps.group_state_times import GroupTimestamps
 from sundog.errors import SundogError
@@ -56,9 +56,9 @@ class LocalReportContext(Coordinator, Protocol):
     host_health: HostHealth
     identity_problem: str
     pinger: Pinger
-    requested_restarts: RequestedRestarts
     reservations: ScsiReservations
     rollout: ConfigRollout
+    service_evidence: ServiceEvidence
     shutdown_wait_reason: str
 
     def replica_statuses(self) -> Mapping[str, ReplicaInfo]: ...
@@ -164,8 +164,9 @@ class LocalReportBuilder:
             not_online = {resource: state for resource, state in states.items() if state != "online"}
             if not_online:
                 resources[name] = not_online
+            outage = daemon.service_evidence.describe_failure(name)
             if track.phase != ACTIVE:
-                yield self._interruption_problem(name, track.phase)
+                yield self._interruption_problem(name, bool(outage))
                 continue
             rows = (
                 {**daemon.health_tracker.resource_rows(group), **daemon.health_tracker.monitor_rows(group)}
@@ -174,17 +175,17 @@ class LocalReportBuilder:
             )
             online_s = daemon.group_timestamps.status_fields(now, name)["since_s"] or 0.0
             yield from health_check_problems.find_group_check_problems(
-                group, self._name, ledger, states, rows, online_s
+                group, self._name, ledger, states, rows, online_s, outage
             )
 
-    def _interruption_problem(self, group: str, phase: str) -> Problem:
+    def _interruption_problem(self, group: str, has_failed: bool) -> Problem:
         """Return the problem of a group whose owner restarts a resource or pauses it for a change.
 
         The ledger shows it as online.
         """
         name = self._name
         remedy = f"if this lasts, see 'sundog explain {group}'"
-        if phase == RESTARTING and not self._daemon.requested_restarts.is_restarting(group):
+        if has_failed:
             return Problem(
                 "group-unhealthy",
                 group,

@@ -11,6 +11,7 @@ from typing import Any, Callable, Iterable, Iterator, Mapping, NamedTuple, Optio
 from sundog import platforms
 from sundog.config import start_stop_timeouts
 from sundog.config.model import Cluster, Group, Monitor, Resource
+from sundog.core.cause.codes import RESOURCE_FAILED, Cause
 from sundog.core.ledger import formats, maintenance
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.check_result import BAD, GOOD, CheckResult, failed_check
@@ -55,6 +56,8 @@ _ENABLE_RETRY_S = 60.0
 #: A failed health check is deferred at most this long while SMF runs a method: the method may hang in the kernel.
 METHOD_GRACE_S = 300.0
 _RECONSIDER_S = 1.0
+#: monitord has its list of checks within this time after it has connected.
+_FIRST_LIST_S = 0.5
 #: A failed health check waits at most this long for svcs to show whether a method is running.
 SVCS_GRACE_S = 2.0
 
@@ -103,6 +106,11 @@ class HealthTracker:
         self._log = log
         self._online: dict[str, OnlineRun] = {}
         self._runs = 0
+        self._awaited: dict[str, list[str]] = {}
+        #: Called with a group's name when one of its checks has a new result.
+        self.on_result: Callable[[str], None] = lambda group: None
+        #: Called with a group and a resource that the service manager starts again.
+        self.on_restart: Callable[[str, str], None] = lambda group, resource: None
         self.liveness = MonitordLiveness(loop.time)
         self._first_results = FirstResultTimer(node, loop.time, log)
         self._smf_restarts = SmfRestartLog(loop.time, log)
@@ -187,6 +195,7 @@ class HealthTracker:
         """
         if self.reset_checks(group, resource) and group in self._online:  # the core may have begun a restart
             self._smf_restarts.record_start(self._online[group].group, self._online[group].run, resource)
+            self.on_restart(group, resource)
 
     def reset_checks(self, group: str, resource: str) -> bool:
         """Reset the affected checks when a start method begins or ends, because the resources may need time to come up.
@@ -293,6 +302,7 @@ class HealthTracker:
             name: {
                 "epoch": one.epoch,
                 **run_fields(one),
+                **({"awaited": self._awaited[name]} if self._awaited.get(name) else {}),
                 "resources": {
                     resource.name: {
                         **specs_and_status_rows.resource_spec(self._execution.manager, one.group, resource),
@@ -435,6 +445,7 @@ class HealthTracker:
             return False
         self._store_result(online, name, result)
         self._update_combinations(online)
+        self.on_result(group)
         return True
 
     def _update_combinations(self, online: OnlineRun) -> None:
@@ -507,11 +518,44 @@ class HealthTracker:
                 self._deferred = self._loop.call_later(_RECONSIDER_S, self._evaluate_deferred)
         elif failure is not None and not failure.is_same_failure(reported):
             self._failures[key] = failure
+            self.on_result(online.group.name)  # before the recovery discards the result
             self._submit(ResourceUnhealthy(*key, failure.result, failure.by if failure.by in monitors else ""))
         elif failure is None and reported is not None and reported.by == good_check:
             del self._failures[key]
             if reported.epoch == online.epoch:
                 self._submit(ResourceHealthy(*key))
+
+    def await_checks(self, group: str, names: Iterable[str]) -> None:
+        """Have monitord run these checks at once after a start, because an outage lasts until they pass."""
+        awaited = sorted(names)
+        if awaited != self._awaited.get(group, []):
+            self._awaited[group] = awaited
+            self.notify_monitord()
+
+    def failed_checks(self, group: str) -> Iterator[Cause]:
+        """Yield the checks that make a resource of the group unhealthy now."""
+        online = self._online.get(group)
+        if online is None:
+            return
+        for resource in online.group.resources:
+            failure = self._failures.get((group, resource.name))
+            if failure is not None and failure.run == online.run:
+                result, _ = self._last_result(online, failure.by)
+                if result is not None and result.state == BAD:
+                    monitor = "" if failure.by == resource.name else failure.by
+                    yield Cause(RESOURCE_FAILED, resource=resource.name, monitor=monitor, detail=result.message)
+
+    def passed_at(self, group: str, name: str) -> Optional[float]:
+        """Return since when a check has been good, or None if it is not. One that no longer counts passes now."""
+        definition = self._execution.tracks[group].checked_group
+        if name not in check_names(definition) or any(name in one.members for one in definition.monitors):
+            return self._loop.time()
+        result, since = self._last_result(self._online[group], name) if group in self._online else (None, 0.0)
+        return since if result is not None and result.state == GOOD else None
+
+    def has_failed_unwatched(self, group: str, resource: str) -> bool:
+        """Return whether a resource's check has failed ever since monitord began, and so perhaps for longer."""
+        return 0 <= self._loop.time() - self.failing_for_s(group, resource) - self._changed_at < _FIRST_LIST_S
 
     def failing_for_s(self, group: str, resource: str) -> float:
         """Return the seconds since the check that makes a resource unhealthy was last good, or 0 if there is no such

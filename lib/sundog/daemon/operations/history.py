@@ -108,6 +108,8 @@ async def sum_outages(call: ClientCall, here: bool) -> Answer:
             for group, peer_totals in groups.items():
                 totals = sums.setdefault(window, {}).setdefault(group, {})
                 totals.update({key: max(figure, totals.get(key, 0)) for key, figure in peer_totals.items()})
+                if not peer_totals.get("at_least") and all(totals[key] == peer_totals[key] for key in peer_totals):
+                    totals.pop("at_least", None)  # that node saw all of it
     return {"ok": True, "outages": sums}
 
 
@@ -138,6 +140,7 @@ async def build_timeline(call: ClientCall, group: str, moves: int, here: bool) -
         "ok": True,
         "group": group,
         "moves": all_moves[-moves:],
+        "outages": result["outages"],
         "missing": merged["missing"],
         "skipped": result["skipped"],
     }

@@ -17,7 +17,8 @@ function formatPercent({ percent }) {
 }
 
 const formatDowntime = (seconds) => seconds ? formatDuration(seconds) : t("{n} s", { n: 0 });
-const formatUnplanned = (figures) => (figures.unmeasured ? "> " : "") + formatDowntime(figures.unplanned_s);
+const formatUnplanned = (figures) => (figures.unmeasured
+  ? t("at least {age}", { age: formatDowntime(figures.unplanned_s) }) : formatDowntime(figures.unplanned_s));
 
 function kindOfDay(figures, isRecorded) {
   if (figures?.unplanned_s || figures?.unmeasured || figures?.failovers) return "unplanned";

@@ -14,6 +14,8 @@ const seconds = (instant) => Date.parse(instant) / 1000;
 const began = (item) =>
   h("time", item.late ? t("Before {text}", { text: formatTime(item.began) }) : formatTime(item.began));
 const downtime = (item) => Math.max(0, ...item.groups.map((group) => group.away_s)) || null;
+const formatDowntime = (seconds, outcomes) => (seconds && outcomes.some((outcome) => outcome.at_least)
+  ? t("at least {age}", { age: formatDuration(seconds) }) : formatDuration(seconds));
 
 function stateLabel(item) {
   if (!item.ended) return "open";
@@ -34,7 +36,7 @@ export function incidentTable(cluster, oldestFirst) {
       { name: "headline", label: t("Incident"), cell: headline },
       { name: "state", label: t("State"), cell: stateOf, sort: stateLabel },
       { name: "began", label: t("Start time"), cell: began, sort: (item) => seconds(item.began) },
-      { name: "downtime", label: t("Downtime"), cell: (item) => formatDuration(downtime(item)), sort: downtime },
+      { name: "downtime", label: t("Downtime"), cell: (item) => formatDowntime(downtime(item), item.groups), sort: downtime },
       { name: "cause", label: t("Cause"), cell: (item) => translate(item.cause) },
     ],
   });
@@ -44,7 +46,7 @@ function outcomeTable(cluster, { id, groups }) {
   const name = (group) =>
     h("a", { href: `${link(cluster, "incidents", id)}?group=${encodeURIComponent(group)}` }, group);
   const line = (outcome) => row(outcome.group, name(outcome.group), state(outcome.state),
-    outcome.was || "–", outcome.node || "–", formatDuration(outcome.away_s));
+    outcome.was || "–", outcome.node || "–", formatDowntime(outcome.away_s, [outcome]));
   return table(t("Groups"), [t("Group"), t("State"), t("From"), t("To"), t("Downtime")], groups.map(line));
 }
 

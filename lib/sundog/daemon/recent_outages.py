@@ -1,0 +1,115 @@
+"""The latest outages of each group, for the coordinator's health report and journal.
+
+They come from the same state machine as all other figures (incident/outages.py). To keep that fast, it gets only the
+end of one group's history.
+"""
+
+from typing import Any, Callable, Optional
+
+from sundog.incident import entry_fields, history_merge
+from sundog.incident.cluster_clock import ClusterClock
+from sundog.incident.entry_fields import LAST_HEARD, SERVICE_DOWN, Entry
+from sundog.incident.outages import Outage, find_outages
+from sundog.incident.timestamps import parse_timestamp
+
+#: The leader waits this long for the records of other nodes, before it logs an outage that has ended.
+SETTLE_S = 2.0
+#: An outage that ended longer ago has been logged by another leader.
+_RECENT_S = 60.0
+_NODE_CODES = ("NODE-DOWN", "JOINED", "NODE-LEAVES", "ADOPTED", "NO-LEADER", "LEADER-BACK", LAST_HEARD)
+_MAX_NODE_RECORDS = 128
+_MAX_GROUP_RECORDS = 200
+_RECORDS_BEFORE_OUTAGE = 3
+_GROUPS_PER_CALL = 10
+
+
+class RecentOutages:
+    def __init__(self, clock: ClusterClock, log: Callable[..., None]) -> None:
+        self._clock = clock
+        self._log = log
+        self._started_at = clock.monotonic()
+        self._of_nodes: list[Entry] = []
+        self._of_groups: dict[str, list[Entry]] = {}
+        self._open: dict[str, Optional[Outage]] = {}  # a group is missing if it has new records
+        self._due: dict[str, float] = {}  # group -> when it is next examined for outages to log
+        self._failed: set[str] = set()  # groups whose failure may not be over
+        self._logged: dict[str, set[Any]] = {}
+
+    def add(self, record: Entry) -> None:
+        group = record["group"]
+        if group and record["code"] not in entry_fields.WARNING_SOURCES:
+            self._of_groups.setdefault(group, []).append(record)
+            self._open.pop(group, None)
+            self._due[group] = float("-inf")
+            if record["code"] == SERVICE_DOWN:
+                self._failed.add(group)
+        elif record["code"] in _NODE_CODES:
+            self._of_nodes.append(record)
+            if len(self._of_nodes) > 2 * _MAX_NODE_RECORDS:
+                self._of_nodes = sorted(self._of_nodes, key=history_merge.record_position)[-_MAX_NODE_RECORDS:]
+
+    def find_open(self, group: str) -> Optional[Outage]:
+        if group not in self._open:
+            self._fold(group)
+        return self._open[group]
+
+    def failed_checks(self) -> dict[str, frozenset[str]]:
+        """Return by group the checks that must pass to end an open outage."""
+        outages = {group: outage for group in sorted(self._failed) if (outage := self.find_open(group))}
+        self._failed = set(outages)
+        return {group: outage.failed_checks for group, outage in outages.items() if outage.failed_checks}
+
+    def log_ended(self, leads: bool, settle_s: float) -> None:
+        """Log the outages that have ended. Every node follows them, because any node may be the next leader."""
+        now = self._clock.monotonic()
+        for group in [name for name, at in self._due.items() if at <= now][:_GROUPS_PER_CALL]:
+            del self._due[group]
+            history, outages = self._fold(group)
+            logged = self._logged.get(group, set())
+            self._logged[group] = set()
+            needed = outages[-1:]
+            for outage in (one for one in outages if one.target):
+                end = history[outage.last]
+                age_s = self._age_s(end)
+                if age_s > min(now - self._started_at, _RECENT_S) or end.get("late"):
+                    continue
+                needed.append(outage)
+                if abs(age_s) < settle_s:
+                    self._due[group] = min(self._due.get(group, float("inf")), now + settle_s - age_s)
+                    continue
+                key = end.get("epoch"), end.get("order")
+                self._logged[group].add(key)
+                if leads and key not in logged:
+                    self._log_outage(outage)
+            self._trim(group, history, min((one.first for one in needed), default=len(history)))
+
+    def _log_outage(self, outage: Outage) -> None:
+        group, node = outage.group, outage.target
+        if outage.is_lower_bound:
+            text = f"group {group} is online again on {node}; downtime at least {outage.downtime_s:.1f} s"
+        else:
+            text = f"group {group} is online again on {node}; downtime {outage.downtime_s:.1f} s"
+        self._log("GROUP-BACK", "notice", text, group, node, {}, outage.to_plain())
+
+    def _age_s(self, record: Entry) -> float:
+        reading = self._clock.reading()
+        if entry_fields.clock_id(record) == reading.id:
+            return float(reading.seconds - record["clock"][1])
+        return self._clock.time_of_day() - parse_timestamp(record["time"])
+
+    def _fold(self, group: str) -> tuple[list[dict[str, Any]], list[Outage]]:
+        records = self._of_groups.get(group, [])
+        oldest = min(map(history_merge.version, records), default=(0, 0))
+        of_nodes = [one for one in self._of_nodes if history_merge.version(one) >= oldest]
+        history = history_merge.merge_records([*of_nodes, *records])
+        outages = find_outages(history, self._clock.time_of_day())
+        self._open[group] = next((one for one in outages if not one.ended), None)
+        return history, outages
+
+    def _trim(self, group: str, history: list[dict[str, Any]], first: int) -> None:
+        """Forget the records well before position `first`, and the middle of a very long outage."""
+        kept: list[Entry] = [one for one in history[:first] if one["group"]]
+        del kept[:-_RECORDS_BEFORE_OUTAGE]
+        kept += [one for one in history[first:] if one["group"]]
+        del kept[_MAX_GROUP_RECORDS // 2 : -_MAX_GROUP_RECORDS // 2]
+        self._of_groups[group] = kept

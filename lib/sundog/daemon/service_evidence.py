@@ -1,0 +1,282 @@
+"""Writes to the cluster history when a group of this node stops serving, and when it serves again.
+
+The ledger has neither: a stop may be refused, a restart changes nothing in it, and a group that is online may still
+fail the check that moved it. incident/outages.py turns these records into outages. Times are on the loop's clock.
+"""
+
+from typing import NamedTuple, Optional
+
+from sundog import platforms
+from sundog.core.cause import codes, sentences
+from sundog.core.cause.codes import Cause
+from sundog.core.ledger import maintenance
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING
+from sundog.daemon.cluster_history import HistoryRecorder
+from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.restart_tracking import HAS_STOPPED
+from sundog.daemon.groups.state_machine import ACTIVATING, ACTIVE, DEACTIVATING, HELD, RESTARTING, GroupStateMachine
+from sundog.daemon.groups.state_machine_types import with_dependents
+from sundog.daemon.groups.state_poller import POLL_INTERVAL_S
+from sundog.daemon.health_reports.exception_guard import HISTORY, InternalErrors
+from sundog.daemon.monitors.monitord_bridge import HealthTracker
+from sundog.journal.writer import make_entry
+from sundog.scripts.variables import RECONFIGURED, RESOURCE_RESTART, SMF_RESTART
+from sundog.system import host_speed
+from sundog.units import FAILED, STOPPED, WAITING
+
+#: For this long after a method has run, the polled state of its unit may be from before it.
+_STALE_S = 2 * POLL_INTERVAL_S
+_RESTARTING = "a failed resource is being restarted"
+
+
+class _Interruption(NamedTuple):
+    cause: Cause
+    is_planned: bool = False
+    ago_s: float = 0.0
+    is_unseen: bool = False
+
+
+class _Service:
+    """What this node knows of one group during one epoch."""
+
+    def __init__(self, epoch: int, has_run: bool) -> None:
+        self.epoch = epoch
+        self.has_run = has_run
+        self.is_down = False  # the history has been told so
+        self.has_failed = False  # and that this is not planned
+        self.awaited: set[str] = set()  # checks that have failed, here or on an earlier owner
+        self.reported: set[str] = set()  # those of them that this node has reported
+        self.stopped_at: dict[str, float] = {}  # resources that the service manager has stopped or starts by itself
+        self.missing: set[str] = set()  # resources that have been down during this outage
+        self.runs_since: Optional[float] = None  # all resources run
+        self.answered: object = None  # the open outage whose end was last reported
+
+
+class ServiceEvidence:
+    def __init__(
+        self,
+        daemon: Coordinator,
+        execution: GroupExecutor,
+        checks: HealthTracker,
+        recorder: HistoryRecorder,
+        defects: InternalErrors,
+    ) -> None:
+        self._daemon = daemon
+        self._execution = execution
+        self._checks = checks
+        self._recorder = recorder
+        self._defects = defects
+        self._services: dict[str, _Service] = {}
+        execution.on_progress = checks.on_result = self.examine
+        execution.on_outcome = self.record_outcome
+        execution.on_permit = self.record_permit
+        checks.on_restart = self.record_restart
+
+    def describe_failure(self, group: str) -> str:
+        """Return what an unplanned outage of the group waits for, or "" if there is none or that part is suspended."""
+        self.examine(group)
+        service = self._find_service(group)
+        if service is None or not (service.has_failed or service.awaited):
+            return ""
+        track = self._execution.tracks[group]
+        suspended = self._suspended(track, has_dependents=False)
+        waiting = sorted(name for name in service.awaited if self._checks.passed_at(group, name) is None)
+        for name in (one for one in waiting if one not in suspended):
+            return f"health check {name} has not passed since it failed"
+        is_excused = waiting or (suspended and suspended >= service.missing)
+        return "" if is_excused else _RESTARTING
+
+    def record_permit(self, group: str, resource: str) -> None:
+        """Record that a start method begins. In an active group, its resource is down until that has succeeded."""
+        with self._defects.suppress(HISTORY):
+            service = self._find_service(group)
+            track = self._execution.tracks[group]
+            is_checked = any(one.name == resource for one in track.checked_group.resources)
+            if service is not None and track.phase == ACTIVE and is_checked and resource not in self._suspended(track):
+                self.record_restart(group, resource)
+                service.stopped_at.setdefault(resource, self._daemon.loop.time())
+
+    def record_restart(self, group: str, resource: str) -> None:
+        """Record that the service manager restarts a resource. Only its stop method tells when it ended."""
+        with self._defects.suppress(HISTORY):
+            service = self._find_service(group)
+            if service is None or self._execution.tracks[group].phase != ACTIVE:
+                return
+            if resource not in self._suspended(self._execution.tracks[group]):
+                is_unseen = not service.stopped_at
+                self._report_down(group, service, _Interruption(_restart_cause(resource), is_unseen=is_unseen))
+                self._daemon.loop.call_soon(self.examine, group)
+
+    def record_outcome(self, group: str, resource: str, method: str, ok: bool, error: str) -> None:
+        """Record the end of a method. Only what follows a stop without an order shows whether it was planned."""
+        with self._defects.suppress(HISTORY):
+            service = self._find_service(group)
+            if service is None or not resource:
+                return
+            track = self._execution.tracks[group]
+            if method == "start" and ok:
+                service.stopped_at.pop(resource, None)
+            elif resource in self._suspended(track):
+                return
+            elif method == "start" and service.is_down and track.phase != DEACTIVATING:
+                self._report_down(group, service, _Interruption(_failure(resource, error)))
+            elif method == "stop" and track.phase == ACTIVE and not track.is_being_added(resource):
+                service.stopped_at.setdefault(resource, self._daemon.loop.time())
+
+    def examine(self, group: str) -> None:
+        """Report any change of the group. Called after each order, poll, method and check result."""
+        with self._defects.suppress(HISTORY):
+            service = self._find_service(group)
+            if service is None:
+                return
+            track = self._execution.tracks[group]
+            suspended = self._suspended(track)
+            service.has_run = service.has_run or track.phase == ACTIVE
+            if not service.has_run:
+                return
+            self._report_failed_checks(track, service)
+            stopped = self._stopped_resources(track, service, suspended)
+            interruption = self._find_interruption(track, stopped, suspended)
+            if interruption is not None:
+                self._report_down(group, service, interruption)
+            service.missing = stopped if service.has_failed else set()
+            if track.phase != ACTIVE or stopped:
+                service.runs_since = None
+            elif service.runs_since is None:
+                service.runs_since = self._daemon.loop.time()
+            self._report_return(track, service)
+
+    def _find_service(self, group: str) -> Optional[_Service]:
+        daemon = self._daemon
+        entry = daemon.node.ledger.groups.get(group, NEW_ENTRY)
+        is_here = entry.state != OFFLINE and entry.owner == daemon.name and entry.boot_id == daemon.boot.boot_id
+        if not is_here or group not in self._execution.tracks:
+            self._services.pop(group, None)
+            return None
+        service = self._services.get(group)
+        if service is None or service.epoch != entry.epoch:
+            service = self._services[group] = _Service(entry.epoch, entry.state == ONLINE)
+            is_failover = entry.state == STARTING and entry.cause.code == codes.FAILOVER
+            if is_failover and entry.cause.resource and self._checks.liveness.is_connected:
+                # The ledger arrives before the former owner's records do.
+                service.awaited.add(entry.cause.monitor or entry.cause.resource)
+        return service
+
+    def _suspended(self, track: GroupStateMachine, has_dependents: bool = True) -> set[str]:
+        """Return the resources and monitors that are suspended, by default with those that stop with them."""
+        records = self._daemon.node.ledger.maintenance
+        group = track.group
+        if not records:
+            return set()
+        if maintenance.find_suspension(records, group.name) is not None:
+            return {*track.names.values(), *(one.name for one in group.monitors)}
+        parts = set(maintenance.suspended_parts(records, group.name))
+        if has_dependents:
+            parts.update(*[with_dependents(group, name) for name in parts])
+        return parts | {one.name for one in group.monitors if one.resource in parts}
+
+    def _stopped_resources(self, track: GroupStateMachine, service: _Service, suspended: set[str]) -> set[str]:
+        stopped = {
+            name
+            for unit, name in track.names.items()
+            if unit in track.states
+            and (track.states[unit].in_transition or track.states[unit].state in (STOPPED, WAITING, FAILED))
+            and not track.is_being_added(name)
+        }
+        stale_at = self._daemon.loop.time() - host_speed.scale(_STALE_S)
+        service.stopped_at = {name: at for name, at in service.stopped_at.items() if name in stopped or at > stale_at}
+        stopped.update(service.stopped_at, track.starts.withheld, track.starts.services_in_transition)
+        # A suspension does not end an outage that has begun before it.
+        return stopped.intersection(track.names.values()) - (suspended - service.missing)
+
+    def _find_interruption(
+        self, track: GroupStateMachine, stopped: set[str], suspended: set[str]
+    ) -> Optional[_Interruption]:
+        """Return why the group does not serve. A polled state may be old, so only a failed unit counts by itself."""
+        if track.phase == DEACTIVATING:
+            return _Interruption(Cause(codes.OTHER, detail="its resources stop"), True)  # the ledger has the cause
+        for unit, name in track.names.items() if stopped or track.phase == RESTARTING else ():
+            if name in suspended or track.is_being_added(name):
+                continue
+            if track.has_disabled(unit):
+                return _describe_restart(name, self._execution.variables.return_cause(track.group.name))
+            if name in track.starts.withheld:
+                return _Interruption(_failure(name, track.starts.withheld[name]))
+            if track.phase == ACTIVE and unit in track.failed_units():
+                return _Interruption(_failure(name, track.start_error() or track.describe_failure(unit, {})))
+            if track.phase in (HELD, ACTIVATING) and name in stopped:  # a new coordinator has found it so
+                return _Interruption(_failure(name, HAS_STOPPED), is_unseen=True)
+        return None
+
+    def _report_failed_checks(self, track: GroupStateMachine, service: _Service) -> None:
+        group = track.group.name
+        for cause in self._checks.failed_checks(group):
+            name = cause.monitor or cause.resource
+            if name not in service.reported and name not in self._suspended(track, has_dependents=False):
+                ago_s = self._recorder.unsuspended_failure_s(group, cause.resource)
+                is_unseen = self._checks.has_failed_unwatched(group, cause.resource)
+                self._report_down(group, service, _Interruption(cause, False, ago_s, is_unseen), name)
+
+    def _report_down(self, group: str, service: _Service, found: _Interruption, check: str = "") -> None:
+        if service.is_down and (service.has_failed or found.is_planned) and not check:
+            return
+        checks = [check] if check else []
+        service.is_down = True
+        service.has_failed = service.has_failed or not found.is_planned
+        service.runs_since = None
+        service.awaited.update(checks)
+        service.reported.update(checks)
+        now = self._daemon.loop.time()
+        ago_s = max([found.ago_s, *(now - at for at in service.stopped_at.values())])
+        node = self._daemon.name
+        fields = {"cause": found.cause.as_json(), "checks": checks}
+        if found.is_planned:
+            entry = make_entry("SERVICE-STOPS", "notice", f"group {group} stops serving on {node}", group, node, fields)
+        else:
+            text = f"group {group} does not serve on {node}: {sentences.render_check_result(found.cause)}"
+            entry = make_entry("SERVICE-DOWN", "error", text, group, node, fields)
+        self._recorder.record_evidence({**entry, "silent_s": round(ago_s, 3), "unseen": int(found.is_unseen)})
+
+    def _report_return(self, track: GroupStateMachine, service: _Service) -> None:
+        """Report that the group serves, if an outage waits for that, all resources run and the failed checks pass."""
+        group = track.group.name
+        outage = self._recorder.outages.find_open(group)
+        question = (outage.began, outage.failed_checks) if outage is not None and outage.awaits_owner else None
+        if outage is not None and question not in (None, service.answered):
+            service.is_down = True
+            service.awaited |= outage.failed_checks
+        self._checks.await_checks(group, service.awaited)
+        if service.runs_since is None or not (service.is_down or service.awaited):
+            return
+        times = [self._checks.passed_at(group, name) for name in service.awaited]
+        if None in times:
+            return
+        since = max([service.runs_since, *filter(None, times)])
+        node = self._daemon.name
+        fields = {"cause": Cause(codes.RECOVERED).as_json(), "checks": sorted(service.awaited)}
+        entry = make_entry("SERVICE-UP", "notice", f"group {group} serves again on {node}", group, node, fields)
+        self._recorder.record_evidence({**entry, "silent_s": round(self._daemon.loop.time() - since, 3)})
+        service.is_down = service.has_failed = False
+        service.awaited = set()
+        service.reported = set()
+        service.answered = question
+        self._checks.await_checks(group, ())
+
+
+def _describe_restart(resource: str, reason: str) -> _Interruption:
+    if reason == SMF_RESTART:
+        return _Interruption(_restart_cause(resource))
+    if reason == RESOURCE_RESTART:
+        return _Interruption(_failure(resource, _RESTARTING))
+    if reason == RECONFIGURED:
+        return _Interruption(Cause(codes.OTHER, detail="its resources are being changed"), is_planned=True)
+    return _Interruption(Cause(codes.RESTART_REQUESTED), is_planned=True)
+
+
+def _failure(resource: str, detail: str) -> Cause:
+    return Cause(codes.RESOURCE_FAILED, resource=resource, detail=detail)
+
+
+def _restart_cause(resource: str) -> Cause:
+    return _failure(resource, f"{platforms.current().manager_name} is restarting it")

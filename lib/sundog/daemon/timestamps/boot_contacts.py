@@ -1,0 +1,41 @@
+"""Tracks when each boot of each node was last known to run, which dates the outages of a lost owner.
+
+Times are seconds on the loop's clock.
+"""
+
+from typing import Optional
+
+_NEVER = float("-inf")
+_BOOTS_KEPT = 8
+
+
+class BootContacts:
+    def __init__(self) -> None:
+        self._heard: dict[str, dict[str, float]] = {}  # by node and boot ID
+        self._leader = ""
+        self._leader_since = _NEVER
+        self._vouched_at = _NEVER  # the last frame of a lost leader that would have noticed any silent node
+
+    def record_frame(self, node: str, boot_id: str, now: float) -> None:
+        boots = self._heard.setdefault(node, {})
+        boots[boot_id] = now
+        if len(boots) > _BOOTS_KEPT:
+            del boots[min(boots, key=boots.__getitem__)]
+
+    def follow_leader(self, leader: str, now: float, wait_s: float) -> None:
+        if leader == self._leader:
+            return
+        heard_at = max(self._heard.get(self._leader, {}).values(), default=_NEVER)
+        if heard_at > self._leader_since + wait_s:
+            self._vouched_at = heard_at
+        self._leader = leader
+        self._leader_since = now
+
+    def last_known_at(self, node: str, boot_id: str, wait_s: float) -> Optional[float]:
+        """Return when a member was last known to run, or None if that was before this coordinator began.
+
+        Only the leader gets every heartbeat. A member that this node does not hear ran as long as the leader kept it.
+        """
+        heard_at = self._heard.get(node, {}).get(boot_id, _NEVER)
+        at = self._vouched_at if heard_at < self._vouched_at - wait_s else heard_at
+        return None if at == _NEVER else at

@@ -1,0 +1,370 @@
+"""Folds the cluster history into the outages of each group. Pure. Nothing else computes a downtime.
+
+docs/reference/alerts.md defines downtime. The ledger's records say what was ordered, and the owner's records say what
+happened (daemon/service_evidence.py), so the owner's take precedence. A history without them, such as that of an
+earlier release, gives outages from the ledger and the health checks alone.
+
+Instants (`at`) are on the scale of `timestamps.Stopwatch`.
+"""
+
+from bisect import bisect_left
+from typing import Any, Iterator, NamedTuple, Optional, Sequence
+
+from sundog.core.cause import codes
+from sundog.incident import entry_fields
+from sundog.incident.entry_fields import SERVICE_DOWN, SERVICE_STOPS, SERVICE_UP, Entry
+from sundog.incident.history_files import History
+from sundog.incident.history_merge import CONSEQUENCES
+from sundog.incident.owner_losses import Beginning, OwnerLosses
+from sundog.incident.timestamps import Stopwatch, format_timestamp, parse_timestamp
+
+#: A start that waits for a node is an outage only if it waits this long, by when an alert may have reported it.
+REPORTED_AFTER_S = 55.0
+_NEVER = float("-inf")
+#: The codes that begin with GROUP-ST, and GROUP-KEPT, occur only in journals. The first release kept no history.
+_STOP_ORDERS = ("MOVE", "STOPPING", "GROUP-STOPPING")
+_ABORTED_STOPS = ("STAYS", "GROUP-KEPT")
+_STARTS = ("ASSIGNED", "TAKEOVER", "GROUP-STARTING")
+_NOT_RUNNING = ("OFFLINE", "SUSPENDED-DOWN", "WAITS-FOR-FENCE", "BLOCKED")
+
+
+class Outage(NamedTuple):
+    """One period in which a group did not serve. Times are in UTC."""
+
+    group: str
+    began: str
+    ended: str  # "" while it lasts
+    downtime_s: float  # up to now while it lasts
+    is_lower_bound: bool = False  # no node saw its beginning, or its end
+    is_planned: bool = False
+    failovers: int = 0
+    source: str = ""  # the node that served before
+    target: str = ""  # the node that serves afterwards; "" while it lasts, or if the group was taken offline
+    failed_checks: frozenset[str] = frozenset()  # these must pass before it ends
+    awaits_owner: bool = False  # it lasts until the owner reports that the group serves
+    first: int = 0  # the positions of its first and last record in the history
+    last: int = 0
+
+    @property
+    def known_s(self) -> Optional[float]:
+        """The downtime, or None if no node saw any of it."""
+        return None if self.is_lower_bound and not self.downtime_s else self.downtime_s
+
+    def to_plain(self) -> dict[str, Any]:
+        return {
+            "began": self.began,
+            "ended": self.ended or None,
+            "away_s": self.downtime_s,
+            "at_least": self.is_lower_bound,
+            "planned": self.is_planned,
+        }
+
+
+def find_outages(history: Sequence[Entry], now: float) -> list[Outage]:
+    """Return the outages of all groups, the oldest first. `now` is in seconds since 1970."""
+    stopwatch = Stopwatch()
+    losses = OwnerLosses()
+    groups: dict[str, _GroupState] = {}
+    for step in _read_steps(history, stopwatch):
+        entry = step.entry
+        losses.add_entry(step.at, entry)
+        if entry.get("group"):
+            names = [entry["group"]]
+        else:
+            names = list(groups) if entry["code"] in ("ADOPTED", "NODE-LEAVES") else []
+        for name in names:
+            if name not in groups:
+                groups[name] = _GroupState(name, losses, groups)
+            groups[name].advance(step)
+    now_at = stopwatch.now(now, history.now if isinstance(history, History) else None)
+    found = [outage for group in groups.values() for outage in group.outages(now_at, len(history))]
+    return sorted(found, key=lambda outage: outage.first)
+
+
+class OutageIndex:
+    """Finds the outage to which a record of the history belongs."""
+
+    def __init__(self, outages: Sequence[Outage]) -> None:
+        self._outages = sorted(outages, key=lambda outage: (outage.group, outage.last))
+        self._ends = [(outage.group, outage.last) for outage in self._outages]
+
+    def find(self, group: str, position: int) -> Optional[Outage]:
+        index = bisect_left(self._ends, (group, position))
+        candidates = self._outages[index : index + 1]
+        return next((one for one in candidates if one.group == group and one.first <= position), None)
+
+
+class _Step(NamedTuple):
+    position: int
+    at: float
+    entry: Entry
+
+    def timestamp(self, at: float) -> str:
+        """Return the time of day of another instant, by this entry's clock."""
+        return format_timestamp(round(parse_timestamp(self.entry["time"]) + at - self.at, 3))
+
+
+def _read_steps(history: Sequence[Entry], stopwatch: Stopwatch) -> Iterator[_Step]:
+    """Yield the records with their instants, but not what the other side did after a forced quorum."""
+    forced: dict[int, Entry] = {}  # generation -> its first record
+    for entry in history:
+        if entry.get("generation"):
+            forced.setdefault(entry["generation"], entry)
+    decision: Optional[_Step] = None
+    for position, entry in enumerate(history):
+        if any(_is_superseded(entry, first) for first in forced.values()):
+            continue
+        step = _Step(position, stopwatch.read(entry), entry)
+        if not entry.get("own"):
+            decision = step
+        elif decision and "ledger_s" in entry and entry_fields.clock_id(entry) != entry_fields.clock_id(decision.entry):
+            step = step._replace(at=decision.at + entry["ledger_s"])  # its writer has yet to get the leader's clock
+        yield step
+
+
+def _is_superseded(entry: Entry, forced: Entry) -> bool:
+    return bool(
+        entry.get("generation", 0) < forced["generation"]
+        and entry.get("ledger", 0) >= forced.get("ledger", 0) - 1
+        and entry["time"] > forced["time"]
+    )
+
+
+class _OpenOutage:
+    def __init__(self, step: _Step, beginning: Beginning, source: str) -> None:
+        self.first = step
+        self.beginning = beginning
+        self.seen_at = step.at  # the latest evidence that the group was down
+        self.source = self.node = source
+        self.moves = 0
+        self.is_planned = True
+        self.is_only_ordered = False  # a stop is ordered, and nothing is known to have stopped
+        self.is_only_silent = False  # the owner is not heard, and may still serve
+        self.is_local = True  # the ledger still has the group online
+        self.awaits_owner = False
+        self.failed_checks: dict[str, float] = {}  # with the `order` of the record that reported each
+
+
+class _GroupState:
+    """The state machine of one group. It serves on `_node`, or has an open outage, or else is offline on purpose."""
+
+    def __init__(self, name: str, losses: OwnerLosses, groups: "dict[str, _GroupState]") -> None:
+        self._name = name
+        self._losses = losses
+        self._groups = groups
+        self._closed: list[Outage] = []
+        self._open: Optional[_OpenOutage] = None
+        self._node = ""
+        self._served_at = _NEVER
+        self._clock = ""  # of its latest record
+        self._code = ""  # of its latest change in the ledger
+        self._has_owner_reported = False  # since the group was last assigned
+        self._is_shut_down = False  # it has stopped without the ledger's knowledge
+
+    def outages(self, now_at: float, end: int) -> list[Outage]:
+        outage = self._open
+        if outage is None or (outage.is_only_ordered and outage.is_planned):
+            return self._closed
+        found = self._describe(outage, now_at, end)
+        return [*self._closed, found._replace(awaits_owner=outage.awaits_owner)]
+
+    def advance(self, step: _Step) -> None:
+        entry = step.entry
+        code = entry["code"]
+        if code in (SERVICE_DOWN, SERVICE_STOPS):
+            self._on_service_down(step)
+        elif code == SERVICE_UP:
+            self._on_service_up(step)
+        elif code in ("RESOURCE-ILL", "RESTARTING", "GROUP-ILL"):
+            self._on_unhealthy(step)
+        elif code in ("RESOURCE-WELL", "GROUP-WELL", "ADOPTED"):
+            self._on_healthy(step)
+        elif code == "NODE-LEAVES":
+            self._on_shutdown(step)
+        elif code in _STOP_ORDERS:
+            self._on_stop_order(step)
+        elif code in _ABORTED_STOPS:
+            self._on_aborted_stop(step)
+        elif code in _STARTS or code in _NOT_RUNNING:
+            self._on_not_running(step)
+        elif code == "GROUP-ONLINE":
+            self._on_online(step)
+        if entry.get("group") and not entry.get("own"):
+            self._clock = entry_fields.clock_id(entry)
+            self._code = code
+
+    # ---- what the owner has seen
+
+    def _on_service_down(self, step: _Step) -> None:
+        entry = step.entry
+        outage = self._begin(step, Beginning(step.at - entry_fields.silent_s(entry), bool(entry.get("unseen"))))
+        outage.is_planned = outage.is_planned and entry["code"] == SERVICE_STOPS
+        outage.awaits_owner = self._has_owner_reported = True
+        for check in entry_fields.names_in(entry, "checks"):
+            outage.failed_checks.setdefault(check, entry.get("order", 0))
+
+    def _on_service_up(self, step: _Step) -> None:
+        self._has_owner_reported = True
+        outage = self._open
+        passed = set(entry_fields.names_in(step.entry, "checks"))
+        if outage is not None and not outage.is_only_ordered and passed.issuperset(outage.failed_checks):
+            self._end(step, step.entry["node"], entry_fields.silent_s(step.entry))
+
+    def _on_unhealthy(self, step: _Step) -> None:
+        if not self._has_owner_reported:
+            self._begin(step, Beginning(step.at - entry_fields.silent_s(step.entry))).is_planned = False
+
+    def _on_healthy(self, step: _Step) -> None:
+        """End an outage that has no better evidence. A new coordinator of an earlier release reports it again."""
+        outage = self._open
+        if outage is None or outage.awaits_owner or not outage.is_local:
+            return
+        if step.entry["code"] != "ADOPTED" or (step.entry["node"] == outage.node and self._code != "GROUP-ILL"):
+            self._end(step, step.entry["node"])
+
+    def _on_shutdown(self, step: _Step) -> None:
+        """Handle a clean shutdown. A group that waits for a node after another's stays off until the cluster boots."""
+        if self._name in entry_fields.names_in(step.entry, "stopped"):
+            self._is_shut_down = True
+            self._end(step, "")
+        elif self._open is not None and self._open.is_planned and self._code == "OFFLINE":
+            self._end(step, "")
+
+    # ---- what the leader has decided
+
+    def _on_stop_order(self, step: _Step) -> None:
+        if self._open is None and self._serving_node(step):
+            self._begin(step, Beginning(step.at - entry_fields.silent_s(step.entry))).is_only_ordered = True
+        self._follow_decision(step)
+
+    def _on_aborted_stop(self, step: _Step) -> None:
+        if self._open is not None and self._open.is_only_ordered:
+            self._open = None
+        elif self._open is not None and not self._open.awaits_owner:
+            self._end(step, step.entry["node"])
+        self._node = step.entry["node"]
+
+    def _on_not_running(self, step: _Step) -> None:
+        entry = step.entry
+        code = entry["code"]
+        cause = entry_fields.entry_cause(entry).code
+        is_new = self._open is None or self._open.is_only_silent
+        if self._serving_node(step):
+            self._leave_node(step)
+        elif is_new and (code == "BLOCKED" or cause in codes.UNPLACED) and not entry.get("planned"):
+            self._begin(step, Beginning(step.at))
+        if self._open is not None:
+            self._open.is_only_ordered = False
+            self._open.is_only_silent = is_new and code == "WAITS-FOR-FENCE"
+            if code in _STARTS:
+                self._open.awaits_owner = bool(self._open.failed_checks)
+        self._node = ""
+        self._has_owner_reported = False
+        self._is_shut_down = self._is_shut_down and code == "WAITS-FOR-FENCE"
+        if code == "OFFLINE" and (entry.get("planned") or cause in codes.WANTED_OFFLINE):
+            self._end(step, "")
+        self._follow_decision(step)
+
+    def _leave_node(self, step: _Step) -> None:
+        """Handle the end of the group on the node that served, by a stop or by the loss of that node."""
+        loss = self._losses.find_loss(self._serving_node(step), step.at, step.entry, self._clock)
+        if loss is None:
+            if self._open is None:
+                self._begin(step, Beginning(step.at))
+            return
+        outage = self._begin(step, loss)
+        # The next owner cannot repeat a check whose failure the lost owner never passed on.
+        known = step.entry.get("seen", _NEVER)
+        outage.failed_checks = {name: order for name, order in outage.failed_checks.items() if order <= known}
+
+    def _on_online(self, step: _Step) -> None:
+        entry = step.entry
+        node = entry["node"]
+        if self._open is None and entry.get("was") and self._serving_node(step) not in ("", node):
+            silent_s = entry_fields.silent_s(entry)  # no node saw it move
+            self._begin(step, Beginning(step.at - silent_s, not silent_s))
+            self._follow_decision(step)
+        outage = self._open
+        self._is_shut_down = False
+        if outage and outage.is_only_silent and entry_fields.entry_cause(entry).code == codes.NODE_RETURNED:
+            self._open = None
+        if outage and outage.awaits_owner and (outage.failed_checks or self._has_owner_reported):
+            self._arrive(outage, node)
+        else:
+            self._end(step, node)
+
+    def _follow_decision(self, step: _Step) -> None:
+        outage = self._open
+        if outage is None:
+            return
+        outage.is_local = False
+        outage.is_planned = outage.is_planned and self._is_planned(entry_fields.entry_cause(step.entry))
+        if not step.entry.get("late"):
+            outage.seen_at = step.at
+
+    def _is_planned(self, cause: codes.Cause) -> bool:
+        if cause.code in CONSEQUENCES and cause.group in self._groups:
+            other = self._groups[cause.group]
+            if other._open is not None:
+                return other._open.is_planned
+            began = self._open.first.position if self._open else 0
+            return any(one.is_planned and one.last > began for one in other._closed[-1:])
+        if cause.code == codes.FAILBACK:  # It concludes the outage that took the group off its node.
+            return all(one.is_planned for one in self._closed[-1:])
+        return cause.code in codes.PLANNED
+
+    # ---- transitions
+
+    def _serving_node(self, step: _Step) -> str:
+        if self._is_shut_down:
+            return ""
+        return str(step.entry.get("was") or self._node or self._losses.guess_owner(step.entry, self._code))
+
+    def _begin(self, step: _Step, beginning: Beginning) -> _OpenOutage:
+        """Take evidence that the group is down, and return its open outage."""
+        if beginning.at < self._served_at <= step.at:
+            beginning = beginning._replace(at=self._served_at)
+        if step.entry.get("late"):
+            beginning = Beginning(step.at, True)
+        outage = self._open
+        if outage is None:
+            self._node = self._serving_node(step)
+            outage = self._open = _OpenOutage(step, beginning, self._node)
+        elif outage.is_only_ordered or beginning.at < outage.beginning.at:
+            outage.beginning = beginning
+        outage.is_only_ordered = outage.is_only_silent = False
+        return outage
+
+    def _arrive(self, outage: _OpenOutage, node: str) -> None:
+        outage.moves += bool(node) and outage.node not in ("", node)
+        outage.node = self._node = node
+
+    def _end(self, step: _Step, node: str, ago_s: float = 0.0) -> None:
+        """Record that the group serves on `node`, or with "" that it is offline on purpose."""
+        outage = self._open
+        self._open = None
+        self._node = node
+        self._served_at = at = step.at - ago_s
+        if outage is None or (not outage.source and at - outage.beginning.at < REPORTED_AFTER_S):
+            return
+        self._arrive(outage, node)
+        is_late = bool(step.entry.get("late"))
+        found = self._describe(outage, outage.seen_at if is_late else at, step.position)
+        self._closed.append(
+            found._replace(ended=step.timestamp(at), target=node, is_lower_bound=found.is_lower_bound or is_late)
+        )
+
+    def _describe(self, outage: _OpenOutage, until: float, last: int) -> Outage:
+        return Outage(
+            self._name,
+            outage.first.timestamp(outage.beginning.at),
+            "",
+            round(max(until - outage.beginning.at, 0.0), 3),
+            outage.beginning.is_unseen,
+            outage.is_planned,
+            0 if outage.is_planned else outage.moves,
+            outage.source,
+            failed_checks=frozenset(outage.failed_checks),
+            first=outage.first.position,
+            last=last,
+        )

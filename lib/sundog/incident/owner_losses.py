@@ -1,0 +1,99 @@
+"""Finds in the history when a lost owner was last known to run. A part of the state machine in outages.py. Pure."""
+
+from typing import NamedTuple, Optional
+
+from sundog.core.cause import codes
+from sundog.incident import entry_fields
+from sundog.incident.entry_fields import LAST_HEARD, Entry
+
+#: A new leader finds the lost owners within this time, plus its wait for their leases.
+_FOUND_WITHIN_S = 60.0
+#: After all nodes have booted, the first leader finds the lost groups within this time.
+_COLD_START_S = 600.0
+_FOREVER = float("inf")
+
+
+class Beginning(NamedTuple):
+    at: float
+    is_unseen: bool = False  # the outage may have begun earlier
+
+
+class _Report(NamedTuple):
+    """What a node without a leader has reported about one owner, or with `node` empty, about the quorum."""
+
+    node: str
+    by: str
+    clock: str
+    heard_at: float
+    written_at: float
+    wait_s: float
+    expires_at: float = _FOREVER
+
+
+class OwnerLosses:
+    def __init__(self) -> None:
+        self._down: dict[str, float] = {}  # node -> its last heartbeat; the latest loss comes last
+        self._reports: list[_Report] = []
+        self._clocks: dict[str, float] = {}  # clock ID -> its first change of the ledger
+
+    def add_entry(self, at: float, entry: Entry) -> None:
+        code = entry["code"]
+        node = entry.get("node", "")
+        if code in (LAST_HEARD, "NO-LEADER"):
+            if not entry.get("planned") and entry.get("by", node) not in self._down:
+                self._add_report(at, entry)
+            return
+        if not entry.get("own"):
+            self._clocks.setdefault(entry_fields.clock_id(entry), at)
+        if self._reports and (code == "LEADER-BACK" or not entry.get("own")):
+            self._expire_reports(at, node if code == "NODE-DOWN" else "")
+        if code in ("NODE-DOWN", "JOINED", "GROUP-ONLINE"):
+            self._down.pop(node, None)
+        if code == "NODE-DOWN":
+            self._down[node] = at - entry_fields.silent_s(entry)
+
+    def _add_report(self, at: float, entry: Entry) -> None:
+        heard = entry.get("heard", {"": entry_fields.silent_s(entry)})
+        self._reports += [
+            _Report(node, entry["node"], entry_fields.clock_id(entry), at - silent_s, at, entry.get("wait_s", 0))
+            for node, silent_s in heard.items()
+        ]
+
+    def _expire_reports(self, at: float, lost: str) -> None:
+        """Follow a sign that there is a leader. If it is older than a report, only the reporter was cut off."""
+        self._reports = [
+            one._replace(expires_at=min(one.expires_at, at + one.wait_s + _FOUND_WITHIN_S))
+            for one in self._reports
+            if one.written_at <= at < one.expires_at and (one.by != lost or one.node in ("", lost))
+        ]
+
+    def guess_owner(self, entry: Entry, previous_code: str) -> str:
+        """Return the node from which a group is taken over, in a journal that begins after the group's last start."""
+        is_first = entry["code"] == "TAKEOVER" and not previous_code and "ledger" not in entry
+        return next(reversed(self._down), "") if is_first else ""
+
+    def find_loss(self, node: str, at: float, entry: Entry, clock: str) -> Optional[Beginning]:
+        """Return when the owner last ran, or None if this entry does not take a group from a lost owner.
+
+        `clock` is the cluster clock of the group's previous record. It lasts as long as any node does.
+        """
+        if "heard_s" in entry and not entry.get("unseen"):
+            return Beginning(at - entry["heard_s"])
+        has_rebooted = entry_fields.entry_cause(entry).code == codes.NODE_REBOOTED
+        if not ("heard_s" in entry or node in self._down or has_rebooted or entry.get("was")):
+            return None
+        heard = [one.heard_at for one in self._reports if one.node == node]
+        if heard:
+            return Beginning(max(heard))
+        if "heard_s" in entry:
+            noticed = Beginning(at - entry["heard_s"], True)
+        else:
+            heard_at = min(self._down.get(node, at), at - entry_fields.silent_s(entry))
+            noticed = Beginning(heard_at, has_rebooted or self._is_cold_start(at, entry, clock))
+        gaps = [Beginning(one.heard_at, one.clock != clock) for one in self._reports if not one.node]
+        return min([noticed, *gaps])
+
+    def _is_cold_start(self, at: float, entry: Entry, previous_clock: str) -> bool:
+        clock = entry_fields.clock_id(entry)
+        first = next(filter(None, self._clocks), "")
+        return clock not in ("", previous_clock, first) and at <= self._clocks.get(clock, at) + _COLD_START_S
