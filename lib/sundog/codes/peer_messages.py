@@ -11,6 +11,14 @@ MESSAGES: dict[str, JournalCode] = {
         "run `sundog log --host NODE` to see its final log lines",
     ),
     "GROUP-BACK": JournalCode(231, NOTICE, "leader", "a group is available again; the entry gives its downtime"),
+    "SERVICE-DOWN": JournalCode(810, NOTICE, "owner", "a group has failed; only in the cluster history"),
+    "SERVICE-STOPS": JournalCode(
+        811, NOTICE, "owner", "a group's resources begin to stop; only in the cluster history"
+    ),
+    "SERVICE-UP": JournalCode(812, NOTICE, "owner", "a group serves again; only in the cluster history"),
+    "LAST-HEARD": JournalCode(
+        813, NOTICE, "the node", "a node without a leader records when each owner last ran; only in the cluster history"
+    ),
     "NODE-LEAVES": JournalCode(
         580, NOTICE, "the node", "the node's coordinator is shutting down cleanly; only in the cluster history"
     ),

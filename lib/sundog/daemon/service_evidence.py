@@ -235,7 +235,7 @@ class ServiceEvidence:
             entry = make_entry("SERVICE-STOPS", "notice", f"group {group} stops serving on {node}", group, node, fields)
         else:
             text = f"group {group} does not serve on {node}: {sentences.render_check_result(found.cause)}"
-            entry = make_entry("SERVICE-DOWN", "error", text, group, node, fields)
+            entry = make_entry("SERVICE-DOWN", "notice", text, group, node, fields)
         self._recorder.record_evidence({**entry, "silent_s": round(ago_s, 3), "unseen": int(found.is_unseen)})
 
     def _report_return(self, track: GroupStateMachine, service: _Service) -> None:
