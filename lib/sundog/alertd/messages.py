@@ -42,6 +42,8 @@ def digest(text: str) -> str:
 
 
 def incident_message(cluster: str, incident: Incident, number: int) -> Message:
+    # The receivers of an alert need not have the right to read an application's log.
+    incident = incident._replace(groups=tuple(outcome._replace(output=()) for outcome in incident.groups))
     text = (
         f"{render.render_text(incident)}\n\nCluster {cluster}, incident {incident.id}: sundog incident show "
         f"{incident.id}\n"

@@ -7,14 +7,9 @@ import click
 from sundog.cli.parts import completion
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.control.client import Refused
+from sundog.incident.log_excerpts import format_excerpt
 from sundog.language import localise
 from sundog.terminal import formatting, replicas
-
-_LOG_TITLES = {
-    "start": "{resource} failed to start on {node}",
-    "stop": "{resource} failed to stop on {node}",
-    "process": "{resource} ended unexpectedly on {node}",
-}
 
 
 @click.command(epilog=EXITS)
@@ -73,6 +68,4 @@ def fetch_method_logs(session: Session, group: str) -> dict[str, Any]:
 
 
 def format_method_log(log: Mapping[str, Any]) -> str:
-    title = localise(_LOG_TITLES.get(log["method"], _LOG_TITLES["process"]).format(**log))
-    quoted = [f"  | {line}" for line in (*log["lines"], log["result"])]
-    return "\n".join((title, f"  {log['logged']}, {log['file']}", *quoted))
+    return format_excerpt(log, localise)

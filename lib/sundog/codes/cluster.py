@@ -164,7 +164,7 @@ CLUSTER: dict[str, JournalCode] = {
         24,
         ERROR,
         "both nodes",
-        "a group was active on both nodes during a split brain. Both nodes stop it (`on_double_owner: stop-both`), and "
+        "a group was active on both nodes during a split brain. With `on_double_owner: stop-both`, both stop it, and "
         "it stays offline until `sundog group online`",
         "compare the data on both nodes, then run `sundog group online GROUP --node` with the node that has the "
         "correct data",

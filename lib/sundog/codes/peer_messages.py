@@ -22,6 +22,9 @@ MESSAGES: dict[str, JournalCode] = {
     "NODE-LEAVES": JournalCode(
         580, NOTICE, "the node", "the node's coordinator is shutting down cleanly; only in the cluster history"
     ),
+    "METHOD-OUTPUT": JournalCode(
+        800, NOTICE, "owner", "the last log lines of a resource that has failed; only in the cluster history"
+    ),
     "NODE-REMOVED": JournalCode(
         581, NOTICE, "every node", "a node was removed from the cluster; only in the cluster history"
     ),

@@ -17,6 +17,7 @@ from sundog.core.lead import cluster_stop, journal_entries
 from sundog.core.ledger import formats
 from sundog.core.ledger import maintenance as ledger_maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOPPING, GroupEntry, Ledger
+from sundog.core.ledger.replicas import ON_CONSENT, ON_IN_STEP
 from sundog.core.messages.effects import JournalMessage as Line
 from sundog.daemon.recent_outages import SETTLE_S, RecentOutages
 from sundog.incident import entry_fields
@@ -36,6 +37,8 @@ _LOCAL_CODES = (
     "HOST-MONITOR-GOOD",
     "HOST-WAS-RESET",
     "LAST-WORDS",
+    "SELF-FENCING",
+    "DOUBLE-OWNER",
     *entry_fields.WARNING_SOURCES,
 )
 #: A node was cut off if it hears no leader for this long, and then finds that it has missed ledger versions.
@@ -95,6 +98,8 @@ class HistoryRecorder:
             return
         if code == "HOST-WAS-RESET" and not entry["fields"]["single"]:
             return  # the loss of this node already has its incident
+        if code == "DOUBLE-OWNER":  # Only a cluster of two nodes has a tie-breaker.
+            entry = {**entry, "fields": {"nodes": sorted(self._ledger().members)}}
         key = entry["group"], entry_fields.entry_check_result(entry).resource
         if code in ("RESOURCE-ILL", "RESOURCE-WELL"):
             self._withheld.pop(key, None)
@@ -130,6 +135,11 @@ class HistoryRecorder:
         self.record_evidence(
             {**make_entry("LAST-HEARD", "notice", text, "", self._node), "heard": heard, "wait_s": wait_s}
         )
+
+    def record_output(self, group: str, excerpt: Mapping[str, Any]) -> None:
+        """Record the last log lines of a failed resource. They stay out of the journal, which goes to syslog."""
+        text = f"the output of {excerpt['resource']} on {self._node} is kept"
+        self._write_local(make_entry("METHOD-OUTPUT", "notice", text, group, self._node, excerpt))
 
     def record_shutdown(self) -> None:
         """Record an orderly shutdown of the coordinator, so that the silence after it counts as planned."""
@@ -226,6 +236,7 @@ class HistoryRecorder:
             if line.group in after.groups:
                 entry = after.groups[line.group]
                 extra_keys["epoch"] = entry.epoch
+                fields = {**fields, **_describe_lost_writes(before.groups.get(line.group, NEW_ENTRY), entry)}
                 if line.cause == entry.cause and len(entry.causes) > 1:
                     fields = {**fields, "further_causes": [cause.as_json() for cause in entry.causes[1:]]}
             if not late and _is_owner_lost(before.groups.get(line.group, NEW_ENTRY), after):
@@ -357,6 +368,14 @@ def describe_changes(before: Ledger, after: Ledger, leaving: Collection[str] = (
             )
     for name in sorted(before.groups.keys() - after.groups.keys()):
         yield _describe_offline(name, before.groups[name], Cause(codes.REMOVED))
+
+
+def _describe_lost_writes(before: GroupEntry, entry: GroupEntry) -> dict[str, Any]:
+    """Return the field `lost_writes`, if the group starts on a replica that may lack its last writes."""
+    replica = entry.replica
+    if replica is None or entry.epoch == before.epoch or replica.basis not in (ON_IN_STEP, ON_CONSENT):
+        return {}
+    return {"lost_writes": {"max_s": replica.max_loss_s if replica.basis == ON_IN_STEP else None}}
 
 
 def _holder(entry: GroupEntry) -> Optional[str]:

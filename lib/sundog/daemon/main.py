@@ -34,6 +34,7 @@ from sundog.daemon.config_changes import preflight
 from sundog.daemon.control_server import ControlServer
 from sundog.daemon.drills.controller import DrillController
 from sundog.daemon.effect_handlers import SplitBrainLost
+from sundog.daemon.failure_output import FailureOutputRecorder
 from sundog.daemon.fencing import Fencer
 from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.host_operations import HostOperations, LocalHostOperations
@@ -490,6 +491,8 @@ class DaemonRun:
         daemon.secrets = SecretReplicator(
             loop, SecretStore(paths.etc, paths.var), daemon.peers, lambda: self.node.ledger.members, daemon.log
         )
+        output = FailureOutputRecorder(daemon, daemon.execution.manager, daemon.history_recorder, daemon.defects)
+        daemon.journal.follow(output.on_journal_entry)
         daemon.history = HistorySync(
             loop,
             HistoryStore(paths.var, cluster.name),

@@ -19,7 +19,8 @@ from sundog.core.cause import codes
 from sundog.incident import entry_fields
 from sundog.incident.entry_fields import SERVICE_DOWN, SERVICE_STOPS, SERVICE_UP
 from sundog.incident.failure_origins import NODE, FailureOrigin, find_origin, has_same_origin
-from sundog.incident.history_merge import CONSEQUENCES
+from sundog.incident.group_details import add_group_details
+from sundog.incident.history_merge import CONSEQUENCES, find_superseded
 from sundog.incident.model import BLOCKED as BLOCKED
 from sundog.incident.model import DOWN as DOWN
 from sundog.incident.model import ILL as ILL
@@ -75,7 +76,10 @@ def build_incidents(entries: Iterable[Entry], now: float, warnings: bool = False
     correlator = _Correlator(find_outages(entries, now))
     of_nodes = NodeIncidents()
     stopwatch = Stopwatch()
+    superseded = find_superseded(entries)
     for position, entry in enumerate(entries):
+        if position in superseded:
+            continue
         at = stopwatch.read(entry)
         correlator.add_entry(position, at, entry)
         of_nodes.add_entry(position, at, entry)
@@ -83,7 +87,7 @@ def build_incidents(entries: Iterable[Entry], now: float, warnings: bool = False
     others = [
         (position, one) for position, one in of_nodes.found if warnings or not (one.finding and one.finding.warning)
     ]
-    return [one for _, one in merge(of_groups, others, key=lambda pair: pair[0])]
+    return add_group_details([one for _, one in merge(of_groups, others, key=lambda pair: pair[0])], entries)
 
 
 class _GroupTracker:

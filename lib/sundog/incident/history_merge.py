@@ -26,7 +26,7 @@ Records are ordered by the ledger's version, never by a clock.
 | `planned` | the cluster was stopped, or all its nodes were shutting down |
 """
 
-from typing import Any, Iterable, Iterator, Mapping
+from typing import Any, Iterable, Iterator, Mapping, Sequence
 
 from sundog.core.cause import codes
 from sundog.incident import entry_fields
@@ -146,6 +146,19 @@ def split_at_current_ledger(chronicle: list[dict[str, Any]]) -> tuple[list[dict[
             last_version = version(entry)
             last_cluster = entry.get("cluster", last_cluster)
     return chronicle[:start], chronicle[start:]
+
+
+def find_superseded(history: Sequence[Entry]) -> set[int]:
+    """Return the positions of the records that the other side wrote after quorum was forced without it."""
+    forced = {entry["generation"]: entry for entry in reversed(history) if entry.get("generation")}
+    return {
+        position
+        for generation, first in forced.items()
+        for position, entry in enumerate(history)
+        if entry.get("generation", 0) < generation
+        and entry.get("ledger", 0) >= first.get("ledger", 0) - 1
+        and entry["time"] > first["time"]
+    }
 
 
 def records_from_local_history(entries: Iterable[Entry]) -> Iterator[Entry]:

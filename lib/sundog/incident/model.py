@@ -1,6 +1,6 @@
 """The data model of an incident, which commands, the console and alerts share."""
 
-from typing import Any, Mapping, NamedTuple, Optional
+from typing import Any, Mapping, NamedTuple, Optional, Sequence
 
 Entry = Mapping[str, Any]
 
@@ -32,6 +32,10 @@ class GroupOutcome(NamedTuple):
     code: str  # the journal code that reported this state
     cause: str = ""  # why this group became unavailable
     at_least: bool = False  # `away_s` is a lower bound
+    # These hold JSON objects, which control/replies/history.py describes.
+    output: Sequence[Mapping[str, Any]] = ()
+    lost_writes: Sequence[Mapping[str, Any]] = ()
+    double_runs: Sequence[Mapping[str, Any]] = ()
 
 
 class LostNode(NamedTuple):
@@ -50,6 +54,15 @@ class NodeFinding(NamedTuple):
     group: str
     name: str
     warning: bool
+
+
+class DoubleRun(NamedTuple):
+    """A period in which a group ran on several nodes at once. `until` is the last evidence of it."""
+
+    group: str
+    nodes: list[str]
+    since: str
+    until: str
 
 
 class Incident(NamedTuple):
@@ -73,3 +86,4 @@ class Incident(NamedTuple):
     finding: Optional[NodeFinding] = None  # set if the incident is only about this finding
     by: str = ""  # the node that has opened an `own` incident
     lasted_s: Optional[float] = None  # by a monotonic clock; None while it lasts
+    double_run: Optional[DoubleRun] = None  # set if the finding is that a group ran twice

@@ -14,7 +14,7 @@ from sundog.core.cause import codes
 from sundog.incident import entry_fields
 from sundog.incident.entry_fields import SERVICE_DOWN, SERVICE_STOPS, SERVICE_UP, Entry
 from sundog.incident.history_files import History
-from sundog.incident.history_merge import CONSEQUENCES
+from sundog.incident.history_merge import CONSEQUENCES, find_superseded
 from sundog.incident.owner_losses import Beginning, OwnerLosses
 from sundog.incident.timestamps import Stopwatch, format_timestamp, parse_timestamp
 
@@ -106,13 +106,10 @@ class _Step(NamedTuple):
 
 def _read_steps(history: Sequence[Entry], stopwatch: Stopwatch) -> Iterator[_Step]:
     """Yield the records with their instants, but not what the other side did after a forced quorum."""
-    forced: dict[int, Entry] = {}  # generation -> its first record
-    for entry in history:
-        if entry.get("generation"):
-            forced.setdefault(entry["generation"], entry)
+    superseded = find_superseded(history)
     decision: Optional[_Step] = None
     for position, entry in enumerate(history):
-        if any(_is_superseded(entry, first) for first in forced.values()):
+        if position in superseded:
             continue
         step = _Step(position, stopwatch.read(entry), entry)
         if not entry.get("own"):
@@ -120,14 +117,6 @@ def _read_steps(history: Sequence[Entry], stopwatch: Stopwatch) -> Iterator[_Ste
         elif decision and "ledger_s" in entry and entry_fields.clock_id(entry) != entry_fields.clock_id(decision.entry):
             step = step._replace(at=decision.at + entry["ledger_s"])  # its writer has yet to get the leader's clock
         yield step
-
-
-def _is_superseded(entry: Entry, forced: Entry) -> bool:
-    return bool(
-        entry.get("generation", 0) < forced["generation"]
-        and entry.get("ledger", 0) >= forced.get("ledger", 0) - 1
-        and entry["time"] > forced["time"]
-    )
 
 
 class _OpenOutage:

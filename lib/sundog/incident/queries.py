@@ -46,7 +46,9 @@ def incidents(
     every = restrict_to_groups(every, visible)
     listed = [one for one in every if planned or not _is_hidden(one)]
     found = [_find_by_id(wanted, every, listed, history, now, visible)] if wanted else listed
-    found = [one for one in found if not group or any(fared.group == group for fared in one.groups)]
+    found = [
+        one for one in found if not group or any(part and part.group == group for part in (*one.groups, one.double_run))
+    ]
     if wanted and not found:
         raise ConfigProblem(
             f"incident {quoted(wanted)} is not about group {group}", "'sundog incident list' shows all incidents"

@@ -8,6 +8,7 @@ from sundog.codes.remedies import find_remedy
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.incident import entry_fields
+from sundog.incident.log_excerpts import format_excerpt
 from sundog.incident.model import (
     BLOCKED,
     DOWN,
@@ -49,6 +50,8 @@ def incident_kinds(incident: Incident, followed: bool = False) -> frozenset[str]
 
     `followed` is true if a message about the incident was sent before.
     """
+    if incident.double_run:
+        return frozenset({AWAY})  # Only an operator can tell whether the data is sound.
     if incident.finding:
         if incident.finding.warning:
             return frozenset({WARNING})
@@ -94,6 +97,8 @@ def incident_severity(incident: Incident) -> str:
 
 def render_headline(incident: Incident) -> str:
     """Return a one-line summary: the first failure, then the groups in order of severity, then the nodes."""
+    if incident.double_run:
+        return f"{incident.double_run.group} ran on several nodes at once: {', '.join(incident.double_run.nodes)}"
     if incident.finding:
         node, group, name, warning = incident.finding
         if warning:
@@ -119,6 +124,9 @@ def render_headline(incident: Incident) -> str:
     for lost in sorted(incident.nodes, key=lambda item: bool(item.back)):
         nodes.setdefault(_node_state(lost, incident.asked), []).append(lost.node)
     parts += [f"{_join_names(names)} {'is' if len(names) == 1 else 'are'} {state}" for state, names in nodes.items()]
+    with_loss = [item.group for item in incident.groups if item.lost_writes]
+    if with_loss:
+        parts.append(f"{_join_names(with_loss)} may have lost writes")
     return "; ".join(parts)
 
 
@@ -181,6 +189,7 @@ def render_report(
         for item in (GroupOutcome(**group) for group in incident_json["groups"])
     ]
     lines += [translate(_describe_node_loss(LostNode(**item), planned)) for item in incident_json["nodes"]]
+    lines += map(translate, incident_json.get("data_risks", ()))
     lines += ["", f"{translate('Cause')}: {translate(incident_json['cause'])}"]
     lines += [
         f"{translate('Cause')} ({group['group']}): {translate(group['cause'])}"
@@ -188,11 +197,31 @@ def render_report(
         if group.get("cause", "") not in incident_json["cause"]
     ]
     lines += [f"{translate('To do')}: {translate(item)}" for item in incident_json["todo"]]
+    for group in incident_json["groups"]:
+        for log in group.get("output", ()):
+            lines += ["", format_excerpt({**log, "resource": f"{group['group']}.{log['resource']}"}, translate)]
     entries = [
         f"{format_local_time(str(item['time']))}  {item['code']:<16}  {entry_text(item)}"
         for item in incident_json["entries"][-_MAX_ENTRIES:]
     ]
     return "\n".join([*lines, "", *entries]).lstrip()
+
+
+def _iter_data_risks(incident: Incident) -> Iterator[str]:
+    """Describe each possible loss of writes, and each double run."""
+    runs: list[Mapping[str, Any]] = [incident.double_run._asdict()] if incident.double_run else []
+    for outcome in incident.groups:
+        runs += outcome.double_runs
+        for loss in outcome.lost_writes:
+            node = loss["node"]
+            if loss["max_s"] is None:
+                yield f"an operator accepted that {outcome.group} loses all writes that had not reached {node}"
+            else:
+                yield f"{outcome.group} may have lost up to {loss['max_s']:g} s of writes that had not reached {node}"
+    for run in runs:
+        since = format_local_time(run["since"])
+        until = format_local_time(run["until"])
+        yield f"{run['group']} ran on {', '.join(run['nodes'])} at once, from {since} until at least {until}"
 
 
 def _describe_node_loss(lost: LostNode, planned: bool) -> str:
@@ -208,6 +237,8 @@ def next_steps(incident: Incident) -> list[str]:
 
 
 def _iter_next_steps(incident: Incident) -> Iterator[str]:
+    if incident.double_run:
+        yield f"check the data of {incident.double_run.group}, because each copy may have accepted writes"
     if incident.finding and (incident.finding.warning or not incident.ended):
         name = incident.finding.name.rpartition(" ")[2]
         yield _remedy(str(incident.entries[0]["code"])).replace("test NAME", f"test {name}")
@@ -226,6 +257,8 @@ def _iter_next_steps(incident: Incident) -> Iterator[str]:
             yield f"make sure that {outcome.node} is powered off, then run 'sundog fence confirm {outcome.node}'"
         elif outcome.state not in (SERVES, OFF, STARTING, STOPPING):
             yield from _advice_for_group(outcome, unhealthy.get(outcome.group) if outcome.state == ILL else None)
+    if any(outcome.lost_writes for outcome in incident.groups):
+        yield _remedy("REPLICA-TAKEOVER")
     if any(not outcome.back for outcome in incident.nodes) and not incident.asked:
         yield _remedy("NODE-DOWN")
     yield from (_advice_for_failure(group, failure) for group, failure in failures if failure.code in _FAILURES)
@@ -269,13 +302,19 @@ def as_json(incident: Incident) -> dict[str, Any]:
         "kinds": sorted(incident_kinds(incident)),
         "cause": incident.cause,
         "leaderless": incident.leaderless,
-        "groups": [one._asdict() for one in incident.groups],
+        "groups": [outcome_as_json(one) for one in incident.groups],
+        "data_risks": list(_iter_data_risks(incident)),
+        "double_run": incident.double_run._asdict() if incident.double_run else None,
         "nodes": [{**one._asdict(), "back": one.back or None} for one in incident.nodes],
         "todo": next_steps(incident),
         "finding": incident.finding._asdict() if incident.finding else None,
         "lasted_s": None if incident.late else incident.lasted_s,
         "entries": [{name: value for name, value in one.items() if name != "seen_as"} for one in incident.entries],
     }
+
+
+def outcome_as_json(outcome: GroupOutcome) -> dict[str, Any]:
+    return {name: list(value) if isinstance(value, tuple) else value for name, value in outcome._asdict().items()}
 
 
 def format_local_time(instant: str) -> str:

@@ -118,7 +118,8 @@ def _change_state(run: Run, verb: str, names: list[str], wanted: tuple[str, ...]
     result = systemctl.call(run, verb, "--", *names, timeout_s=TRANSITION_TIMEOUT_S)
     unit = read_unit(run, name)
     if unit["ActiveState"] not in wanted:
-        said = "".join(result.err.strip().splitlines()[:1])
+        # Of a failed unit, systemctl only repeats the state in many more words.
+        said = "" if unit["ActiveState"] == "failed" else "".join(result.err.strip().splitlines()[:1])
         raise SundogError(
             f"unit {name} is {describe_state(unit)}, not {wanted[0]}", f"journalctl -u {name}", said or None
         )

@@ -61,6 +61,17 @@ def find_failed_runs(entries: Iterable[JournalEntry]) -> list[FailedRun]:
     return list(failed.values())
 
 
+def find_latest_output(entries: Iterable[JournalEntry]) -> str:
+    """Return the output since the latest start, without the entries of systemd."""
+    output: list[str] = []
+    for entry in entries:
+        if entry.get("_PID") != "1":
+            output.append(_read_message(entry))
+        elif entry.get("MESSAGE_ID") == STARTING:
+            output = []
+    return "\n".join(output)
+
+
 def _parse_runs(entries: Iterable[JournalEntry]) -> Iterator[tuple[FailedRun, str]]:
     """Yield each run that has ended, with its exit status, or "" if it has none."""
     method = START

@@ -189,6 +189,12 @@ class ServiceManager:
         """
         return UnitLog("", ())
 
+    def read_output(self, name: str) -> tuple[str, str]:
+        """Return the source, as in `UnitLog`, and what a unit or a service of the host has printed since its latest
+        start. May also raise OSError.
+        """
+        return "", ""
+
     # ---- the services of the host that `service` resources stand for
 
     def stop_host_service(self, name: str) -> None:

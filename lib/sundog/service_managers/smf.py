@@ -133,6 +133,10 @@ class SmfServiceManager(ServiceManager):
         path = smf_log.log_path(self.name_of(unit))
         return UnitLog(path, smf_log.find_failed_runs(smf_log.read_tail(path)))
 
+    def read_output(self, name: str) -> tuple[str, str]:
+        path = smf_log.log_path(name)
+        return path, smf_log.find_latest_output(smf_log.read_tail(path))
+
     def stop_host_service(self, name: str) -> None:
         smf.disable(self._run, [name])
 

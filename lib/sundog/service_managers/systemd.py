@@ -221,6 +221,10 @@ class SystemdServiceManager(ServiceManager):
         failed_runs = unit_journal.find_failed_runs(unit_journal.read_entries(self._run, name))
         return UnitLog(platforms.LINUX.commands.show_log(name), failed_runs)
 
+    def read_output(self, name: str) -> tuple[str, str]:
+        output = unit_journal.find_latest_output(unit_journal.read_entries(self._run, name))
+        return platforms.LINUX.commands.show_log(name), output
+
     # ---- the services of the host
 
     def stop_host_service(self, name: str) -> None:

@@ -90,6 +90,12 @@ def find_failed_runs(log: str) -> list[FailedRun]:
     return list(failed.values())
 
 
+def find_latest_output(log: str) -> str:
+    """Return the output since the latest start, without the lines of svc.startd."""
+    starts = (line.end() for line in _STARTD_LINE.finditer(log) if line["message"].startswith("Executing start "))
+    return _STARTD_LINE.sub("\n", log[max(starts, default=0) :])
+
+
 def _parse_runs(log: str) -> Iterator[tuple[FailedRun, Optional[int]]]:
     """Yield each run that has ended, with its exit status if it has one."""
     method = ""

@@ -223,7 +223,12 @@ def make_cleaner(anonymous: bool, host: str, contents: Mapping[str, str] = {}) -
     if not anonymous:
         return lambda text: redaction.redact(text, secrets)
     anonymizer = _anonymizer(path, host, contents, secrets)
-    return lambda text: anonymizer.anonymize(redaction.redact(text, secrets))
+    return lambda text: anonymizer.anonymize(redaction.redact(_without_application_output(text), secrets))
+
+
+def _without_application_output(text: str) -> str:
+    """Drop the records of the history that quote an application's log, which may hold its customers' data."""
+    return "\n".join(line for line in text.split("\n") if '"METHOD-OUTPUT"' not in line)
 
 
 def _anonymizer(path: str, host: str, parts: Mapping[str, str], secrets: list[str]) -> "Anonymizer":

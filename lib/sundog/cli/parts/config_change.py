@@ -16,6 +16,7 @@ from sundog.config.model import Cluster
 from sundog.config.size_limits import require_coordinator_accepts
 from sundog.config.validation_errors import ConfigError
 from sundog.control.audit_user_name import current_user_label
+from sundog.incident.log_excerpts import format_excerpt
 from sundog.json_types import Plain
 from sundog.language import localise
 from sundog.system.log import sanitize
@@ -205,6 +206,7 @@ def report_result(session: Session, answer: Plain) -> None:
     """Print the result of a change. Raises Failed if it was rolled back, or is active but a group has failed."""
     session.record_change(answer["version"] != session.facts.get("diff", {}).get("version"))
     failed = answer.get("failed")
+    _report_output(session, answer.get("output", {}))
     if answer.get("rolled_back") or answer.get("not_rolled_back"):
         raise _rollback_error(session, answer)
     refused = smf_setup_failure_lines(answer)
@@ -227,6 +229,17 @@ def report_result(session: Session, answer: Plain) -> None:
             "see 'sundog log' for the cause, or undo the change with 'sundog rollback'",
         )
     session.print_result(answer["text"], {**answer, "hosts": session.facts.get("diff", {}).get("hosts", {})})
+
+
+def _report_output(session: Session, output: Mapping[str, list[Plain]]) -> None:
+    """Show what the failed resources have printed."""
+    if output:
+        session.facts["output"] = output
+    if output and not session.json:
+        session.close()
+        for group, logs in output.items():
+            for log in logs:
+                click.echo(format_excerpt({**log, "resource": f"{group}.{log['resource']}"}, localise), err=True)
 
 
 def _rollback_error(session: Session, answer: Plain) -> Failed:

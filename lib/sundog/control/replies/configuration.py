@@ -3,6 +3,7 @@
 from typing import Annotated, Optional, TypedDict
 
 from sundog.control.replies.common import LayoutFailure, Reply, TextReply
+from sundog.control.replies.groups import MethodLog
 from sundog.control.replies.optional import NotRequired
 
 
@@ -28,6 +29,7 @@ class ApplyReply(TextReply):
     layout_failures: NotRequired[Annotated[list[LayoutFailure], "Nodes that cannot set up SMF instances."]]
     rolled_back: NotRequired[Annotated[Optional[AutomaticRollback], "The automatic rollback; null if there was none."]]
     not_rolled_back: NotRequired[Annotated[str, "The reason why the automatic rollback failed."]]
+    output: NotRequired[Annotated[dict[str, list[MethodLog]], "The last log lines of up to five groups that failed."]]
 
 
 class RollbackReply(ApplyReply):

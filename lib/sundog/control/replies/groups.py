@@ -167,7 +167,11 @@ class MethodLog(TypedDict):
 
     node: Annotated[str, "The node."]
     resource: Annotated[str, "The resource."]
-    method: Annotated[str, "`start`, `stop`, or `process` if the processes ended after a successful start."]
+    method: Annotated[
+        str,
+        "`start`; `stop`; `process` if the processes ended after a successful start; or `output` for the "
+        "application's own log, without `logged` and `result`.",
+    ]
     logged: Annotated[str, "The time of the failure, as SMF wrote it in the node's time zone."]
     result: Annotated[str, "SMF's message on how the run ended."]
     lines: Annotated[list[str], "The last 20 lines of its output, without control characters and known secrets."]

@@ -3,6 +3,7 @@
 from typing import Annotated, Optional, TypedDict
 
 from sundog.control.replies.common import Reply
+from sundog.control.replies.groups import MethodLog
 from sundog.control.replies.optional import NotRequired
 from sundog.json_types import Plain
 
@@ -54,6 +55,22 @@ class HistoryRecord(JournalEntry):
     """A record of the cluster history: a journal entry with further fields for internal use."""
 
 
+class LostWrites(TypedDict):
+    """A start on a replica that may lack the last writes."""
+
+    node: Annotated[str, "The node of the replica."]
+    max_s: Annotated[Optional[float], "The most seconds of writes that are lost; null if an operator accepted more."]
+
+
+class IncidentDoubleRun(TypedDict):
+    """A period in which a group ran on several nodes at once."""
+
+    group: Annotated[str, "The group."]
+    nodes: Annotated[list[str], "The nodes."]
+    since: Annotated[str, "The start of the second copy, in UTC."]
+    until: Annotated[str, "The last evidence that both copies ran, in UTC."]
+
+
 class IncidentGroup(TypedDict):
     """The outcome of an incident for one group."""
 
@@ -67,6 +84,9 @@ class IncidentGroup(TypedDict):
     why: Annotated[str, "The reason for the state."]
     code: Annotated[str, "The journal code that reported the state."]
     cause: NotRequired[Annotated[str, "Why this group became unavailable."]]
+    output: NotRequired[Annotated[list[MethodLog], "The last log lines of its failed resources. Empty in alerts."]]
+    lost_writes: NotRequired[Annotated[list[LostWrites], "Its starts that may have lost writes."]]
+    double_runs: NotRequired[Annotated[list[IncidentDoubleRun], "The periods in which it then ran twice."]]
 
 
 class IncidentNode(TypedDict):
@@ -105,6 +125,8 @@ class IncidentReport(TypedDict):
     lasted_s: Annotated[Optional[float], "The duration in seconds; null if unknown."]
     text: Annotated[str, "The full report, for people."]
     todo: Annotated[list[str], "The next steps."]
+    data_risks: NotRequired[Annotated[list[str], "A sentence for each possible loss of writes and each double run."]]
+    double_run: NotRequired[Annotated[Optional[IncidentDoubleRun], "The double run that it is about, or null."]]
     groups: Annotated[list[IncidentGroup], "The groups affected."]
     nodes: Annotated[list[IncidentNode], "The nodes lost."]
     finding: Annotated[Optional[IncidentCheck], "The health check that it is about, or null."]

@@ -124,6 +124,9 @@ class SplitBrainResolver:
             self.yield_reason = f"split brain: {other} and {self._me} have each continued alone, and {other} wins"
         if not self._told:
             self._told = True
+            for group in sorted(doubly_owned_groups(STOP_BOTH, here, beat.groups) - self.doubled):
+                text = f"group {group} is active on {self._me} and on {other}: the node that yields stops it"
+                entries.append(JournalMessage("DOUBLE-OWNER", "error", text, group, self._me))
             entries.append(
                 JournalMessage(
                     "FORK",

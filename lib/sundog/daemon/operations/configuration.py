@@ -12,6 +12,7 @@ from sundog.daemon.config_changes.node_removal import NodeRemoval, RemovalDeadli
 from sundog.daemon.config_changes.plan import ChangePlan, make_plan
 from sundog.daemon.config_changes.version_list_sync import ChangeOrigin
 from sundog.daemon.operations import Answer, ClientCall
+from sundog.daemon.operations.method_logs import collect_output
 from sundog.daemon.tasks import in_thread
 from sundog.errors import ConfigProblem, SundogError
 
@@ -173,6 +174,10 @@ async def _execute_plan(
     if reply.get("leaving"):
         return reply
     reply.update(await change.finish(reply["version"]), rolled_back=None)
+    # The rollback starts the resources again, after which their logs show no failure.
+    output = await collect_output(daemon, reply.get("failed", {}))
+    if output:
+        reply["output"] = output
     if change.unhealthy:
         reply.update(await roll_back_change(change, reply["version"], origin.author))
     return reply

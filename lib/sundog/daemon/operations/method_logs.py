@@ -1,20 +1,24 @@
 """The operation that returns the last log lines of a group's failed methods, from the nodes where they failed."""
 
+import asyncio
+import contextlib
 import glob
 from functools import partial
-from typing import Iterator, Sequence
+from typing import Iterable, Iterator, Sequence
 
 from sundog.config.fields import Command
 from sundog.config.install import DIRECTORY
-from sundog.config.model import Group
+from sundog.config.model import Group, Resource
 from sundog.control.replies.groups import MethodLog
 from sundog.core.ledger.ledger import OFFLINE, STOP_FAILED, GroupEntry
+from sundog.daemon.components import Daemon
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
-from sundog.platforms.service_manager import ServiceManager
+from sundog.platforms.service_manager import FailedRun, ServiceManager
 from sundog.secret import redaction
+from sundog.system.async_wait import wait_for
 from sundog.text import printable, shorten
 
 MAX_LINES = 20
@@ -22,10 +26,19 @@ MAX_LINE_LENGTH = 400
 #: Secrets are removed from this much of the end of the output. It is several times the size of a private key.
 _MAX_OUTPUT_LENGTH = 32 << 10
 _PEER_TIMEOUT_S = 5.0
+#: The rollback of a failed change waits this long for the logs.
+_CHANGE_TIMEOUT_S = 2.0
+_MAX_CHANGED_GROUPS = 5
+_MAX_LOGS_PER_GROUP = 4
+#: In place of a method: the lines are the application's latest output.
+OUTPUT = "output"
 
 
 async def get_method_logs(call: ClientCall, group: str, here: bool) -> Answer:
-    daemon = call.daemon
+    return await _gather_logs(call.daemon, group, here)
+
+
+async def _gather_logs(daemon: Daemon, group: str, here: bool) -> Answer:
     configured = daemon.rollout.cluster.groups.get(group)
     if configured is None:
         raise UnknownGroup(f"there is no group {group}", "see 'sundog group list'")
@@ -63,11 +76,37 @@ async def get_method_logs(call: ClientCall, group: str, here: bool) -> Answer:
     }
 
 
-def read_logs(manager: ServiceManager, group: Group, node: str) -> list[MethodLog]:
-    """Return the failed runs of the group's resources on this host. Blocks, and raises OSError or SundogError."""
+async def collect_output(daemon: Daemon, groups: Iterable[str]) -> dict[str, list[MethodLog]]:
+    """Return the logs of the groups that a change has broken, as far as they can be read at once."""
+    output: dict[str, list[MethodLog]] = {}
+
+    async def collect(group: str) -> None:
+        with contextlib.suppress(asyncio.TimeoutError, ValueError, SundogError):
+            reply = await wait_for(_gather_logs(daemon, group, False), _CHANGE_TIMEOUT_S)
+            if reply["logs"]:
+                output[group] = reply["logs"][:_MAX_LOGS_PER_GROUP]
+
+    await asyncio.gather(*map(collect, sorted(groups)[:_MAX_CHANGED_GROUPS]))
+    return dict(sorted(output.items()))
+
+
+def read_logs(manager: ServiceManager, group: Group, node: str, failed_resource: str = "") -> list[MethodLog]:
+    """Return the failed runs of the group's resources on this host. Blocks, and raises OSError or SundogError.
+
+    With `failed_resource`, return only its runs, or its latest output if no run has failed. A `service` resource
+    also has the output of the service itself, which has a log of its own.
+    """
     found = []
-    for resource in group.resources:
-        log = manager.read_log(resource.unit(group.name))
+    named = [resource for resource in group.resources if resource.name == failed_resource]
+    for resource in named or group.resources:
+        unit = resource.unit(group.name)
+        log = manager.read_log(unit)
+        service = _find_host_service(resource)
+        wants_output = bool(service) if log.failed_runs else bool(named)
+        if wants_output:
+            source, output = manager.read_output(service or manager.name_of(unit))
+            if any(line.strip() and not line.startswith("sundog: ") for line in output.splitlines()):
+                found.append((resource.name, source, FailedRun(OUTPUT, "", "", output)))
         found += [(resource.name, log.source, run) for run in log.failed_runs]
     secrets = _find_secrets(group) if found else []
     return [
@@ -82,6 +121,13 @@ def read_logs(manager: ServiceManager, group: Group, node: str) -> list[MethodLo
         }
         for name, path, run in found
     ]
+
+
+def _find_host_service(resource: Resource) -> str:
+    """Return the service that the resource stands for, or "". A zone's root controls its logs, so they are not read."""
+    if resource.type != "service" or getattr(resource.params, "zone", None):
+        return ""
+    return str(getattr(resource.params, "service", ""))
 
 
 def _last_lines(output: str, secrets: Sequence[str]) -> list[str]:

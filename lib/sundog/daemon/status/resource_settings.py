@@ -6,7 +6,7 @@ from sundog.text import clean
 
 #: The keys that say what a resource is. Any other key, such as `options` or `params`, may hold a password.
 _PUBLIC_KEYS = """
-address pool zone dataset fmri agent sid listener target volumes vnic name source device path data home mountpoint
+address pool zone dataset fmri unit agent sid listener target volumes vnic name source device path data home mountpoint
 interface over vlan server port user
 """
 _MAX_LENGTH = 200

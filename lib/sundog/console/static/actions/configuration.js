@@ -27,11 +27,13 @@ function partialRestart({ stops, keeps }) {
 function failure(answer) {
   const causes = (failed) => Object.entries(failed).map(([group, why]) => `${group}: ${translate(why)}`).join("; ");
   const { rolled_back: undone, not_rolled_back: reason } = answer;
+  const excerpts = Object.values(answer.output ?? {}).flat();
   if (!undone) {
     const values = { reason: translate(reason), causes: causes(answer.failed) };
-    return { ok: false, error: t("The change has failed, and was not rolled back ({reason}): {causes}", values) };
+    return { ok: false, excerpts,
+      error: t("The change has failed, and was not rolled back ({reason}): {causes}", values) };
   }
-  return { ok: false, error: t("The change was rolled back: {causes}", { causes: causes(answer.failed) }),
+  return { ok: false, excerpts, error: t("The change was rolled back: {causes}", { causes: causes(answer.failed) }),
     remedy: causes(undone.failed)
       && t("Still failing after the rollback: {causes}", { causes: causes(undone.failed) }) };
 }

@@ -3,6 +3,7 @@ import { isCurrent, live } from "../base/api.js";
 import { h, redraw } from "../base/dom.js";
 import "../base/double-click.js";
 import { translate, t } from "../base/language.js";
+import { logExcerpt } from "../base/log-excerpt.js";
 import { invalidateQueries } from "../base/query.js";
 import { path } from "../base/route.js";
 import { banner, button, checkbox, commandLine, labelled, errorBanner, select } from "../base/widgets.js";
@@ -84,7 +85,7 @@ export const closeDialog = (event) => event.target.closest("dialog").close();
 function outcome(action, answer) {
   const content = answer.ok ? action.result?.(answer) : errorBanner({ title: failureTitle(action, answer), ...answer });
   const created = (part) => part.scrollIntoView({ block: "nearest" });
-  return content && h("div.stack", { key: "outcome", created }, content);
+  return content && h("div.stack", { key: "outcome", created }, content, answer.excerpts?.map(logExcerpt));
 }
 
 function failureTitle(action, answer) {

@@ -4,6 +4,7 @@ import { isSupported } from "../base/capabilities.js";
 import { h } from "../base/dom.js";
 import { groupState, ownerOf } from "../base/health.js";
 import { reasonText, translate, t } from "../base/language.js";
+import { logExcerpt } from "../base/log-excerpt.js";
 import { query } from "../base/query.js";
 import { link } from "../base/route.js";
 import { banner, card, commandLine, empty, renderReply } from "../base/widgets.js";
@@ -19,20 +20,6 @@ export function methodLogs(cluster, name) {
   const isTroubled = group.failures.length > 0 || (ownerOf(group) && groupState(cluster.status, name) !== "online");
   const answer = isTroubled && query(cluster, "method-logs", { group: name });
   return answer?.ok ? answer : { logs: [], missing: {} };
-}
-
-function logTitle(log) {
-  if (log.method === "start") return t("{resource} failed to start on {node}", log);
-  if (log.method === "stop") return t("{resource} failed to stop on {node}", log);
-  return t("{resource} ended unexpectedly on {node}", log);
-}
-
-export function logExcerpt(log) {
-  const line = (text) => h("span", { class: /^sundog: /.test(text) ? "muted" : "" }, text, "\n");
-  return h("div.method-log", { key: `${log.node} ${log.resource} ${log.method}` },
-    h("div.card-head", h("h3.state.bad", logTitle(log)), h("span.muted", { lang: "en" }, log.logged)),
-    h("pre", { lang: "en" }, log.lines.map(line), h("span.muted", log.result)),
-    h("p.muted", t("Complete log on {node}:", log), " ", h("code", log.file)));
 }
 
 export function failureCard(cluster, name, { logs, missing }) {

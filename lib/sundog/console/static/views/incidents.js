@@ -1,6 +1,7 @@
 // The list of incidents, and the page of one with its cause, remedies, group outcomes, timeline and events.
 import { h } from "../base/dom.js";
 import { formatTime, formatDuration, translate, t } from "../base/language.js";
+import { logExcerpt } from "../base/log-excerpt.js";
 import { query } from "../base/query.js";
 import { filter, link } from "../base/route.js";
 import { sortableTable } from "../base/sortable.js";
@@ -18,6 +19,7 @@ const formatDowntime = (seconds, outcomes) => (seconds && outcomes.some((outcome
   ? t("at least {age}", { age: formatDuration(seconds) }) : formatDuration(seconds));
 
 function stateLabel(item) {
+  if (item.double_run) return "critical";
   if (!item.ended) return "open";
   return item.asked ? "planned" : "over";
 }
@@ -46,8 +48,9 @@ function outcomeTable(cluster, { id, groups }) {
   const name = (group) =>
     h("a", { href: `${link(cluster, "incidents", id)}?group=${encodeURIComponent(group)}` }, group);
   const line = (outcome) => row(outcome.group, name(outcome.group), state(outcome.state),
-    outcome.was || "–", outcome.node || "–", formatDowntime(outcome.away_s, [outcome]));
-  return table(t("Groups"), [t("Group"), t("State"), t("From"), t("To"), t("Downtime")], groups.map(line));
+    outcome.was || "–", outcome.node || "–", formatDowntime(outcome.away_s, [outcome]),
+    translate(outcome.cause || "–"));
+  return table(t("Groups"), [t("Group"), t("State"), t("From"), t("To"), t("Downtime"), t("Cause")], groups.map(line));
 }
 
 function detail(cluster, item) {
@@ -55,9 +58,12 @@ function detail(cluster, item) {
   return [
     card(translate(item.headline), [stateOf(item), commandLine("incident", "show", item.id)],
       h("p", began(item), " · ", translate(item.cause)),
+      item.data_risks?.map((text) => banner("bad", translate(text))),
       item.todo.length > 0
         && banner("warn", h("div", h("strong", t("What to do")), item.todo.map((text) => h("p", translate(text))))),
       item.groups.length > 0 && outcomeTable(cluster, item)),
+    item.groups.filter(({ output }) => output?.length).map((outcome) =>
+      card(`${t("Why it failed")}: ${outcome.group}`, null, outcome.output.map(logExcerpt))),
     group && timeline(cluster, group, item.late ? 0 : seconds(item.began), item.ended ? seconds(item.ended) : Infinity),
     card(t("Events"), null, paged(item.entries, 100, eventTable)),
   ];

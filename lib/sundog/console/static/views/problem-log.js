@@ -2,9 +2,10 @@
 import { openDialog } from "../actions/dialog.js";
 import { h } from "../base/dom.js";
 import { eventText, formatTime, problemText, t } from "../base/language.js";
+import { logExcerpt } from "../base/log-excerpt.js";
 import { query } from "../base/query.js";
 import { empty, renderReply } from "../base/widgets.js";
-import { logExcerpt, methodLogs } from "./group-failures.js";
+import { methodLogs } from "./group-failures.js";
 
 const MAX_EVENTS = 15;
 

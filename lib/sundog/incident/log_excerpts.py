@@ -1,0 +1,20 @@
+"""Formats the excerpt of a resource's log for a terminal. Pure."""
+
+from typing import Any, Callable, Mapping
+
+from sundog.text import printable
+
+_TITLES = {
+    "start": "{resource} failed to start on {node}",
+    "stop": "{resource} failed to stop on {node}",
+    "process": "{resource} ended unexpectedly on {node}",
+    "output": "last output of {resource} on {node}",
+}
+
+
+def format_excerpt(log: Mapping[str, Any], translate: Callable[[str], str]) -> str:
+    """Format a `MethodLog`. Only its title is translated."""
+    title = translate(_TITLES.get(log["method"], _TITLES["process"]).format(**log))
+    source = ", ".join(filter(None, (log["logged"], log["file"])))
+    quoted = [f"  | {line}" for line in (*log["lines"], log["result"]) if line]
+    return "\n".join(map(printable, (title, f"  {source}", *quoted)))

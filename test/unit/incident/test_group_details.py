@@ -1,0 +1,120 @@
+"""An incident has each group's error output, the writes that it may have lost, and the times that it ran twice."""
+
+import json
+
+import pytest
+
+from sundog.alertd.messages import incident_message
+from sundog.core.cause import codes
+from sundog.core.cause.codes import Cause
+from sundog.core.ledger import replicas
+from sundog.daemon.failure_output import MAX_EXCERPT_LENGTH
+from sundog.incident.correlate import build_incidents
+from sundog.incident.history_files import read_history
+from sundog.language import translate_line
+from sundog.platforms.service_manager import FailedRun, UnitLog
+from sundog.support import bundle
+from unit.incident.history_cluster import Cluster
+from unit.scenarios.test_tie_breakers import QUORUM
+from virtual import threads
+from virtual.site import VirtualSite, scenario
+
+
+def list_incidents(site, node):
+    return json.loads(site.sh(node, f"sundog incident list --json --directory {site.folder / node}/var"))["incidents"]
+
+
+def build_alerts(folder):
+    return [incident_message("shop", one, 0) for one in build_incidents(read_history(str(folder)), 0)]
+
+
+def assert_translated(incident):
+    for text in (incident["headline"], incident["cause"], *incident["data_risks"], *incident["todo"]):
+        assert not any(clause.isascii() for clause in translate_line(text, "ja").split("; ")), text
+
+
+@pytest.mark.parametrize(
+    "basis, bounds", [(replicas.ON_IN_STEP, [40]), (replicas.ON_CONSENT, [None]), (replicas.ON_FINAL, [])]
+)
+def test_a_start_on_a_replica_states_the_writes_that_may_be_lost(tmp_path, basis, bounds):
+    cluster = Cluster(tmp_path)
+    replica = replicas.ReplicaRecord("tank/db", 40, "n2", basis=basis)
+    cluster.start("db", "n2", Cause(codes.NODE_SILENT, "n1"), members=cluster.without("n1"), replica=replica)
+    (incident,) = cluster.incidents()
+    (alert,) = build_alerts(cluster["n3"].folder)
+    cluster.close()
+    assert incident["groups"][0]["lost_writes"] == [{"node": "n2", "max_s": bound} for bound in bounds]
+    assert ("may have lost writes" in alert.subject) == ("had not reached n2" in alert.text) == bool(bounds)
+    assert_translated(incident)
+
+
+@pytest.mark.slow
+@scenario
+def test_the_output_of_a_failure_is_on_every_node_but_in_no_alert_journal_or_anonymous_bundle(tmp_path):
+    site = VirtualSite(tmp_path, ("n1", "n2", "n3")).boot()
+    output = f"{'noise ' * 100}\n" * 100 + "password=hunter2\nunknown directive\n"
+    site["n2"].smf.read_log = lambda unit: UnitLog("log", [FailedRun("start", "now", "status 1", output)])
+    resource = site["n2"].run.daemon.cluster.groups["tcp"].resources[-1].name
+    site["n2"].resource("tcp", resource).start_error = "it exited"
+    site.sh("n1", "sundog group move tcp --node n2", check=False)
+    site.until("n3 has the output", lambda: "unknown directive" in str(list_incidents(site, "n3")))
+    site.lab.kill("n2")
+    (log,) = list_incidents(site, "n3")[0]["groups"][0]["output"]
+    assert (log["node"], log["resource"], log["lines"][-1]) == ("n2", resource, "unknown directive")
+    assert sum(map(len, log["lines"])) <= MAX_EXCERPT_LENGTH
+    history = (tmp_path / "n3/var/history").read_text()
+    assert "hunter2" not in history
+    assert "directive" not in str(build_alerts(tmp_path / "n3/var")) + (tmp_path / "n2/var/journal").read_text()
+    assert "directive" not in bundle._without_application_output(history)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("main_site", ["stays off", "boots", "never stopped"])
+@scenario
+def test_a_double_run_after_a_forced_quorum_is_a_critical_incident(tmp_path, main_site):
+    site = VirtualSite(tmp_path, ("n1", "n2", "n3")).boot()
+    site.cluster.invariants.waived.update(f"I{number}" for number in range(1, 12))  # the operator breaks them
+    site.cluster.isolate("n3")
+    for node in () if main_site == "never stopped" else ("n1", "n2"):
+        site.lab.kill(node)
+    threads.sleep(20)
+    site.sh("n3", "sundog quorum force --yes")
+    site.until("n3 has the group", lambda: site.owner("n3") == "n3", 60)
+    threads.sleep(20)
+    if main_site == "stays off":
+        site.cluster.heal()
+    for node in () if main_site == "never stopped" else ("n1", "n2"):
+        site.lab.boot(node)
+    threads.sleep(40)
+    site.cluster.heal()
+    site.until("n1 has rejoined", lambda: site.owner("n1") == "n3", 120)
+    threads.sleep(10)
+    incidents = list_incidents(site, "n3")
+    twice = [one for one in incidents if one["double_run"]]
+    assert len(twice) == (main_site != "stays off")
+    (failover,) = [one for one in incidents if one["groups"]]
+    assert failover["cause"].startswith("n1 is down")
+    assert failover["groups"][0]["double_runs"] == [one["double_run"] for one in twice]
+    for incident in twice:
+        assert incident["double_run"]["nodes"] == ["n1", "n3"] and 10 < incident["lasted_s"] < 70
+        (alert,) = [one for one in build_alerts(tmp_path / "n1/var") if one.incident == incident["id"]]
+        assert (alert.level, alert.resolved, alert.groups) == ("critical", False, ["tcp"])
+        assert_translated(incident)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("policy", ["stop-both", "yield"])
+@scenario
+def test_a_double_run_under_a_ping_tie_breaker_is_one_incident(tmp_path, policy):
+    site = VirtualSite(tmp_path, ("n1", "n2"), quorum=f"{QUORUM}\non_double_owner: {policy}").boot()
+    site.cluster.invariants.waived.add("I1")
+    site.lab.cut("n1", None, "n2")
+    site.until("both run the group", lambda: (site.owner("n1"), site.owner("n2")) == ("n1", "n2"), 60)
+    threads.sleep(20)
+    site.lab.heal()
+    site.until("n2 has rejoined", lambda: site.status("n2").get("leader") == "n1", 90)
+    threads.sleep(10)
+    (incident,) = [one for one in list_incidents(site, "n2") if one["double_run"]]
+    assert (incident["severity"], incident["double_run"]["nodes"]) == ("error", ["n1", "n2"])
+    assert 19 < incident["lasted_s"] < 30
+    assert_translated(incident)
