@@ -60,7 +60,7 @@ MUTATIONS: tuple[Mutation, ...] = (
             "defence in depth: the coordinator and the simulated SMF report the result of only the newest order "
             "for a group",
         ),
-        ("and not (record.state == STOP_ABORTED and entry.graceful)", ""),
+        ("and not (may_be_aborted and entry.graceful)", ""),
         (
             "or (record.graceful and not entry.graceful)",
             "",

@@ -573,11 +573,12 @@ class GroupAgent:
             return self.self_fence(entry.reason) if may_start else []
         if entry.state == STOPPING:
             retried = (record.state == "stop-failed" and record.blocked) or (record.graceful and not entry.graceful)
-            # An outdated ledger may show a graceful stop that an earlier run of the coordinator has aborted.
-            may_be_aborted = entry.graceful and (record.state == STOP_ABORTED or not may_start)
+            # An outdated ledger may show a graceful stop that an earlier run of the coordinator has aborted. A stop
+            # that is half done goes on even without a lease, which may spare the host a reset.
+            may_be_aborted = record.state == STOP_ABORTED or (record.state == "online" and not may_start)
             due = (
                 record.state in _RUNNING_STATES
-                and not may_be_aborted
+                and not (may_be_aborted and entry.graceful)
                 and not entry.waits_for
                 and group not in self._held_stops
             )
