@@ -99,6 +99,7 @@ class SimulatedMonitord:
 
     def restart(self) -> None:
         """Restart the daemon, which ends any hang."""
+        self.machine.world.note(self.machine.key, "monitord restarts")
         self._run += 1
         self.slow_s = self._free_at = 0.0
         self.connected()
