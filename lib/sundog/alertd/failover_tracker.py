@@ -1,4 +1,4 @@
-"""Sends each failover once, for a cluster of another manager. Such a cluster has no incidents that would report it."""
+"""Sends each failover once, for a cluster of another manager. The incidents of such a cluster raise no alerts."""
 
 import os
 from typing import Any, Iterator, Mapping

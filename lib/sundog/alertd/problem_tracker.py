@@ -57,7 +57,7 @@ class ProblemTracker:
         """Return the messages that are due.
 
         None is due without a leader: the list of problems is then incomplete, and the loss of quorum is an incident.
-        A cluster of another manager has no incidents, so its problems are sent regardless.
+        The incidents of another manager raise no alerts, so its problems are sent regardless.
         """
         if not (status["leader"] or "manager" in status) or "problems" not in status:
             self._gone_since.clear()

@@ -239,6 +239,10 @@ def next_steps(incident: Incident) -> list[str]:
 def _iter_next_steps(incident: Incident) -> Iterator[str]:
     if incident.double_run:
         yield f"check the data of {incident.double_run.group}, because each copy may have accepted writes"
+    if any(entry.get("manager") for entry in incident.entries):
+        # The remedies of a coordinator's codes do not apply to the cluster of another manager.
+        yield from () if incident.asked else ("see 'sundog health'",)
+        return
     if incident.finding and (incident.finding.warning or not incident.ended):
         name = incident.finding.name.rpartition(" ")[2]
         yield _remedy(str(incident.entries[0]["code"])).replace("test NAME", f"test {name}")

@@ -10,15 +10,18 @@ from typing import Any, Callable, Iterable, Mapping, Optional, cast
 from sundog.alertd.status_report import LatestReport
 from sundog.config.model import Cluster
 from sundog.control.replies.status import ClusterHealth, ClusterStatus, HealthProblem
+from sundog.daemon.history_store import HistoryStore
 from sundog.daemon.offload.child_process import ChildRunner
 from sundog.daemon.tasks import in_thread
 from sundog.errors import NotPermitted, SundogError
 from sundog.health.problem import Problem, overall_health, sort_worst_first
 from sundog.health.problem_start_times import Onset, Onsets
+from sundog.incident.cluster_clock import ClusterClock
 from sundog.journal.audit_journal import AuditedJournal
 from sundog.journal.writer import Entry
 from sundog.json_types import Answer
 from sundog.pacemaker.cluster_view import ClusterView
+from sundog.pacemaker.history_records import HistoryDeriver
 from sundog.pacemaker.journal_entries import ChangeRecorder
 from sundog.pacemaker.model import UnreadableOutput
 from sundog.pacemaker.notes import AgentNotes
@@ -80,6 +83,10 @@ class PacemakerAgent:
         self._woken = asyncio.Event()
         self._onsets = Onsets()
         self._recorder = ChangeRecorder(self.journal)
+        # alertd follows only a coordinator's own file, `chronicle`. Here it sends problems and failovers instead.
+        self._history = HistoryStore(var, "")
+        self._deriver = HistoryDeriver(self._history.load())
+        self._clock = ClusterClock()
 
     @property
     def name(self) -> str:
@@ -97,6 +104,7 @@ class PacemakerAgent:
         async with self._read_lock:
             try:
                 self.view.record_reading(await in_thread(self.loop, self._reader.read))
+                await self._extend_history()
             except SundogError as error:
                 self.view.record_error(error)
             except Exception as error:  # noqa: BLE001 (no output of Pacemaker may end the agent, or pass for health)
@@ -104,6 +112,12 @@ class PacemakerAgent:
                 self.view.record_error(UnreadableOutput(repr(error), "this is a bug in Sundog; please report it"))
         self._recorder.record(self.view, self._assess())
         self.on_change()
+
+    async def _extend_history(self) -> None:
+        marks = {"by": self.name, "clock": list(self._clock.reading())}
+        records = [{**record, **marks} for record in self._deriver.derive_records(self.view)]
+        if records:
+            await in_thread(self.loop, lambda: self._history.add(records))
 
     async def read_for_change(self) -> Reading:
         """Return a new reading of a cluster that can take a request. Raises SundogError."""
@@ -143,7 +157,7 @@ class PacemakerAgent:
         now = self.loop.time()
         problems = self._assess()
         onsets = [self._onsets.by_key[problem.key] for problem in problems]
-        # There is no incident history, so every problem has an alert of its own.
+        # Incidents raise no alerts here, so every problem has an alert of its own.
         rows = [
             cast(HealthProblem, {**problem.as_json(onset.since, now - onset.at), "incident": False})
             for problem, onset in zip(problems, onsets)

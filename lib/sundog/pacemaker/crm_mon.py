@@ -202,12 +202,14 @@ class _ReportParser:
             operation = element.get("op_key") or self._name(element, "id")
             match = _OPERATION_KEY.fullmatch(operation)
             key = strip_instance_number(match[1] if match else operation), self._name(element, "node")
+            interval_ms = operation.rpartition("_")[2]
             status = element.get("status", "")
             result = element.get("exitstatus", "") if status.lower() in ("complete", "done") else status
             failures[key] = failures.get(key, FailedAction(*key, 0, "", "", "", False))._replace(
                 action=clean(element.get("task", ""), 40),
                 reason=clean(": ".join(filter(None, (result, element.get("exitreason")))), 300),
                 call=f"{element.get('call')} {element.get('last-rc-change')}",
+                interval_s=int(interval_ms) / 1000 if interval_ms.isdecimal() else 0.0,
             )
         return tuple(failures.values())
 

@@ -45,7 +45,7 @@ class FailoverFinder:
         self._places = {name: one for name, one in self._places.items() if name in groups}
         for name, group in groups.items():
             resource = reading.report.resources[name]
-            node = _find_serving_node(resource, group)
+            node = find_serving_node(resource, group)
             place = self._places.get(name)
             if place is not None:
                 place = self._places[name] = _add_evidence(place, reading, resource, group)
@@ -59,12 +59,25 @@ class FailoverFinder:
                 self._places[name] = _Place(node, frozenset(reading.report.failures_of(resource)))
 
 
-def _find_serving_node(resource: TopResource, group: GroupState) -> Optional[str]:
+def find_serving_node(resource: TopResource, group: GroupState) -> Optional[str]:
     """Return the one node on which the group serves. A clone has one only if it has one promoted instance."""
     if group.condition != group_states.RUNNING:
         return None
     nodes = [node for node, role in group.active_on.items() if role == PROMOTED or not resource.is_cloned]
     return nodes[0] if len(nodes) == 1 else None
+
+
+def is_move_planned(reading: Reading, resource: TopResource, group: GroupState, node: str) -> bool:
+    """Return whether an operator has asked for something that takes the group off this node."""
+    report = reading.report
+    flags = report.nodes[node].flags if node in report.nodes else frozenset()
+    return (
+        group.wanted == "offline"
+        or "shutdown" in flags
+        or ("standby" in flags and "standby_onfail" not in flags)
+        or reading.cib.preferred_node(resource.id) not in (None, node)
+        or any(ban.node == node and ban.constraint.startswith(f"cli-ban-{resource.id}-on-") for ban in report.bans)
+    )
 
 
 def _add_evidence(place: _Place, reading: Reading, resource: TopResource, group: GroupState) -> _Place:
@@ -73,16 +86,7 @@ def _add_evidence(place: _Place, reading: Reading, resource: TopResource, group:
         return place._replace(fault="", is_move_planned=True)
     node = report.nodes.get(place.node)
     flags = frozenset() if node is None else node.flags
-    is_planned = (
-        place.is_move_planned
-        or group.wanted == "offline"
-        or "shutdown" in flags
-        or ("standby" in flags and "standby_onfail" not in flags)
-        or reading.cib.preferred_node(resource.id) not in (None, place.node)
-        or any(
-            ban.node == place.node and ban.constraint.startswith(f"cli-ban-{resource.id}-on-") for ban in report.bans
-        )
-    )
+    is_planned = place.is_move_planned or is_move_planned(reading, resource, group, place.node)
     failures = [one for one in report.failures_of(resource) if one not in place.old_failures]
     fault = place.fault
     if failures:

@@ -98,6 +98,7 @@ class FailedAction(NamedTuple):
     reason: str
     call: str
     is_at_threshold: bool
+    interval_s: float = 0.0  # of a recurring action
 
 
 class Ban(NamedTuple):

@@ -11,6 +11,7 @@ from sundog.pacemaker.model import TopResource
 OFFERED = (
     *("status", "watch", "explain", "resources", "drain-status", "request", "maintain"),
     *("log", "journal", "note", "rights", "allow", "alerts", "alert-test", "alert-report", "alert-receipts"),
+    *("incidents", "outages", "availability"),
 )
 _GENERAL_REASON = "Sundog does not offer this for a Pacemaker cluster; use pcs or crm"
 _REASONS = {
@@ -22,7 +23,7 @@ _REASONS = {
     "Corosync has the votes and links of this cluster; use corosync-quorumtool and corosync-cfgtool": (
         *("quorum", "quorum-force", "links", "silent-nodes"),
     ),
-    "the agent keeps no incident history; see 'sundog log'": ("incidents", "outages", "timeline", "availability"),
+    "the agent does not time the steps of a move; see 'sundog log'": ("timeline",),
     "Pacemaker recovers nothing that is in maintenance, even if its node fails": ("maintain:fail_over",),
     "Pacemaker has no forced stop; repeat the request without --force": (
         "request:move-anyway",

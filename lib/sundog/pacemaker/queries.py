@@ -89,6 +89,21 @@ class ClusterQueries:
                 self._forecast = reading, forecast
             return self._forecast[1]
 
+    def assess_standbys(self) -> dict[str, Answer]:
+        """Return the other nodes of each group, by whether an objection to them is known."""
+        if explain_no_leader(self._view):
+            return {}
+        report = self._last_reading().report
+        standbys: dict[str, Answer] = {}
+        for name, group in self._view.groups.items():
+            others = [node for node, one in report.nodes.items() if node != group.owner and one.kind != "guest"]
+            reasons = {node: find_objection(report.resources[name], node, report) for node in others}
+            standbys[name] = {
+                "ready": [node for node in others if not reasons[node]],
+                "not_ready": {node: reason for node, reason in reasons.items() if reason},
+            }
+        return standbys
+
     def list_resources(self, group: str) -> Answer:
         reading = self._last_reading()
         resources = [find_group(reading, group)] if group else reading.report.resources.values()

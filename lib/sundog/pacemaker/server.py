@@ -13,6 +13,7 @@ from sundog.daemon.operations import (
     SharedCall,
     SharedHandler,
     alert_list_and_test,
+    availability,
     history,
     one_line,
     operator_actions,
@@ -36,6 +37,8 @@ _SHARED_HANDLERS: dict[str, SharedHandler] = {
     "watch": status.watch_status,
     "log": status.stream_journal,
     "journal": history.read_journal,
+    "incidents": history.read_incidents,
+    "outages": history.sum_outages,
     "note": operator_actions.write_note,
     "rights": user_rights.get_rights,
     "allow": user_rights.change_rights,
@@ -61,6 +64,7 @@ class AgentServer(BaseControlServer):
         handlers: dict[str, SharedHandler] = {
             **_SHARED_HANDLERS,
             "explain": self._explain,
+            "availability": self._report_availability,
             "resources": self._list_resources,
             "drain-status": self._describe_drain,
             "request": self._submit_request,
@@ -88,6 +92,10 @@ class AgentServer(BaseControlServer):
 
     async def _explain(self, call: SharedCall, group: str) -> Answer:
         return await self._queries.explain(group)
+
+    async def _report_availability(self, call: SharedCall) -> Answer:
+        standbys = self._queries.assess_standbys()
+        return await availability.read_figures(call, list(self._agent.view.groups), standbys)
 
     async def _list_resources(self, call: SharedCall, group: str) -> Answer:
         return self._queries.list_resources(group)

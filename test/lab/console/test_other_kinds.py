@@ -12,7 +12,8 @@ from unit.console.console_server import serve
 from unit.console.pacemaker_site import cleanup_by_controller, legacy_cluster, pacemaker_down, without_quorum
 
 VIEWS = ("overview", "groups", "groups/web", "groups/db", "hosts", "hosts/n1", "events", "operations")
-GREYED_VIEWS = ("monitors", "availability", "incidents", "what-if", "configuration", "add-group")
+VIEWS += ("incidents", "availability")
+GREYED_VIEWS = ("monitors", "what-if", "configuration", "add-group")
 SUNDOG_NOTIONS = re.compile(r"lease|ledger|leader|Votes|Heartbeat|Fence devices|SMF|svcs|replica")
 LINUX_STATUS = {**healthy_status("web1", ["web1"], ["shop"]), "mode": "single", "platform": "linux"}
 

@@ -151,7 +151,7 @@ def test_a_clp_command_says_that_it_is_not_offered(agent):
     assert done.returncode != 0 and re.fullmatch(r"clpstat: .*another cluster manager.*\n", done.stderr)
 
 
-@pytest.mark.parametrize("words", ["timeouts show", "cluster stop --yes", "incident list"])
+@pytest.mark.parametrize("words", ["timeouts show", "cluster stop --yes", "quorum status"])
 def test_a_command_that_is_not_offered_prints_only_the_reason(agent, words):
     done = sundog(agent, *words.split(), "--json")
     assert (done.returncode, json.loads(done.stdout)["code"]) == (1, "unsupported")

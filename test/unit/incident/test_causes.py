@@ -4,7 +4,10 @@ import pytest
 
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
+from sundog.incident import queries
 from unit.incident.history_cluster import Cluster
+from virtual import threads
+from virtual.site import VirtualSite, scenario
 
 
 @pytest.fixture
@@ -74,3 +77,17 @@ def test_a_group_that_follows_its_partner_shares_the_incident_with_its_own_cause
     (incident,) = cluster.incidents()
     db, web = incident["groups"]
     assert "bad script" in db["cause"] and "bad script" not in web["cause"] and web["cause"] in incident["text"]
+
+
+@pytest.mark.slow
+@scenario
+def test_a_failed_start_and_a_crash_on_another_node_are_separate_incidents_of_whole_coordinators(tmp_path):
+    site = VirtualSite(tmp_path, ("n1", "n2", "n3")).boot()
+    site["n2"].resource("tcp", "server").start_error = "bad script"
+    site.sh("n1", "sundog group move tcp --node n2", check=False)
+    site.until("the group is back", lambda: site.owner("n3") == "n1")
+    threads.sleep(10)
+    site["n1"].smf.end_processes("tcp", "server")
+    threads.sleep(20)
+    incidents = queries.incidents(str(tmp_path / "n3/var"), 10)["incidents"]
+    assert ["bad script" in one["groups"][0]["cause"] for one in incidents] == [True, False]

@@ -180,7 +180,7 @@ def test_every_operation_is_offered_or_refused_with_the_reason_in_the_status(sta
             agent.control.ask(**request)
         assert refused.value.code == "unsupported"
         assert key not in unsupported or unsupported[key]["reason"] == refused.value.what
-    assert {"apply", "incidents", "request:restart", "maintain:fail_over"} <= unsupported.keys()
+    assert {"apply", "timeline", "request:restart", "maintain:fail_over"} <= unsupported.keys()
 
 
 def test_rights_follow_the_constraints_and_requests_are_audited(start):

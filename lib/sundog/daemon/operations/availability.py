@@ -9,7 +9,7 @@ from sundog.core.lead import ledger_planner
 from sundog.core.ledger.ledger import NEW_ENTRY, Ledger
 from sundog.core.placement import constraints
 from sundog.core.placement.constraints import NodeConditions
-from sundog.daemon.operations import Answer, ClientCall
+from sundog.daemon.operations import Answer, ClientCall, SharedCall
 from sundog.errors import NotPermitted
 from sundog.json_types import Plain
 
@@ -17,13 +17,15 @@ _LEADER_TIMEOUT_S = 4.0
 
 
 async def report_availability(call: ClientCall) -> Answer:
+    await call.daemon.history.catch_up()
+    return await read_figures(call, list(call.daemon.cluster.groups), await _query_standbys(call))
+
+
+async def read_figures(call: SharedCall, groups: list[str], standbys: dict[str, Plain]) -> Answer:
     daemon = call.daemon
-    groups = list(daemon.cluster.groups)
-    await daemon.history.catch_up()
     past = await daemon.child_runner.call(
         "sundog.incident.availability:read_availability", folder=os.path.dirname(daemon.journal.path), groups=groups
     )
-    standbys = await _query_standbys(call)
     return {
         "ok": True,
         "until": runtime.current().time(),

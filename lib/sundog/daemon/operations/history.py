@@ -69,6 +69,12 @@ async def read_journal(
 async def list_incidents(call: ClientCall, lines: int, id: str, group: str, planned: bool) -> Answer:
     _check_range("lines", lines, 1, 1000)
     await call.daemon.history.catch_up()
+    return await read_incidents(call, lines, id, group, planned)
+
+
+async def read_incidents(call: SharedCall, lines: int, id: str, group: str, planned: bool) -> Answer:
+    """Return the incidents in this host's files, without asking other nodes."""
+    _check_range("lines", lines, 1, 1000)
     return {
         "ok": True,
         **await call.daemon.child_runner.call(
@@ -92,7 +98,7 @@ async def fetch_history(call: ClientCall, node: str) -> Answer:
     return {"ok": True}
 
 
-async def sum_outages(call: ClientCall, here: bool) -> Answer:
+async def sum_outages(call: SharedCall, here: bool) -> Answer:
     """Return the outage totals of the groups.
 
     If the history has gaps, take the highest figures of a few other nodes, which may run an earlier version.
@@ -262,7 +268,7 @@ def _check_range(name: str, number: int, minimum: int, maximum: int) -> None:
         raise BadRequest(f"{name} must be from {minimum} to {maximum}")
 
 
-def _journal_directory(call: ClientCall) -> str:
+def _journal_directory(call: SharedCall) -> str:
     return os.path.dirname(call.daemon.journal.path)
 
 
