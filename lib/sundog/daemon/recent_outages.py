@@ -1,7 +1,7 @@
 """The latest outages of each group, for the coordinator's health report and journal.
 
-They come from the same state machine as all other figures (incident/outages.py). To keep that fast, it gets only the
-end of one group's history.
+They come from the same state machine as all other figures (incident/outage_record.py). To keep that fast, it gets
+only the end of one group's history.
 """
 
 from typing import Any, Callable, Optional
@@ -9,7 +9,7 @@ from typing import Any, Callable, Optional
 from sundog.incident import entry_fields, history_merge
 from sundog.incident.cluster_clock import ClusterClock
 from sundog.incident.entry_fields import LAST_HEARD, SERVICE_DOWN, Entry
-from sundog.incident.outages import Outage, find_outages
+from sundog.incident.outage_record import Outage, find_outages
 from sundog.incident.timestamps import parse_timestamp
 
 #: The leader waits this long for the records of other nodes, before it logs an outage that has ended.

@@ -1,7 +1,7 @@
 """Writes to the cluster history when a group of this node stops serving, and when it serves again.
 
 The ledger has neither: a stop may be refused, a restart changes nothing in it, and a group that is online may still
-fail the check that moved it. incident/outages.py turns these records into outages. Times are on the loop's clock.
+fail the check that moved it. incident/outage_record.py turns them into outages. Times are on the loop's clock.
 """
 
 from typing import NamedTuple, Optional

@@ -7,7 +7,7 @@ from sundog import runtime
 from sundog.incident import history_files
 from sundog.incident.downtime_statistics import outages_of_incidents
 from sundog.incident.model import Entry, Incident
-from sundog.incident.outages import Outage, find_outages
+from sundog.incident.outage_record import Outage, find_outages
 from sundog.incident.timestamps import parse_timestamp
 from sundog.json_types import Plain
 

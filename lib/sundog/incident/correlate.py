@@ -6,7 +6,7 @@ until the group is available again, or is offline on request. A new failure with
 incident if it has the same origin (failure_origins.py). Planned work is tracked in the same way but separately, and
 becomes an incident only if it goes wrong.
 
-The downtime of a group, and whether it serves again, come from its outages (outages.py).
+The downtime of a group, and whether it serves again, come from its outages (outage_record.py).
 
 An incident's ID is the ledger version of its first entry, with the node's name if that entry is local to the node.
 Instants (`at`) are on the scale of `timestamps.Stopwatch`.
@@ -35,7 +35,7 @@ from sundog.incident.model import GroupOutcome as GroupOutcome
 from sundog.incident.model import Incident as Incident
 from sundog.incident.model import NodeFinding as NodeFinding
 from sundog.incident.node_incidents import NodeIncidents, end_time
-from sundog.incident.outages import REPORTED_AFTER_S, Outage, OutageIndex, find_outages
+from sundog.incident.outage_record import REPORTED_AFTER_S, Outage, OutageIndex, find_outages
 from sundog.incident.timestamps import Stopwatch
 from sundog.incident.timestamps import format_timestamp as format_timestamp
 from sundog.incident.timestamps import parse_timestamp as parse_timestamp

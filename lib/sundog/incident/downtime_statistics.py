@@ -6,7 +6,7 @@ from typing import Iterable, Iterator
 from sundog import runtime
 from sundog.incident import history_files
 from sundog.incident.model import OFF, SERVES, Incident
-from sundog.incident.outages import Outage, find_outages
+from sundog.incident.outage_record import Outage, find_outages
 from sundog.incident.timestamps import parse_timestamp
 from sundog.json_types import Answer
 

@@ -7,7 +7,7 @@ from typing import Any, Iterable, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.core.cause import codes
 from sundog.incident import entry_fields, timestamps
-from sundog.incident.outages import Outage, OutageIndex, find_outages
+from sundog.incident.outage_record import Outage, OutageIndex, find_outages
 
 NOTICED = "noticed"
 STOPPED = "stopped"
@@ -75,7 +75,7 @@ class GroupMove(NamedTuple):
     """One failover, switchover, start or stop of a group.
 
     `source` is empty if the group was offline before, and `target` if it is offline afterwards. `away_s` is the
-    downtime of the outage (outages.py) whose last move this is, or None if there is none or it is unknown.
+    downtime of the outage (outage_record.py) whose last move this is, or None if there is none or it is unknown.
     """
 
     source: str

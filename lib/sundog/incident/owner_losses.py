@@ -1,4 +1,4 @@
-"""Finds in the history when a lost owner was last known to run. A part of the state machine in outages.py. Pure."""
+"""Finds in the history when a lost owner was last known to run. A part of outage_record.py. Pure."""
 
 from typing import NamedTuple, Optional
 

@@ -16,7 +16,7 @@ from sundog.incident.failover_timeline import OWNER_CODES, find_moves, with_firs
 from sundog.incident.group_view import restrict_to_groups
 from sundog.incident.journal_entries import Entry, EntryFilter
 from sundog.incident.model import Incident
-from sundog.incident.outages import find_outages
+from sundog.incident.outage_record import find_outages
 from sundog.json_types import Answer
 
 #: A timeline uses at most this many of the latest entries about its group from each journal file.
