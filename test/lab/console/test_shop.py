@@ -118,6 +118,7 @@ def test_a_group_is_moved_by_the_keyboard_alone(window, lab):
     window.tab_to(window.button("Move", window.dialog))
     page.keyboard.press("Enter")
     expect(page.get_by_label("Last action")).to_contain_text(f"db online {target}")
+    expect(page.get_by_label("Last action").get_by_role("alert")).to_have_count(0)
     assert wait_for_owner(lab, "db") == target
     expect(page.locator("details", has_text=f"SMF status on {target}")).to_contain_text("State: online since")
     expect(window.main.locator(".bars").first).to_contain_text(re.compile(f"starts on {target}.*first answer.*orders"))
