@@ -76,6 +76,7 @@ def _host_files(cluster: Cluster, host: Host, omitted: dict[str, str]) -> list[H
     optional = {
         included_files.CONSOLE_SETTINGS,
         *included_files.CONSOLE_CERTIFICATE,
+        *included_files.CONSOLE_STATE,
         os.path.normpath(cluster.key_file),
     }
     # Check this before opening any file, because a file on a suspended pool or a dead server would block forever.
@@ -113,10 +114,14 @@ def _read(path: str, kind: str) -> HostFile:
     if included_files.is_system(path) or included_files.is_system(os.path.realpath(os.path.dirname(path))):
         raise Omitted("it is in a system directory; install it from a package")
     try:
-        status = os.stat(path)
-        if not stat.S_ISREG(status.st_mode):
+        # A link that the console's account has made must not lead root to another file.
+        is_state = path in included_files.CONSOLE_STATE
+        status = os.stat(path, follow_symlinks=not is_state)
+        if not stat.S_ISREG(status.st_mode) or (is_state and status.st_nlink > 1):
             raise Omitted("it is not a regular file")
         with open(path, "rb") as file:
+            if is_state and not os.path.samestat(status, os.fstat(file.fileno())):
+                raise Omitted("it was replaced during the backup")
             data = file.read(MAX_FILE_BYTES + 1)
     except FileNotFoundError:
         raise Omitted("it does not exist on this host") from None

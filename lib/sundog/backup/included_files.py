@@ -16,6 +16,8 @@ from sundog.secret.credential_files import credential_files, walk_settings
 CONSOLE_SETTINGS = f"{DIRECTORY}/console.yaml"
 #: The console's self-signed certificate and its key, which are valid for only one host name.
 CONSOLE_CERTIFICATE = (f"{DIRECTORY}/console/certificate.pem", f"{DIRECTORY}/console/key.pem")
+#: The tokens and clusters that users have added in the console. Its own account can write to their directory.
+CONSOLE_STATE = ("/var/sundog-console/tokens.json", "/var/sundog-console/clusters.json")
 
 #: Paths that belong to the operating system or to Sundog itself, or that do not survive a reboot.
 _SYSTEM = tuple(
@@ -111,6 +113,7 @@ def referenced_files(cluster: Cluster, console_settings: str) -> dict[str, str]:
     return {
         **dict.fromkeys(command_paths(cluster), SCRIPT),
         **dict.fromkeys((CONSOLE_SETTINGS, *console_files(console_settings), *CONSOLE_CERTIFICATE), CONSOLE),
+        **dict.fromkeys(CONSOLE_STATE, CONSOLE),
         **dict.fromkeys(map(os.path.normpath, credential_files(cluster)), CREDENTIAL),
         os.path.normpath(cluster.key_file): KEY,
     }

@@ -161,6 +161,14 @@ def _plan_files(plan: RestorePlan, has_key: bool) -> None:
         for entry in contents.host_files
         if not (entry.kind == KEY and has_key) and (same_host or entry.path not in included_files.CONSOLE_CERTIFICATE)
     ]
+    # Tokens belong to one console. Those that it still has are newer, and an old file would undo revocations.
+    skipped = [path for path in included_files.CONSOLE_STATE if not same_host or os.path.lexists(path)]
+    files = [entry for entry in files if entry.path not in skipped]
+    if any(entry.path in included_files.CONSOLE_STATE for entry in files):
+        plan.warnings.append(
+            "the console gets the tokens of the backup, including any that were revoked since; "
+            "restart the console, and review them"
+        )
     if not same_host and included_files.CONSOLE_SETTINGS in contents.paths(CONSOLE):
         plan.warnings.append(
             f"the console's settings are those of {contents.host}; check them with 'sundog-console --check'"

@@ -10,7 +10,7 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 from cryptography.hazmat.primitives.kdf.hkdf import HKDFExpand
 
-from sundog.backup import contents, create, envelope, included_files, verify
+from sundog.backup import contents, create, envelope, included_files, restore, verify
 from sundog.backup.contents import HostFile, UserRights
 from sundog.backup.envelope import BadBackup, WrongPassphrase
 from sundog.config.load import parse
@@ -89,6 +89,31 @@ def test_backup_has_referenced_scripts_and_passwords_and_lists_omissions(gathere
     backup = reopen(tmp_path, sealed(gathered), "pa\u0308sse")
     assert (backup.contents, backup.key) == (gathered, KEY)
     assert "hunter2" not in json.dumps(gathered.summary()) + repr(gathered)
+
+
+@pytest.fixture
+def tokens(tmp_path, monkeypatch):
+    """The console's tokens, beside a link in the place of its other file."""
+    file, link = tmp_path / "tokens.json", tmp_path / "clusters.json"
+    file.write_text('{"records": []}')
+    link.symlink_to(tmp_path / "data")
+    monkeypatch.setattr(included_files, "CONSOLE_STATE", (str(file), str(link)))
+    monkeypatch.setattr(restore.install, "DIRECTORY", str(tmp_path))
+    return file
+
+
+def test_console_tokens_are_restored_only_to_their_host_if_it_has_lost_them(tokens, gathered, tmp_path):
+    def is_restored(held):
+        backup = reopen(tmp_path, sealed(held))
+        plan = restore.RestorePlan(backup, "n1", backup.cluster)
+        restore._plan_files(plan, True)
+        return str(tokens) in [file.path for file in plan.files]
+
+    assert gathered.paths(contents.CONSOLE) == [str(tokens)] and f"{tmp_path}/clusters.json" in gathered.omitted
+    tokens.write_text("newer")
+    assert not is_restored(gathered)
+    tokens.unlink()
+    assert is_restored(gathered) and not is_restored(replace(gathered, host="another"))
 
 
 def test_another_library_opens_the_file_by_its_documented_format():
