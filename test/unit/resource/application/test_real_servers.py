@@ -266,6 +266,19 @@ def test_recovering_server_fails_no_check(create):
             server.stop()
 
 
+@pytest.mark.parametrize("type_name", WEB)
+def test_web_server_that_was_started_by_hand_is_recognised(create, type_name):
+    server, other = create(type_name), create(type_name)
+    application = server.application
+    setup = discovery.discover_setup(application)
+    options = setup.settings.get("options") or ["-f", application.subject, "-c", f"PidFile {server.top}/pid"]
+    run_as(setup.user.name, setup.installation.program, *options)
+    assert application.subject in until(lambda: server.type.activity(server.host, server.params, {})).what
+    assert other.type.activity(other.host, other.params, {}) is None
+    server.stop()
+    assert server.type.activity(server.host, server.params, {}) is None
+
+
 def test_database_that_was_started_by_hand_is_recognised(create):
     server = create("postgresql")
     run_as("postgres", f"{POSTGRES}/pg_ctl", "-w", "-D", server.data, "-l", server.top / "log", "start")

@@ -16,7 +16,7 @@ from sundog.config.application_fields import (
 )
 from sundog.config.fields import Field
 from sundog.errors import ConfigProblem
-from sundog.resource.parts.application.processes import ServerProcess
+from sundog.resource.parts.application.processes import ServerProcess, select_in_directory
 from sundog.resource.parts.application.server import (
     START_QUERY_S,
     Application,
@@ -32,6 +32,8 @@ SERVER_REQUEST = "OPTIONS *"
 PAGE_REQUEST = "HEAD /"
 _GOOD_STATUS = re.compile(rb"HTTP/\S+ [23]\d\d")
 MAX_ADDRESSES = 8
+#: With one of these options, the program only reads its configuration or signals the server.
+_CHECK_OPTIONS = frozenset({"-t", "-T", "-S", "-M", "-s"})
 #: The soft limit may be as low as 256. The packages' start scripts raise it, because the servers do not.
 _WITH_ALL_DESCRIPTORS = 'ulimit -S -n "$(ulimit -H -n)"; exec "$@"'
 NGINX_TOKEN = re.compile(r"""#.*|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|[;{}]|(?:\$\{\w+\}|[^\s;{}])+""")
@@ -88,6 +90,18 @@ class WebServer(Application):
     def own_pid_file(self) -> str:
         """The pid file if the configuration names none. The default one would be shared with other instances."""
         return f"{self.user_directory}/pid"
+
+    def select_processes(self, everything: Sequence[ServerProcess]) -> list[ServerProcess]:
+        """Include a server that was started by hand with this configuration, unless it is in another zone."""
+        own = super().select_processes(everything)
+        by_hand = [one for one in everything if one.name in self.PROGRAMS and one not in own and self._has_config(one)]
+        return own + select_in_directory(self.shell, by_hand, "root", "/")
+
+    def _has_config(self, process: ServerProcess) -> bool:
+        if _CHECK_OPTIONS.intersection(process.arguments.split()):
+            return False
+        paths = re.findall(rf" {self.SUBJECT_OPTION} ?(/\S+)", process.arguments)
+        return self.subject in map(posixpath.normpath, paths)
 
     def parse_version(self, program: str, output: str) -> Optional[Installation]:
         version = re.search(r"version: [\w-]+/(\d+\.\d+\.\d+)", output)
