@@ -135,6 +135,9 @@ def list_groups(session: Session, groups: Sequence[str]) -> None:
     is_flag=True,
     help="Start one group on the stale half of a mirror, or on an outdated replica. All newer data is lost.",
 )
+@click.option(
+    "--yes", is_flag=True, expose_value=False, help="Has no effect: --accept-loss is itself the confirmation."
+)
 @wait_options
 def online(
     session: Session, groups: Sequence[str], dry_run: bool, node: str, accept_loss: bool, wait: bool, timeout: float

@@ -61,7 +61,9 @@ class ForcedGroup(TypedDict):
     """The effect of a forced quorum on one group."""
 
     owner: Annotated[Optional[str], "The owner before; null if the group was offline."]
-    outcome: Annotated[str, "`runs`, `starts`, `manual`, `offline`, `suspended` or `no-node`."]
+    outcome: Annotated[
+        str, "`runs`, `starts`, `manual`, `offline`, `suspended`, `no-node`, or `needs-consent` for a replicated group."
+    ]
 
 
 class ForcePlan(TypedDict):

@@ -159,6 +159,8 @@ def _group_outcomes(daemon: Daemon, ledger: Ledger, lost: Sequence[str]) -> dict
             outcome = "suspended"
         elif all(node in lost or maintenance.find_drain(ledger.maintenance, node) for node in group.nodes):
             outcome = "no-node"
+        elif group.replica is not None and any(node in lost for node in group.nodes):
+            outcome = "needs-consent"  # a lost node may have the newest copy
         else:
             outcome = "manual" if group.rules.start == "manual" else "starts"
         groups[name] = {"owner": None if entry.state == OFFLINE else entry.owner, "outcome": outcome}

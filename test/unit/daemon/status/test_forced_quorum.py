@@ -1,11 +1,13 @@
 """`sundog quorum force` on three complete daemons."""
 
 import re
+from types import SimpleNamespace
 
 import pytest
 
 from sundog.cli.parts import forced_quorum
 from sundog.control.rights import Denied, Rights, check_permission
+from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.operations import forced_quorum as operation_forced_quorum
 from sundog.errors import NotPermitted
 from unit.daemon.config_changes.operator import play  # noqa: F401  (fixture)
@@ -18,6 +20,13 @@ def codes(machine):
 async def boot(machine):
     machine.boot()
     await machine.ask(op="status")
+
+
+@pytest.mark.parametrize(("lost", "outcome"), [("n1", "needs-consent"), ("n3", "starts")])
+def test_replicated_group_needs_consent_if_one_of_its_nodes_is_lost(lost, outcome):
+    group = SimpleNamespace(nodes=("n1", "n2"), replica=object(), rules=SimpleNamespace(start="automatic"))
+    daemon = SimpleNamespace(cluster=SimpleNamespace(groups={"db": group}))
+    assert operation_forced_quorum._group_outcomes(daemon, Ledger(), [lost])["db"]["outcome"] == outcome
 
 
 @pytest.mark.slow
