@@ -96,6 +96,10 @@ class State(NamedTuple):
         return f"{text}; {self.warning}" if self.warning else text
 
 
+#: A key among the identities that a preflight gets: the group is active on a node, which has yet to report its pools.
+FIRST_IMPORT = "first import"
+
+
 class Activity(NamedTuple):
     """A resource that is active on a host where its group does not run.
 

@@ -1,6 +1,6 @@
 """`sundog explain`: shows the reason for a group's placement, and why each other node was not chosen."""
 
-from typing import Any, Mapping
+from typing import Any, Iterator, Mapping
 
 import click
 
@@ -42,6 +42,7 @@ def command(session: Session, group: str) -> None:
         if stray["text"] not in text + (explanation["why"] or "")
     )
     text += "".join(f"\n{line}" for line in formatting.stale_pool_lines(group, explanation))
+    text += "".join(f"\n{formatting.printable(line)}" for line in _describe_recovery(group, explanation))
     rows = [(candidate["node"], candidate["verdict"]) for candidate in explanation["candidates"]]
     if explanation["seen_by"] is None:
         text += "\nNo leader is known; this node's copy of the ledger may be out of date:"
@@ -56,6 +57,13 @@ def command(session: Session, group: str) -> None:
         for node, error in logs.get("method_logs_missing", {}).items()
     ]
     session.print_result("\n\n".join(sections), {**explanation, **logs})
+
+
+def _describe_recovery(group: str, explanation: Mapping[str, Any]) -> Iterator[str]:
+    for suspension in explanation.get("suspensions", ()):
+        yield f"{suspension['what']} is suspended: {suspension['reason']} ({suspension['by']})"
+    for restarts in explanation.get("restarts", ()):
+        yield f"recent restarts of {group}.{restarts['resource']} on {restarts['node']}: {restarts['count']}"
 
 
 def fetch_method_logs(session: Session, group: str) -> dict[str, Any]:

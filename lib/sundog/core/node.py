@@ -20,7 +20,7 @@ from sundog.core.lead.forced_quorum import Survivor
 from sundog.core.lead.planning_types import LeaderView
 from sundog.core.leader_handlers import LeaderHandlers
 from sundog.core.ledger import formats
-from sundog.core.ledger.ledger import GroupEntry, Ledger
+from sundog.core.ledger.ledger import OFFLINE, GroupEntry, Ledger
 from sundog.core.ledger_generation_filter import GenerationFilter
 from sundog.core.member import clock_jumps
 from sundog.core.member.power_readings import Verification
@@ -43,6 +43,7 @@ from sundog.core.placement import group_placement
 from sundog.core.placement.group_placement import Placement
 from sundog.core.proof_handlers import ProofHandlers
 from sundog.core.replica_handlers import ReplicaHandlers
+from sundog.kinds import FIRST_IMPORT
 
 _DISK_LINK_PREFIX = "disk:"  # a disk heartbeat is recorded as traffic on the link with this prefix
 
@@ -165,9 +166,16 @@ class Node:
         )
         return group_placement.place_group(self.cluster.groups[group], nodes, self.ledger)
 
+    def count_restarts(self, now: float) -> dict[str, dict[str, int]]:
+        """Return, by group and resource, the restarts on this node that still count against the restart limit."""
+        return self._agent.count_restarts(now)
+
     def resource_identities(self, group: str) -> Mapping[str, str]:
         """Return the identities of the group's resources, for example "pool tank" -> its GUID."""
-        return pool_device_records.identities_with_devices(self.ledger.groups.get(group, GroupEntry()))
+        entry = self.ledger.groups.get(group, GroupEntry())
+        identities = pool_device_records.identities_with_devices(entry)
+        has_new_pool = any(key.startswith("pool ") and key not in identities for key in entry.exclusive_resources)
+        return {**identities, FIRST_IMPORT: ""} if has_new_pool and entry.state != OFFLINE else identities
 
     def replica_beats(self, now: float) -> tuple[ReplicaBeat, ...]:
         """Return what a heartbeat would now report on this node's replicas, such as the lag of each standby."""

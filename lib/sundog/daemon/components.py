@@ -49,6 +49,7 @@ from sundog.daemon.methods.method_server_control import MethodServerControl
 from sundog.daemon.methods.permits import Permits
 from sundog.daemon.methods.suspensions import Suspensions
 from sundog.daemon.methods.timeout_multipliers import TimeoutMultipliers
+from sundog.daemon.monitors.interruptions import InterruptionReporter
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.daemon.offload.child_process import ChildRunner
 from sundog.daemon.offload.monitor_history_and_tests import MonitorQueries
@@ -65,7 +66,7 @@ from sundog.daemon.service_evidence import ServiceEvidence
 from sundog.daemon.status.cluster_status import explain_group
 from sundog.daemon.status.disk_heartbeats import DiskHeartbeatWatch
 from sundog.daemon.status.link_matrix import build_link_matrix
-from sundog.daemon.status.quorum import build_quorum_status, explain_no_leader
+from sundog.daemon.status.quorum import build_quorum_status, explain_election, explain_no_leader
 from sundog.daemon.step_dispatch import StepDispatcher
 from sundog.daemon.strays.cluster_scan import StraySurvey
 from sundog.daemon.strays.local_scan import StrayScanner
@@ -168,6 +169,7 @@ class Daemon(LocalNode):
             self.log,
             self._read_states_if_older,
         )
+        self._interruptions = InterruptionReporter(self, self.health_tracker)
         self.requested_restarts = RequestedRestarts(execution, self.submit)
         self.suspensions = Suspensions(self, os.path.dirname(control.path))
         self.host_services = HostServices(self, self.permits.restart_gate, self.suspensions.holds)
@@ -186,9 +188,15 @@ class Daemon(LocalNode):
         self.service_evidence = ServiceEvidence(
             self, execution, self.health_tracker, self.history_recorder, self.defects
         )
+        execution.on_progress = self._follow_progress
         rollout.link_states = lambda peer: self.node.link_states(self.loop.time(), peer)
         self._unknown_groups = UnknownGroups(self.node, execution)
         self._connect_event_loop()
+
+    def _follow_progress(self, group: str) -> None:
+        self.service_evidence.examine(group)
+        if group in self.execution.tracks:
+            self._interruptions.observe(self.execution.tracks[group])
 
     def _connect_event_loop(self) -> None:
         history_feed = HistoryFeed(
@@ -197,7 +205,7 @@ class Daemon(LocalNode):
             self.node_timestamps,
             self.group_timestamps,
             self.defects,
-            lambda: explain_no_leader(self),
+            lambda: explain_no_leader(self) or explain_election(self),
             lambda: self.deadline.at,
         )
         self.journal.follow(history_feed.record_journal_entry)
@@ -281,7 +289,7 @@ class Daemon(LocalNode):
         return build_full_status(self)
 
     async def explain(self, group: str) -> GroupExplanation:
-        return await explain_group(self, group)
+        return await explain_group(self, group, self.board.current_reports())
 
     async def quorum(self) -> QuorumStatus:
         return await build_quorum_status(self)

@@ -68,7 +68,7 @@ class ServiceEvidence:
         self._recorder = recorder
         self._defects = defects
         self._services: dict[str, _Service] = {}
-        execution.on_progress = checks.on_result = self.examine
+        checks.on_result = self.examine
         execution.on_outcome = self.record_outcome
         execution.on_permit = self.record_permit
         checks.on_restart = self.record_restart

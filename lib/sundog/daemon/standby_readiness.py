@@ -36,6 +36,7 @@ from sundog.text import shorten_message
 
 PREFLIGHT_INTERVAL_S = 30.0
 _FIRST_PREFLIGHT_DELAY_S = 1.0
+_IDENTITY_POLL_S = 1.0
 
 
 class ReadinessContext(Coordinator, Protocol):
@@ -114,21 +115,35 @@ class Readiness:
             await self.loop.run_in_executor(self.slow_pool, self.identity.problems, self.daemon.rollout.cluster)
         )
         self._network_problems = {}
+        identities = self._resource_identities()
         not_ready = await self.loop.run_in_executor(
             self.slow_pool,
             self.host.find_unready_groups,
             self._config_without_adoptable(),
             self.name,
             self.daemon.execution.active(),
-            self._resource_identities(),
+            identities,
         )
         self.not_ready = self._without_active_groups({**self._network_problems, **not_ready})
         self._standby.record_check(self.not_ready, self.daemon.rollout.cluster.groups)
         self.report()
         if self._preflight_timer is not None:
             self._preflight_timer.cancel()
-        self._preflight_timer = self.loop.call_later(host_speed.scale(PREFLIGHT_INTERVAL_S), self.start_preflight)
+        self._schedule_preflight(self.loop.time() + host_speed.scale(PREFLIGHT_INTERVAL_S), identities)
         self._warnings = await self._find_warnings()
+
+    def _schedule_preflight(self, due_at: float, identities: Mapping[str, Mapping[str, str]]) -> None:
+        """Run the next preflight when it is due, or as soon as a problem rests on outdated resource identities.
+
+        The remedy for a pool that no node serves is harmful once its group has started.
+        """
+        left_s = max(due_at - self.loop.time(), 0.0)
+        if any(self.daemon.node.resource_identities(name) != identities.get(name, {}) for name in self.not_ready):
+            left_s = 0.0
+        if self.not_ready and left_s > _IDENTITY_POLL_S:
+            self._preflight_timer = self.loop.call_later(_IDENTITY_POLL_S, self._schedule_preflight, due_at, identities)
+        else:
+            self._preflight_timer = self.loop.call_later(left_s, self.start_preflight)
 
     def warnings(self) -> list[Problem]:
         """Return what this node lacks for groups that it could take over all the same."""

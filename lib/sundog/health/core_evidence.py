@@ -3,8 +3,8 @@
 from typing import Callable, Mapping
 
 from sundog.config.model import Cluster
-from sundog.core.lead import ledger_planner, link_health
-from sundog.core.ledger.ledger import Ledger
+from sundog.core.lead import ledger_planner, link_health, vote_handover
+from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, Ledger
 from sundog.core.member.membership import NEVER
 from sundog.core.node import Node
 from sundog.core.placement import group_placement
@@ -16,6 +16,8 @@ from sundog.health.evidence import DISTRUSTED, NOT_ADMITTED, REINITIALISED, SILE
 # dead device as reached, and none lists it as unreached yet, so no single node is blamed for the failure.
 _REACHED_WITHIN = 0.5
 _UNREACHED_AFTER = 1.5
+#: The view travels in one message. Beyond this many unready standbys, it names only one for each group.
+_MAX_UNREADY = 200
 
 
 def has_quorum(node: Node, now: float) -> bool:
@@ -64,8 +66,26 @@ def cluster_view(
             silent.append(name)
         elif beat is not None and beat.config != ledger.config_digest:
             old_configuration.append(name)
-    no_standby = search(cluster, ledger_planner.node_availability(view, ledger), ledger)
-    return ClusterView(tuple(silent), _lost_votes(node, now), no_standby, tuple(old_configuration))
+    nodes = ledger_planner.node_availability(view, ledger)
+    no_standby = search(cluster, nodes, ledger)
+    unready = _find_unready_standbys(cluster, nodes, ledger)
+    return ClusterView(tuple(silent), _lost_votes(node, now), no_standby, tuple(old_configuration), unready)
+
+
+def _find_unready_standbys(cluster: Cluster, nodes: NodeConditions, ledger: Ledger) -> dict[str, dict[str, str]]:
+    """Return the reasons by group and node. A node that is down, drained or shutting down is no standby."""
+    unready: dict[str, dict[str, str]] = {}
+    count = 0
+    for node, reasons in sorted(nodes.not_ready.items()):
+        if node in nodes.down or vote_handover.MARK in reasons:
+            continue
+        for name in sorted(reasons.keys() & cluster.groups.keys()):
+            entry = ledger.groups.get(name, NEW_ENTRY)
+            is_standby = entry.state == ONLINE and node != entry.owner and node in cluster.groups[name].nodes
+            if is_standby and (count < _MAX_UNREADY or name not in unready):
+                unready.setdefault(name, {})[node] = " ".join(reasons[name].split())
+                count += 1
+    return unready
 
 
 def _lost_votes(node: Node, now: float) -> dict[str, str]:
@@ -108,6 +128,7 @@ def core_report(node: Node, now: float) -> NodeReport:
         unreached=tuple(unreached),
         silent_links=_silent_links(node, now),
         is_distrusted=bool(node.voting.roll.distrust),
+        restarts=node.count_restarts(now),
     )
 
 

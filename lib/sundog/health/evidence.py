@@ -51,6 +51,7 @@ class NodeReport(NamedTuple):
     hypervisor: str = ""  # empty unless the node is known to be a virtual machine
     drill_results: Mapping[str, DrillResult] = {}  # by group
     running_drill: str = ""  # the group
+    restarts: Mapping[str, Mapping[str, int]] = {}  # group -> resource -> restarts within its restart window
 
 
 class ClusterView(NamedTuple):
@@ -60,6 +61,7 @@ class ClusterView(NamedTuple):
     lost_votes: Mapping[str, str] = {}  # voter -> why it does not vote
     no_standby: Mapping[str, str] = {}  # group -> why its other nodes cannot run it
     old_configuration: tuple[str, ...] = ()  # nodes
+    unready_standbys: Mapping[str, Mapping[str, str]] = {}  # group -> node -> why its preflight fails
 
 
 class Evidence(NamedTuple):

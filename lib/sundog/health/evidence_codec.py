@@ -31,6 +31,10 @@ def read_report(plain: Mapping[str, Any]) -> NodeReport:
         hypervisor=str(plain.get("hypervisor", "")),
         drill_results=read_drill_results(plain.get("drill_results", {})),
         running_drill=str(plain.get("running_drill", "")),
+        restarts={
+            str(group): {str(resource): int(count) for resource, count in counts.items()}
+            for group, counts in plain.get("restarts", {}).items()
+        },
     )
 
 
@@ -65,6 +69,7 @@ def read_view(plain: Mapping[str, Any]) -> ClusterView:
         _texts(plain["lost_votes"]),
         _texts(plain["no_standby"]),
         tuple(map(str, plain["old_configuration"])),
+        {str(group): _texts(reasons) for group, reasons in plain.get("unready_standbys", {}).items()},
     )
 
 

@@ -4,6 +4,7 @@ from typing import Collection, Iterator, Mapping, Optional, Sequence
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
+from sundog.core.group import dependencies
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, GroupEntry, Ledger
 from sundog.core.placement.constraints import violated_constraint
@@ -12,7 +13,14 @@ from sundog.health.evidence import Evidence
 from sundog.health.problem import Problem, join_names
 
 #: An owner's report of these problems is valid only while the group is online on that node.
-_ONLINE_GROUP_PROBLEMS = ("group-unhealthy", "group-in-transition", "check-failed", "check-warning", "check-unknown")
+_ONLINE_GROUP_PROBLEMS = (
+    "group-down",
+    "group-unhealthy",
+    "group-in-transition",
+    "check-failed",
+    "check-warning",
+    "check-unknown",
+)
 _PROBLEMS_HIDING_CHECKS = ("monitord-down", "monitord-hung", "report-missing", "node-detached")
 _PLANNED = codes.PLANNED | {codes.NONE, codes.FIRST_START, codes.CLUSTER_STARTED, codes.FAILBACK}
 
@@ -22,7 +30,20 @@ def is_current(problem: Problem, evidence: Evidence) -> bool:
     if problem.group is None or problem.code not in _ONLINE_GROUP_PROBLEMS:
         return True
     entry = evidence.ledger.groups.get(problem.group, NEW_ENTRY)
+    if problem.code == "group-unhealthy" and _awaits_dependency(problem.group, entry, evidence):
+        return False  # the problem from the ledger also names the other group
     return entry.state == ONLINE and entry.owner == problem.node
+
+
+def _awaits_dependency(name: str, entry: GroupEntry, evidence: Evidence) -> bool:
+    groups = evidence.cluster.groups
+    return (
+        evidence.has_quorum
+        and entry.is_unhealthy
+        and name in groups
+        and maintenance.find_suspension(evidence.ledger.maintenance, name) is None
+        and dependencies.find_awaited(groups[name], evidence.ledger, groups, bool(entry.cause.monitor)) is not None
+    )
 
 
 def is_owner_down(entry: GroupEntry, evidence: Evidence) -> bool:

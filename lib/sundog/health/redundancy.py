@@ -1,6 +1,6 @@
 """Finds lost redundancy: all groups are available, but the cluster might not survive the next failure as configured."""
 
-from typing import Iterator, Mapping
+from typing import Any, Iterator, Mapping
 
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
@@ -27,6 +27,8 @@ _VOTE_REASONS = {
     REINITIALISED: "was re-initialised and is not admitted again yet",
     NOT_ADMITTED: "is not admitted as a voter yet",
 }
+#: These keep every group off a node.
+_HOST_PROBLEMS = ("host-unhealthy", "state-disk-full")
 _KINDS = {"disk": "quorum disk", "witness": "witness", "zookeeper": "ZooKeeper ensemble"}
 
 
@@ -39,6 +41,7 @@ def find_redundancy_problems(evidence: Evidence) -> Iterator[Problem]:
     yield from _link_problems(evidence, reports)
     yield from _fence_device_problems(reports)
     yield from _standby_problems(evidence, view)
+    yield from _unready_standby_problems(evidence, view, reports)
 
 
 def _vote_problems(evidence: Evidence, view: ClusterView, reports: Reports) -> Iterator[Problem]:
@@ -70,6 +73,19 @@ def _vote_problems(evidence: Evidence, view: ClusterView, reports: Reports) -> I
                 node,
                 f"{node} cannot reach {_describe_voter(evidence, name)}",
                 f"check the network or storage connection of {node}; see 'sundog log --local' on {node}",
+            )
+
+
+def find_ping_target_problems(node: str, arbiter: Mapping[str, Any]) -> Iterator[Problem]:
+    """Yield the silent targets of a tie-breaker that still votes on this node. `arbiter` is as in the status."""
+    for target, state in arbiter["targets"].items() if arbiter.get("reached") else ():
+        if not state["answers"]:
+            yield Problem(
+                "ping-target-lost",
+                target,
+                node,
+                f"ping target {target} does not answer {node}",
+                "check the target and the route to it, or replace it in cluster.yaml",
             )
 
 
@@ -173,6 +189,26 @@ def _standby_problems(evidence: Evidence, view: ClusterView) -> Iterator[Problem
             name,
             planned=_are_in_maintenance(evidence, standbys) or replica_problems.is_paused(evidence.ledger, name),
         )
+
+
+def _unready_standby_problems(evidence: Evidence, view: ClusterView, reports: Reports) -> Iterator[Problem]:
+    """Yield a problem for each standby whose preflight fails, unless another problem already says why."""
+    explained = {failure["node"] for failure in evidence.layout_failures}
+    explained.update(node for node, report in reports.items() for one in report.problems if one.code in _HOST_PROBLEMS)
+    for name, reasons in view.unready_standbys.items():
+        entry = evidence.ledger.groups.get(name, NEW_ENTRY)
+        if name in view.no_standby or entry.state != ONLINE or entry.strays:
+            continue
+        for node, reason in reasons.items():
+            if node != entry.owner and node not in explained and evidence.is_up(node):
+                yield Problem(
+                    "standby-not-ready",
+                    name,
+                    node,
+                    f"standby {node} is not ready for group {name}: {reason}",
+                    f"see 'sundog explain {name}'",
+                    name,
+                )
 
 
 def _are_in_maintenance(evidence: Evidence, nodes: list[str]) -> bool:

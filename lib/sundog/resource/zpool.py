@@ -250,15 +250,14 @@ def health_warning(host: Host, params: Params, health: str, others_hang: bool) -
         with contextlib.suppress(SundogError):
             percent = zfs.pool_usage_percent(host.run).get(params.pool, 0)
     level = next((level for level in FULL_WARNING_PERCENTS if percent >= level), 0)
+    warnings = []
+    if health == "DEGRADED":
+        warnings.append(f"pool {params.pool} is DEGRADED, not all its disks work: zpool status {params.pool}")
     if level:
-        return (
+        warnings.append(
             f"pool {params.pool} is {f'more than {level} % ' if percent < 100 else ''}full: free space, or add a disk"
         )
-    return (
-        f"pool {params.pool} is DEGRADED, not all its disks work: zpool status {params.pool}"
-        if health == "DEGRADED"
-        else ""
-    )
+    return "; ".join(warnings)
 
 
 def lost(host: Host, params: Params) -> str:

@@ -214,10 +214,16 @@ def group_rows(status: Mapping[str, Any], brief: bool = False) -> list[Row]:
         state = group["state"] if group.get("wanted") in (None, "online") or group["state"] != "offline" else "off"
         if is_unconfirmed(group) or is_only_remembered(status):
             state = "unknown"
+        elif state == "online" and not status.get("leader") and _has_only_stopped_resources(group):
+            state = "down"  # without a leader, the ledger cannot record that
         lasts = f"{'>' if group.get('earlier') else ''}{format_age(group.get('since_s'))}"
         resources = "?" if is_only_remembered(status) else summarise_resources(group, brief)
         rows.append((name, state, lasts, owner or "-", resources, format_reason(group) or "-"))
     return rows
+
+
+def _has_only_stopped_resources(group: Mapping[str, Any]) -> bool:
+    return set((group.get("resources") or {}).values()) == {"disabled"}
 
 
 def is_only_remembered(status: Mapping[str, Any]) -> bool:

@@ -52,6 +52,11 @@ class RecoveryChecker:
     def _steps(self, group: str) -> list[Steps]:
         return [resource.steps for resource in self._resources(group)] or [Steps()]
 
+    def _dependents(self, group: str) -> set[str]:
+        """Return the groups that require this one, directly or through others."""
+        direct = self.world.cluster.groups[group].rules.before if group in self.world.cluster.groups else ()
+        return set(direct).union(*map(self._dependents, direct))
+
     def unserved_resources(self, group: str) -> list[str]:
         """Describe each resource of an online group that does not run, or that a restart would make healthy."""
         return [
@@ -81,7 +86,7 @@ class RecoveryChecker:
         }
         if explained and name in self._moves:
             self._moves[name] = [move for move in self._moves[name] if move[1] not in explained]
-        for dependent in self.world.cluster.groups[name].rules.before if name in self.world.cluster.groups else ():
+        for dependent in self._dependents(name):
             self.allow_new_budget(dependent)
         if (
             old.state == ONLINE

@@ -115,6 +115,14 @@ def test_a_link_that_one_of_three_nodes_has_lost_is_blamed_on_that_node() -> Non
     assert health(world.run(SETTLES_S)) == ("degraded", {("link-lost", "link1", "n3")})
 
 
+def test_one_broken_standby_of_two_is_a_problem() -> None:
+    world = trio()
+    standby = max({"n1", "n2", "n3"} - {world.owner("web")})
+    world.machines[standby].unfit = {"web": "no such pool"}
+    world.machines[standby].handle_event(PreflightChecked({"web": "no such pool"}))
+    assert health(world.run(SETTLES_S)) == ("degraded", {("standby-not-ready", "web", standby)})
+
+
 def test_cut_between_followers_is_a_problem() -> None:
     world = trio()
     followers_are_cut_apart(world)

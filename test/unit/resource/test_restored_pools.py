@@ -2,7 +2,7 @@
 
 import pytest
 
-from sundog.kinds import Permit
+from sundog.kinds import FIRST_IMPORT, Permit
 from sundog.resource import zpool
 from sundog.resource.parts import first_import_after_restore
 from unit.resource.test_pool_identity import AWAY, NOTHING, OLD, OURS, POOL, import_listing
@@ -42,6 +42,13 @@ def test_the_first_import_is_by_guid_and_never_forced():
 def test_a_doubtful_pool_is_refused(listing):
     with pytest.raises(first_import_after_restore.PoolUnverified):
         imports(listing)
+
+
+def test_a_standby_advises_no_forced_import_once_the_group_is_active():
+    listed = zpool.zpool.list_importable(host(zpool_import=(0, UNEXPORTED, ""))[0].run)
+    assert first_import_after_restore.import_problems("tank", listed, {})
+    assert not first_import_after_restore.import_problems("tank", listed, {FIRST_IMPORT: ""})
+    assert first_import_after_restore.pending_pools() == {"tank": OURS}
 
 
 def test_a_pool_that_the_new_ledger_knows_is_like_any_other():

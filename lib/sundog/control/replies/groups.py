@@ -126,9 +126,28 @@ class CandidateNode(TypedDict):
     verdict: Annotated[str, "`chosen`, `fits`, or the reason against the node."]
 
 
+class LocalRestarts(TypedDict):
+    """The restarts of a failed resource on one node."""
+
+    node: Annotated[str, "The node."]
+    resource: Annotated[str, "The resource."]
+    count: Annotated[int, "The restarts within `recovery.restart_window`, by Sundog or the service manager."]
+
+
+class GroupSuspension(TypedDict):
+    """A suspension that applies to a group, or to a part of it."""
+
+    what: Annotated[str, "The cluster, the group, a resource or a monitor, for people."]
+    name: Annotated[str, "The resource or monitor; empty if the whole group is suspended."]
+    reason: Annotated[str, "The operator's reason."]
+    by: Annotated[str, "The operator."]
+
+
 class ExplanationExtras(TypedDict):
     """Fields that only the explanations of some groups have."""
 
+    restarts: NotRequired[Annotated[list[LocalRestarts], "Only after recent local restarts."]]
+    suspensions: NotRequired[Annotated[list[GroupSuspension], "Only while something is suspended or frozen."]]
     replica: NotRequired[Annotated[ReplicaInfo, "Only for a group with a `zfs-replica`: the state of its copies."]]
 
 

@@ -67,12 +67,14 @@ TEMPLATES: Mapping[str, str] = {
     codes.RESOURCE_FAILED: "{finding}",
     codes.ADOPTED: "found in this state when the coordinator started",
 }
+#: These replace the template if the cause names a node.
+_WITH_NODE: Mapping[str, str] = {codes.RESTART_REQUESTED: "an operator changes the configuration"}
 
 
 def render_cause(cause: Cause) -> str:
     """Render one cause. An unknown code, which a later version may send, is shown as it is, with its detail."""
     note = f": {cause.detail}" if cause.detail else ""
-    template = TEMPLATES.get(cause.code)
+    template = (_WITH_NODE.get(cause.code) if cause.node else None) or TEMPLATES.get(cause.code)
     if template is None:
         return f"{cause.code}{note}"
     finding = f"{cause.resource}: {render_check_result(cause)}" if cause.resource else render_check_result(cause)

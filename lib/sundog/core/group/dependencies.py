@@ -1,26 +1,101 @@
-"""Checks the groups that a group depends on (`after`).
+"""Checks the groups that a group depends on (`after`), directly or through others.
 
-A dependency that is down or unhealthy explains the group's failures.
+A dependency that does not serve explains the group's failures. So may one on which an operator works, because its own
+health checks need not notice that work. This weaker evidence explains only a failed monitor: a resource that fails its
+own check is recovered, or a long suspension of one group would leave all its dependents unprotected.
 """
 
-from typing import Optional
+from enum import IntEnum, auto
+from typing import Mapping, NamedTuple, Optional
 
 from sundog.config.model import Group
+from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, Ledger
 from sundog.core.placement.constraints import is_owner_lost
 
 
-def first_down(group: Group, ledger: Ledger) -> Optional[str]:
-    """Return the first dependency that is not online, or whose owner has left the cluster, or None."""
-    for name in group.rules.after:
-        entry = ledger.groups.get(name, NEW_ENTRY)
-        if entry.state != ONLINE or is_owner_lost(entry, ledger):
-            return name
+class DependencyState(IntEnum):
+    """Why a dependency may not serve, with the best explanation first."""
+
+    DOWN_FOR_MAINTENANCE = auto()
+    DOWN = auto()
+    INTERRUPTED = auto()  # see GroupEntry.is_interrupted
+    IN_MAINTENANCE = auto()  # suspended in whole or in part, or on probation, and not known to be down
+    UNHEALTHY = auto()
+
+
+class AwaitedGroup(NamedTuple):
+    """A dependency that holds back a group's recovery. `suspended` names its suspended part, if it has one."""
+
+    name: str
+    state: DependencyState
+    suspended: str = ""
+
+    @property
+    def allows_restarts(self) -> bool:
+        return self.state is DependencyState.UNHEALTHY
+
+    def describe(self) -> str:
+        if self.suspended:
+            return f"it waits for group {self.name}, because {self.suspended} is suspended"
+        if self.state is DependencyState.IN_MAINTENANCE:
+            return f"it waits for group {self.name}, whose new configuration is being verified"
+        if self.state is DependencyState.INTERRUPTED:
+            return f"it waits for group {self.name}, whose resources are stopping or starting"
+        return f"it depends on group {self.name}, which is not serving"
+
+
+def find_awaited(
+    group: Group, ledger: Ledger, groups: Mapping[str, Group], is_monitor_failure: bool
+) -> Optional[AwaitedGroup]:
+    """Return the dependency that best explains a failed health check of the group, or None."""
+    for awaited in _list_awaited(group, ledger, groups):
+        if is_monitor_failure or awaited.state is not DependencyState.IN_MAINTENANCE:
+            return awaited
     return None
 
 
-def first_failing(group: Group, ledger: Ledger) -> Optional[str]:
-    """Return the first dependency that is down, or else the first that is online but unhealthy, or None."""
-    return first_down(group, ledger) or next(
-        (name for name in group.rules.after if ledger.groups[name].is_unhealthy), None
-    )
+def first_down(group: Group, ledger: Ledger) -> Optional[str]:
+    """Return a direct dependency that is not online, or whose owner has left the cluster, or None."""
+    return next((one.name for one in _list_awaited(group, ledger, {}) if one.state is DependencyState.DOWN), None)
+
+
+def first_failing(group: Group, ledger: Ledger, groups: Mapping[str, Group] = {}) -> Optional[str]:
+    """Return a dependency that explains a failed start, or None. Without `groups`, only direct ones count.
+
+    An interruption does not count, because most starts follow that of a dependency whose first checks are still due.
+    """
+    uncertain = (DependencyState.INTERRUPTED, DependencyState.IN_MAINTENANCE)
+    return next((one.name for one in _list_awaited(group, ledger, groups) if one.state not in uncertain), None)
+
+
+def _list_awaited(group: Group, ledger: Ledger, groups: Mapping[str, Group]) -> list[AwaitedGroup]:
+    depths: dict[str, int] = {}
+    pending = list(group.rules.after)
+    while pending:
+        name = pending.pop(0)
+        if name not in depths:
+            depths[name] = groups[name].rules.depth if name in groups else 0
+            pending += groups[name].rules.after if name in groups else ()
+    found = filter(None, (_examine_dependency(name, ledger) for name in depths))
+    return sorted(found, key=lambda awaited: (awaited.state, depths[awaited.name]))
+
+
+def _examine_dependency(name: str, ledger: Ledger) -> Optional[AwaitedGroup]:
+    entry = ledger.groups.get(name, NEW_ENTRY)
+    if entry.state != ONLINE or is_owner_lost(entry, ledger):
+        return AwaitedGroup(name, DependencyState.DOWN)
+    suspended = min((f"{name}.{part}" for part in maintenance.suspended_parts(ledger.maintenance, name)), default="")
+    if maintenance.find_suspension(ledger.maintenance, name) is not None:
+        suspended = name
+    if suspended and (entry.is_interrupted or entry.is_unhealthy):
+        return AwaitedGroup(name, DependencyState.DOWN_FOR_MAINTENANCE, suspended)
+    if entry.is_unhealthy:
+        return AwaitedGroup(
+            name, DependencyState.DOWN_FOR_MAINTENANCE if entry.probation else DependencyState.UNHEALTHY
+        )
+    if entry.is_interrupted:
+        return AwaitedGroup(name, DependencyState.INTERRUPTED)
+    if suspended or entry.probation:
+        return AwaitedGroup(name, DependencyState.IN_MAINTENANCE, suspended)
+    return None

@@ -117,6 +117,7 @@ class GroupAgent:
         self._recovery = LocalRecovery(cluster.timing.timeout_s)
         # groups whose failures are explained by a host fault or by a failing dependency
         self._explained: set[str] = set()
+        self._interrupted: set[str] = set()
         self._devices = pool_device_records.DeviceObservations()
         self._held_stops: set[str] = set()  # groups whose graceful stop waits for a replica to catch up
 
@@ -130,9 +131,20 @@ class GroupAgent:
         self.active = any(other.state != "stopped" for other in self.local.values())
         unchanged = {report.group: report for report in self.reports if report.group != group}
         self.reports = tuple(
-            unchanged.get(name) or self._devices.attach(other.to_report(name))
-            for name, other in sorted(self.local.items())
+            unchanged.get(name) or self._build_report(name, other) for name, other in sorted(self.local.items())
         )
+
+    def _build_report(self, group: str, record: LocalGroup) -> GroupReport:
+        report = self._devices.attach(record.to_report(group))
+        return replace(report, is_interrupted=True) if group in self._interrupted else report
+
+    def set_interrupted(self, group: str, is_interrupted: bool) -> None:
+        (self._interrupted.add if is_interrupted else self._interrupted.discard)(group)
+        if group in self.local:
+            self._set_record(group, self.local[group])
+
+    def count_restarts(self, now: float) -> dict[str, dict[str, int]]:
+        return self._recovery.count_restarts(now, self._cluster.groups)
 
     def reports_to_send(self, ledger: Ledger) -> tuple[GroupReport, ...]:
         """Return the reports as they are sent: in the ledger's format, and without data that the ledger already has."""
@@ -376,7 +388,9 @@ class GroupAgent:
             return []
         configured = self._cluster.groups[group]
         host_faults = self._recovery.host_faults(group)
-        failing_dependency = dependencies.first_failing(configured, ledger)
+        failing_dependency = dependencies.find_awaited(
+            configured, ledger, self._cluster.groups, self._recovery.has_only_monitor_failures(group)
+        )
         self._track_external_fault(now, group, bool(host_faults or failing_dependency))
         may_restart = (
             may_start
@@ -384,8 +398,11 @@ class GroupAgent:
             and entry.is_assigned_to(self.name, self.boot_id)
             and find_suspension(ledger.maintenance, group) is None
             and not entry.probation
-            and dependencies.first_down(configured, ledger) is None
         )
+        if may_restart and failing_dependency is not None and not failing_dependency.allows_restarts:
+            may_restart = False
+            if ledger.format >= formats.THIRD:  # an earlier report has no cause, and would start a failover
+                self._recovery.report_failures(group)
         decision = self._recovery.decide(
             now, configured, may_restart, entry.is_unhealthy, suspended_parts(ledger.maintenance, group)
         )

@@ -95,9 +95,9 @@ def _decide_recovery(
             *state_change_causes.unhealthy_causes(entry.owner, finding, config_change_probation.REASON)
         )
     host_fault = report.cause == failure_causes.HOST_FAULT
-    needed = None if host_fault or action == RESET else dependencies.first_failing(group, draft.ledger)
-    if needed is not None:
-        reason = f"it depends on group {needed}, which is not serving"
+    awaited = dependencies.find_awaited(group, draft.ledger, view.cluster.groups, bool(finding.monitor))
+    if awaited is not None and not host_fault and action != RESET:
+        reason = awaited.describe()
         return entry.with_causes(*state_change_causes.unhealthy_causes(entry.owner, finding, reason))
     if report.cause == failure_causes.DEPENDENCY and action != RESET:
         return entry  # the owner has not learned yet that the other group is serving again

@@ -12,7 +12,7 @@ clock.
 """
 
 from dataclasses import replace
-from typing import Optional
+from typing import Mapping, Optional
 from zlib import crc32
 
 from sundog.config.model import Cluster, Group
@@ -58,10 +58,13 @@ def required_evidence_s(repairs: int) -> float:
     return _SECOND_REPAIR_S * _GROWTH ** (repairs - 1) if repairs else 0.0
 
 
-def find_evidence(failure: Failure, recheck: Optional[Recheck], group: Group, ledger: Ledger) -> Optional[str]:
+def find_evidence(
+    failure: Failure, recheck: Optional[Recheck], group: Group, ledger: Ledger, groups: Mapping[str, Group] = {}
+) -> Optional[str]:
     """Return the evidence that the cause of the failure is gone, as text for the journal, or None if there is none."""
     if failure.cause == failure_causes.DEPENDENCY:
-        return None if dependencies.first_failing(group, ledger) else "the groups that it depends on are serving again"
+        failing = dependencies.first_failing(group, ledger, groups)
+        return None if failing else "the groups that it depends on are serving again"
     if recheck is None or not recheck.passed:
         return None
     if failure.cause in (failure_causes.HOST_FAULT, failure_causes.PREFLIGHT):
@@ -90,7 +93,9 @@ def definition_checksum(cluster: Cluster, group: Group, resource: str) -> int:
 
 def _update_failure(view: LeaderView, draft: PlanDraft, chosen: Ledger, group: Group, old: Failure) -> None:
     recheck = _recheck_since_failure(view, draft.ledger, group.name, old)
-    failure = _with_cause(old, recheck, group, draft.ledger, _has_booted(old.node, chosen, draft.ledger))
+    failure = _with_cause(
+        old, recheck, group, draft.ledger, view.cluster.groups, _has_booted(old.node, chosen, draft.ledger)
+    )
     if view.cluster.digest == draft.ledger.config_digest and failure.config_version != draft.ledger.config_version:
         present = definition_checksum(view.cluster, group, failure.resource)
         if failure.config_version and present != failure.definition:
@@ -104,7 +109,7 @@ def _update_failure(view: LeaderView, draft: PlanDraft, chosen: Ledger, group: G
     if failure.cause == failure_causes.PREFLIGHT != old.cause:
         # Preflight detects this fault, so a failover to a node that passes preflight is worthwhile.
         view.failover_backoff.forget((failover.backoff_key(group.name, host_fault=True),))
-    proof = find_evidence(failure, recheck, group, draft.ledger)
+    proof = find_evidence(failure, recheck, group, draft.ledger, view.cluster.groups)
     repairs = entry.repairs.get(failure.node, 0)
     if proof and view.evidence.age_s(view.now, (group.name, failure.node, failure.epoch)) >= required_evidence_s(
         repairs
@@ -128,7 +133,14 @@ def _has_booted(node: str, before: Ledger, after: Ledger) -> bool:
     return new is not None and (old is None or old.boot_id != new.boot_id)
 
 
-def _with_cause(failure: Failure, recheck: Optional[Recheck], group: Group, ledger: Ledger, booted: bool) -> Failure:
+def _with_cause(
+    failure: Failure,
+    recheck: Optional[Recheck],
+    group: Group,
+    ledger: Ledger,
+    groups: Mapping[str, Group],
+    booted: bool,
+) -> Failure:
     """Return the failure with its cause.
 
     Only the first check after a failure can explain it, since later faults did not cause it.
@@ -138,7 +150,7 @@ def _with_cause(failure: Failure, recheck: Optional[Recheck], group: Group, ledg
     if (
         failure.cause == failure_causes.UNCHECKED
         and not failure.was_online
-        and dependencies.first_failing(group, ledger)
+        and dependencies.first_failing(group, ledger, groups)
     ):
         return replace(failure, cause=failure_causes.DEPENDENCY)
     if recheck is None or failure.cause not in (failure_causes.UNCHECKED, failure_causes.HOST_FAULT):

@@ -13,7 +13,7 @@ from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.group import exclusive_resources
 from sundog.core.lead import forgotten_copies
-from sundog.core.ledger import formats
+from sundog.core.ledger import formats, state_change_causes
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger
 from sundog.core.ledger.maintenance import find_drain, find_suspension
 from sundog.core.messages import request_codec
@@ -419,6 +419,8 @@ def _clear_failures(
     new = failure_records.clear_failures(entry, request.node)
     if entry.state == STOP_FAILED:
         new = replace(new, state=STOPPING, graceful=False).with_causes(Cause(codes.STOP_RETRIED))
+    elif entry.state in (STARTING, ONLINE) and state_change_causes.is_cause_cleared(new, entry.owner or ""):
+        new = new.with_causes(Cause(codes.NODE_AVAILABLE, entry.owner or ""))
     return RequestOutcome(
         _with_entry(ledger, request.group, entry, new), True, f"failures of group {request.group} are cleared"
     )

@@ -160,6 +160,8 @@ class GroupEntry:
     stored_causes: tuple[Cause, ...] = field(default=(), metadata=formats.IN_THIRD)  # read them as `causes`
     replica: Optional[ReplicaRecord] = field(default=None, metadata=formats.IN_THIRD)  # where replicated data is
     removed_replica: Optional[RemovedReplica] = field(default=None, metadata=formats.IN_FOURTH)
+    # While online, if other groups depend on it: a resource is stopped, or has started and is not verified yet.
+    is_interrupted: bool = field(default=False, metadata=formats.IN_FOURTH)
 
     @property
     def causes(self) -> Causes:

@@ -55,13 +55,19 @@ def start_causes(entry: GroupEntry, node: str) -> Causes:
     code = entry.cause.code
     if code in codes.NEVER_STARTED:
         return (Cause(codes.FIRST_START),)
-    if code in codes.WITHOUT_NODE:
+    if code in codes.WITHOUT_NODE or code == codes.STOPPED_LATE or is_cause_cleared(entry, node):
         return (Cause(codes.NODE_AVAILABLE, node),)
     if code in _REQUESTS:
         return (Cause(codes.NODE_REQUESTED, node) if entry.target == node else Cause(codes.ONLINE_REQUESTED),)
     if code == codes.MOVE_REQUESTED:
         return (Cause(codes.NODE_REQUESTED, node) if node == entry.owner else Cause(codes.MOVED, entry.owner or ""),)
     return entry.causes
+
+
+def is_cause_cleared(entry: GroupEntry, node: str) -> bool:
+    """Return whether the group's cause is a failure on this node that is no longer recorded."""
+    has_failed_there = entry.cause.code in (codes.FAILED, codes.FAILOVER) and entry.cause.node == node
+    return has_failed_there and all(failure.node != node for failure in entry.failures)
 
 
 def render_unplaced(cause: Cause) -> str:

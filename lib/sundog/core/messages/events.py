@@ -65,6 +65,14 @@ class Activated:
 
 
 @dataclass(frozen=True)
+class InterruptionChanged:
+    """An interruption of a group on this node has begun or ended (`GroupEntry.is_interrupted`)."""
+
+    group: str
+    is_interrupted: bool
+
+
+@dataclass(frozen=True)
 class Restarted:
     """A Restart has finished."""
 
@@ -291,6 +299,7 @@ Event = Union[
     DiskReplied,
     Activated,
     Restarted,
+    InterruptionChanged,
     IdentitiesFound,
     Deactivated,
     Adopted,

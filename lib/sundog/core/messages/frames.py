@@ -76,6 +76,7 @@ class GroupReport:
     stored_finding: Optional[Cause] = field(default=None, metadata=formats.IN_THIRD)  # read it as `finding`
     cause: str = field(default="", metadata=formats.IN_THIRD)  # failure_causes.HOST_FAULT or DEPENDENCY, or empty
     devices: Mapping[str, PoolDevices] = field(default_factory=dict, metadata=formats.IN_THIRD)  # as in GroupEntry
+    is_interrupted: bool = field(default=False, metadata=formats.IN_FOURTH)  # as in GroupEntry
 
     @property
     def finding(self) -> Cause:

@@ -36,7 +36,8 @@ def propagate_stops(groups: Mapping[str, Group], before: Ledger, ledger: Ledger)
                 cause = entry.cause if entry.cause.code in codes.PLANNED else Cause(codes.FOLLOWS_PARTNER, group=name)
                 new = state_transitions.begin_stop(old, cause, entry.target, entry.graceful)
             elif other in rules.before and entry.restarter:
-                new = pending_restart_marks.begin_restart(old, pending_restart_marks.LEADER)
+                applied_on = entry.cause.node if entry.cause.code == codes.RESTART_REQUESTED else ""
+                new = pending_restart_marks.begin_restart(old, pending_restart_marks.LEADER, applied_on)
             elif other in rules.before and (entry.wanted != ONLINE or entry.cause.code == codes.DEPENDENCY_OFFLINE):
                 new = state_transitions.begin_stop(
                     old, Cause(codes.DEPENDENCY_OFFLINE, group=name), None, entry.graceful

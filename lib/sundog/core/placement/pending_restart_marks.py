@@ -17,10 +17,14 @@ from sundog.core.placement import state_transitions
 LEADER = "/"
 
 
-def begin_restart(entry: GroupEntry, restarter: str) -> GroupEntry:
-    """Begin a graceful stop of the group, and record which node will start it again."""
+def begin_restart(entry: GroupEntry, restarter: str, applied_on: str = "") -> GroupEntry:
+    """Begin a graceful stop of the group, and record which node will start it again.
+
+    `applied_on` is the node that applies a configuration, for a group that only follows the restart of another.
+    """
+    cause = Cause(codes.RESTART_REQUESTED, applied_on if restarter == LEADER else restarter)
     return replace(
-        state_transitions.begin_stop(entry, Cause(codes.RESTART_REQUESTED), None, True),
+        state_transitions.begin_stop(entry, cause, None, True),
         wanted=OFFLINE,
         restarter=restarter,
     )

@@ -106,6 +106,8 @@ def apply_report(entry: GroupEntry, report: GroupReport, current: bool, resets: 
     if entry.state in (STARTING, ONLINE) and report.state == "online":
         new = new_identities(entry, report.identities)
         entry = replace(entry, identities={**entry.identities, **new}) if new else entry
+        if entry.is_interrupted != report.is_interrupted:
+            entry = replace(entry, is_interrupted=report.is_interrupted)
     if entry.state == STARTING and report.state == "online":
         return replace(entry, state=ONLINE, force=False)
     if entry.state in (STARTING, ONLINE) and report.state in ("failed", "stop-failed"):

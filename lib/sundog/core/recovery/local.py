@@ -11,7 +11,7 @@ docs/developer/architecture.md, Recovery.
 
 from collections import defaultdict
 from dataclasses import replace
-from typing import AbstractSet, Callable, NamedTuple, Optional
+from typing import AbstractSet, Callable, Mapping, NamedTuple, Optional
 
 from sundog.config.model import Group, Resource
 from sundog.core.cause.codes import NO_CAUSE, RESOURCE_FAILED, Cause
@@ -149,6 +149,23 @@ class LocalRecovery:
     def host_faults(self, group: str) -> list[str]:
         """Return the resources whose health check reports a fault of this host, which a restart cannot fix."""
         return [name for name, failure in self._failures.get(group, {}).items() if failure.result.action != RESTART]
+
+    def has_only_monitor_failures(self, group: str) -> bool:
+        return all(failure.monitor for failure in self._failures.get(group, {}).values())
+
+    def report_failures(self, group: str) -> None:
+        """Report the failures although restarts are left, so that the ledger says what the group waits for."""
+        failures = self._failures.get(group, {})
+        for name, failure in failures.items():
+            failures[name] = replace(failure, is_reported=True, grace_until=None)
+
+    def count_restarts(self, now: float, groups: Mapping[str, Group]) -> dict[str, dict[str, int]]:
+        """Return, by group and resource, the number of restarts that still count against the limit."""
+        counts: dict[str, dict[str, int]] = {}
+        for (name, resource), budget in self._budgets.items():
+            if name in groups and (count := budget.count_restarts(now)):
+                counts.setdefault(name, {})[resource] = count
+        return counts
 
     def reset_after_external_fault(self, now: float, group: Group) -> None:
         """Forget the group's restarts because a fault outside the group has ended, and give its health checks time to

@@ -12,6 +12,8 @@ class RestartBudget:
 
     def __init__(self) -> None:
         self._restarted_at: list[float] = []
+        self._made_at: list[float] = []  # without those that `exhaust` adds
+        self._window_s = 0.0  # as last given
 
     def has_restart(self, now: float, steps: Steps) -> bool:
         """Return whether another restart is allowed now."""
@@ -19,6 +21,11 @@ class RestartBudget:
 
     def record_restart(self, now: float) -> None:
         self._restarted_at.append(now)
+        self._made_at = [*(at for at in self._made_at if now < at + self._window_s), now]
+
+    def count_restarts(self, now: float) -> int:
+        """Return the number of restarts that were made within the window."""
+        return sum(now < at + self._window_s for at in self._made_at)
 
     def take_restart(self, now: float, steps: Steps) -> bool:
         """Record a restart if one is allowed, and return whether it was."""
@@ -34,5 +41,6 @@ class RestartBudget:
 
     def _count_remaining(self, now: float, steps: Steps) -> int:
         """Forget the restarts that have left the window, and return how many more are allowed."""
+        self._window_s = steps.restart_window_s
         self._restarted_at = [at for at in self._restarted_at if now < at + steps.restart_window_s]
         return max(0, steps.restarts - len(self._restarted_at))

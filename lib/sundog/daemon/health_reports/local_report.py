@@ -31,6 +31,7 @@ from sundog.errors import SundogError
 from sundog.health import core_evidence, health_check_problems, replica_problems
 from sundog.health.evidence import FenceTest, NodeReport
 from sundog.health.problem import Problem, sort_worst_first
+from sundog.health.redundancy import find_ping_target_problems
 from sundog.solaris.virtual_machine import detect_virtual_machine
 from sundog.system.run import run
 from sundog.text import clean
@@ -97,6 +98,7 @@ class LocalReportBuilder:
             *self._host_problems(),
             *self._daemon_problems(),
             *self._alert_problems(),
+            *find_ping_target_problems(self._name, daemon.pinger.state()),
             *daemon.data_errors.problems(),
             *daemon.drills.problems(),
             *replica_problems.find_node_problems(self._name, daemon.replica_statuses().values(), daemon.node.ledger),
@@ -164,6 +166,10 @@ class LocalReportBuilder:
             not_online = {resource: state for resource, state in states.items() if state != "online"}
             if not_online:
                 resources[name] = not_online
+            if entry.boot_id != daemon.boot.boot_id:
+                message = f"group {name} is down on {self._name}, which has rebooted"
+                yield Problem("group-down", name, self._name, message, f"see 'sundog explain {name}'", name)
+                continue
             outage = daemon.service_evidence.describe_failure(name)
             if track.phase != ACTIVE:
                 yield self._interruption_problem(name, bool(outage))

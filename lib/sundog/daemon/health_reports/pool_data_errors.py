@@ -1,4 +1,4 @@
-"""Monitors this host's shared pools and pools of replicas for permanent data errors.
+"""Monitors this host's shared pools and pools of replicas for permanent data errors, and a standby's for lost disks.
 
 The errors are only reported. A failover would take a shared pool's damage along, and most of its data is still served.
 The preflight of a replica keeps its group off a damaged standby.
@@ -15,7 +15,7 @@ from sundog.errors import SundogError
 from sundog.health.problem import Problem
 from sundog.replication.damage import is_damage_accepted, is_damaged_standby, rebuild_command
 from sundog.solaris.storage.data_errors import list_errors
-from sundog.solaris.storage.pool_status import read_unhealthy_pools
+from sundog.solaris.storage.pool_status import PoolStatus, read_unhealthy_pools
 from sundog.solaris.storage.zpool import QUERY_TIMEOUT_S
 from sundog.system.run import Run
 
@@ -32,6 +32,7 @@ class DataErrorMonitor:
         self._cluster = cluster
         self._active = active
         self._damaged: dict[str, DamagedStandbys] = {}
+        self._degraded: set[str] = set()
 
     async def watch(self, run: Optional[Run]) -> None:
         """Run one command at a time for all pools. If it fails or hangs, the last result stays.
@@ -44,8 +45,8 @@ class DataErrorMonitor:
                 self._damaged = {}
                 continue
             with contextlib.suppress(SundogError, OSError, MemoryError):
-                find = partial(find_damage, run, self._local_replicas())
-                self._damaged = await in_thread(asyncio.get_running_loop(), find)
+                find = partial(_examine_pools, run, self._local_replicas())
+                self._damaged, self._degraded = await in_thread(asyncio.get_running_loop(), find)
 
     def _groups_by_pool(self) -> dict[str, str]:
         active = self._active()
@@ -68,17 +69,39 @@ class DataErrorMonitor:
         )
 
     def problems(self) -> Iterator[Problem]:
-        groups = self._groups_by_pool() if self._damaged else {}
+        groups = self._groups_by_pool() if self._damaged or self._degraded else {}
         for pool, group in groups.items():
             if pool in self._damaged:
                 yield describe_damage(self._node, pool, group, self._damaged[pool])
+            if pool in self._degraded and group not in self._active():  # an owner's health check reports it
+                yield Problem(
+                    "standby-pool-degraded",
+                    pool,
+                    self._node,
+                    f"pool {pool} on standby {self._node} has a disk that does not work",
+                    f"reconnect or replace the device; see 'zpool status {pool}'",
+                    group,
+                )
 
 
 def find_damage(run: Run, replicas: Mapping[str, str]) -> dict[str, DamagedStandbys]:
     """Return each pool with data errors. `replicas` has the dataset of each group. Raises CommandFailed."""
+    return _examine_pools(run, replicas)[0]
+
+
+def _examine_pools(run: Run, replicas: Mapping[str, str]) -> tuple[dict[str, DamagedStandbys], set[str]]:
+    """Return the result of `find_damage`, and the pools with a disk that does not work."""
+    pools = read_unhealthy_pools(run, QUERY_TIMEOUT_S)
+    degraded = {pool for pool, status in pools.items() if any(row.state != "ONLINE" for row in status.devices)}
+    return _select_damaged(run, pools, replicas), degraded
+
+
+def _select_damaged(
+    run: Run, pools: Mapping[str, PoolStatus], replicas: Mapping[str, str]
+) -> dict[str, DamagedStandbys]:
     return {
         pool: _find_standbys(run, pool, {group: top for group, top in replicas.items() if top.startswith(f"{pool}/")})
-        for pool, status in read_unhealthy_pools(run, QUERY_TIMEOUT_S).items()
+        for pool, status in pools.items()
         if status.has_data_errors
     }
 

@@ -278,7 +278,7 @@ def format_utc(seconds: int) -> str:
     return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(seconds))
 
 
-async def explain_group(daemon: StatusContext, group: str) -> GroupExplanation:
+async def explain_group(daemon: StatusContext, group: str, reports: Mapping[str, NodeReport] = {}) -> GroupExplanation:
     """Explain the placement of a group for each node, as the leader sees it. Raises UnknownGroup.
 
     Only the leader knows which nodes are alive and ready. Without a leader, this node's copy of the ledger is used.
@@ -296,6 +296,11 @@ async def explain_group(daemon: StatusContext, group: str) -> GroupExplanation:
     candidates = with_current_owner((Candidate(*pair) for pair in verdicts.items()), entry)
     replica = daemon.replica_statuses().get(group)
     extras: ExplanationExtras = {} if replica is None else {"replica": replica}
+    for node, report in sorted(reports.items()):
+        for resource, count in sorted(report.restarts.get(group, {}).items()):
+            extras.setdefault("restarts", []).append({"node": node, "resource": resource, "count": count})
+    if suspensions := maintenance.list_suspensions(daemon.node.ledger, group):
+        extras["suspensions"] = suspensions
     return {
         "group": group,
         "owner": entry.owner,

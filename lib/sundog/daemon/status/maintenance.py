@@ -3,6 +3,7 @@
 from typing import cast
 
 from sundog.config.model import Timing
+from sundog.control.replies.groups import GroupSuspension
 from sundog.control.replies.status import ActiveTimeouts, MaintenanceEntry, MaintenanceScope, NodeSoftware
 from sundog.core.ledger import maintenance as ledger_maintenance
 from sundog.core.ledger.ledger import OFFLINE, Ledger
@@ -34,6 +35,15 @@ def maintenance_rows(ledger: Ledger) -> list[MaintenanceEntry]:
         if node and (left := sum(one.owner == node and one.state != OFFLINE for one in ledger.groups.values())):
             row["groups_left"] = left
     return rows
+
+
+def list_suspensions(ledger: Ledger, group: str) -> list[GroupSuspension]:
+    """Return the suspensions of the cluster, the group, and its resources and monitors."""
+    return [
+        {"what": row["what"], "name": row["scope"]["name"], "reason": row["reason"], "by": row["by"]}
+        for row in maintenance_rows(ledger)
+        if row["scope"]["group"] == group or not any(row["scope"].values())
+    ]
 
 
 def multiplier_rows(ledger: Ledger) -> list[MaintenanceEntry]:

@@ -99,6 +99,13 @@ def explain_no_leader(daemon: QuorumContext) -> str:
     )
 
 
+def explain_election(daemon: QuorumContext) -> str:
+    """Explain why there is no leader although no voting node is silent."""
+    if daemon.node.ledger.written_off:
+        return "quorum was forced, and the surviving nodes have not elected a leader yet"
+    return "no voting node is silent, but no election has won a majority; see 'sundog quorum status'"
+
+
 def _is_heard(daemon: QuorumContext, node: str) -> bool:
     """Return whether `node` is this node, or has sent it a heartbeat within the timeout."""
     since = daemon.loop.time() - daemon.cluster.timing.timeout_s

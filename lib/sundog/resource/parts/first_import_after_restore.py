@@ -11,7 +11,7 @@ from typing import Iterable, Mapping, Sequence
 
 from sundog.directories import make_directory
 from sundog.errors import ConfigProblem
-from sundog.kinds import Permit, Problem, accept
+from sundog.kinds import FIRST_IMPORT, Permit, Problem, accept
 from sundog.solaris.host import Host
 from sundog.solaris.storage import zpool
 
@@ -84,7 +84,7 @@ def checked_permit(host: Host, pool: str, permit: Permit) -> Permit:
 def import_problems(pool: str, listed: Sequence[zpool.ImportablePool], known: Mapping[str, str]) -> list[Problem]:
     """Return the reasons why a pending pool must not be imported, given the listing of `zpool import`."""
     named = [entry for entry in listed if entry.name == pool]
-    if not named or not is_pending(pool, known):
+    if not named or FIRST_IMPORT in known or not is_pending(pool, known):
         return []
     candidate = named[0]
     guid = pending_pools().get(pool, "")

@@ -9,6 +9,18 @@ from virtual.process import run_in_virtual_time
 
 DAMAGED = "  pool: {}\n state: ONLINE\nconfig:\n\nerrors: 2 data errors, use '-v' for a list\n\n"
 DEGRADED = "  pool: tank\n state: DEGRADED\nconfig:\n\nerrors: No known data errors\n"
+HALF_MIRROR = """  pool: local
+ state: DEGRADED
+config:
+
+\tNAME        STATE     READ WRITE CKSUM
+\tlocal       DEGRADED     0     0     0
+\t  mirror-0  DEGRADED     0     0     0
+\t    c0t1d0  ONLINE       0     0     0
+\t    c0t2d0  REMOVED      0     0     0
+
+errors: No known data errors
+"""
 GROUPS = {
     "db": SimpleNamespace(name="db", nodes=("n1",), pools=("tank",), replica=None),
     "web": SimpleNamespace(name="web", nodes=("n1",), pools=(), replica=SimpleNamespace(dataset="local/web")),
@@ -32,6 +44,8 @@ def test_errors_of_shared_pools_and_standby_copies_last_until_a_reading_shows_no
         assert await reported_after(0, DEGRADED, "") == {}
         active.clear()
         assert await reported_after(0, damaged, "") == {"local": "web"}
+        assert await reported_after(0, HALF_MIRROR, "") == {"local": "web"}
+        assert [problem.code for problem in monitor.problems()] == ["standby-pool-degraded"]
 
     run_in_virtual_time(scene())
 

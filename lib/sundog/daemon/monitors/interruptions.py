@@ -1,0 +1,67 @@
+"""Tells the core when a group that others depend on is interrupted, although the ledger shows it as online.
+
+An interruption begins when a resource stops or starts, whoever has asked for that. It ends when the health checks pass
+or their startup time is over, because a server may answer long after its start command has returned. Under a
+suspension or probation nothing else reports a failed check, so that is an interruption too. The dependents wait
+meanwhile (core/group/dependencies.py).
+"""
+
+from sundog.config.model import Group
+from sundog.core.ledger import maintenance
+from sundog.core.ledger.ledger import NEW_ENTRY
+from sundog.core.messages.events import InterruptionChanged
+from sundog.core.recovery import failure_records
+from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.groups.state_machine import ACTIVE, IDLE, GroupStateMachine
+from sundog.daemon.monitors.monitord_bridge import HealthTracker
+
+#: A dependent's check that began during the interruption may fail just after it.
+_MINIMUM_S = 2.0
+
+
+class InterruptionReporter:
+    def __init__(self, daemon: Coordinator, health: HealthTracker) -> None:
+        self._daemon = daemon
+        self._health = health
+        self._stopped_at: dict[str, float] = {}  # by interrupted group: when it was last known not to serve
+
+    def observe(self, track: GroupStateMachine) -> None:
+        """Report a change. Called after each order, method outcome and poll."""
+        group = track.group
+        now = self._daemon.loop.time()
+        was_interrupted = group.name in self._stopped_at
+        if not group.rules.before or track.phase == IDLE:
+            self._stopped_at.pop(group.name, None)
+        elif _has_stopped_resource(track) or (self._is_in_maintenance(group) and "bad" in self._check_states(group)):
+            self._stopped_at[group.name] = now
+        elif was_interrupted and self._is_start_over(group, now - self._stopped_at[group.name]):
+            del self._stopped_at[group.name]
+        if was_interrupted != (group.name in self._stopped_at):
+            self._daemon.loop.call_soon(self._daemon.submit, InterruptionChanged(group.name, not was_interrupted))
+
+    def _is_in_maintenance(self, group: Group) -> bool:
+        ledger = self._daemon.node.ledger
+        suspended = maintenance.suspended_parts(ledger.maintenance, group.name)
+        return (
+            maintenance.find_suspension(ledger.maintenance, group.name) is not None
+            or any(resource.name in suspended for resource in group.resources)
+            or bool(ledger.groups.get(group.name, NEW_ENTRY).probation)
+        )
+
+    def _check_states(self, group: Group) -> set[str]:
+        rows = {**self._health.resource_rows(group), **self._health.monitor_rows(group)}
+        return {row["state"] for row in rows.values() if row.get("acts", True)}
+
+    def _is_start_over(self, group: Group, running_s: float) -> bool:
+        if running_s < _MINIMUM_S:
+            return False
+        return self._check_states(group) <= {"good", "off"} or all(
+            running_s > failure_records.verification_period_s(group, resource) for resource in group.resources
+        )
+
+
+def _has_stopped_resource(track: GroupStateMachine) -> bool:
+    if track.phase != ACTIVE or track.starts.withheld or track.starts.services_in_transition:
+        return True
+    states = track.resource_states()
+    return any(states[name] != "online" and not track.is_being_added(name) for name in states)
