@@ -38,7 +38,8 @@ export function incidentTable(cluster, oldestFirst) {
       { name: "headline", label: t("Incident"), cell: headline },
       { name: "state", label: t("State"), cell: stateOf, sort: stateLabel },
       { name: "began", label: t("Start time"), cell: began, sort: (item) => seconds(item.began) },
-      { name: "downtime", label: t("Downtime"), cell: (item) => formatDowntime(downtime(item), item.groups), sort: downtime },
+      { name: "downtime", label: t("Downtime"), cell: (item) => formatDowntime(downtime(item), item.groups),
+        sort: downtime },
       { name: "cause", label: t("Cause"), cell: (item) => translate(item.cause) },
     ],
   });
