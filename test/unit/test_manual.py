@@ -88,8 +88,8 @@ def test_the_readme_gives_the_measured_failover_time():
     assert [(median, least, most, cuts) for median, cuts, least, most in headline] == measured
 
 
-def test_the_readme_and_the_manual_agree_on_what_has_run_where():
-    table = re.compile(r"## What has run where\n\n((?:\|.*\n)+)")
+def test_the_readme_and_the_manual_agree_on_the_tested_systems():
+    table = re.compile(r"## Tested systems\n\n((?:\|.*\n)+)")
     readme, manual = (table.findall(prose(TOP / name)) for name in ("README.md", "docs/install.md"))
     assert readme and readme == manual
 
