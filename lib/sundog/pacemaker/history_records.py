@@ -78,7 +78,8 @@ class HistoryDeriver:
             yield make_entry("NODE-REMOVED", "notice", f"{name} is removed from the cluster", "", name)
         for name, node in nodes.items():
             before = self._previous.report.nodes.get(name) if self._previous else None
-            if node.is_up and self._lost.pop(name, None):
+            if node.is_up and name in self._lost:
+                del self._lost[name]
                 yield make_entry("JOINED", "notice", f"{name} has joined the cluster", "", name)
             elif not node.is_up and before is not None and before.is_up and node.kind != "guest":
                 flags = node.flags | before.flags

@@ -8,6 +8,8 @@ from playwright.sync_api import expect
 
 from lab.console.fake_coordinator import fake_coordinator_at, healthy_status
 from lab.console.window import DESKTOP, PHONE
+from sundog.incident.model import GroupOutcome, Incident
+from sundog.incident.render import as_json
 from unit.console.console_server import serve
 from unit.console.pacemaker_site import cleanup_by_controller, legacy_cluster, pacemaker_down, without_quorum
 
@@ -16,6 +18,37 @@ VIEWS += ("incidents", "availability")
 GREYED_VIEWS = ("monitors", "what-if", "configuration", "add-group")
 SUNDOG_NOTIONS = re.compile(r"lease|ledger|leader|Votes|Heartbeat|Fence devices|SMF|svcs|replica")
 LINUX_STATUS = {**healthy_status("web1", ["web1"], ["shop"]), "mode": "single", "platform": "linux"}
+TIME = "2026-01-05T12:00:00.000Z"
+LOG = {
+    "node": "web1",
+    "resource": "data",
+    "method": "output",
+    "logged": "",
+    "result": "",
+    "file": "log",
+    "lines": ["<b>no disk</b>"],
+}
+OUTCOME = GroupOutcome("shop", "serves", "web1", "web1", TIME, 4.0, "", "", "its own cause", output=(LOG,))
+LOSS = OUTCOME._replace(lost_writes=({"node": "web1", "max_s": 40},))
+VERSION = LINUX_STATUS["config_version"]
+FAILURE_ANSWERS = {
+    "incidents": {
+        "incidents": [as_json(Incident("7", TIME, TIME, TIME, False, "", (LOSS,), (), "", False, False, ()))]
+    },
+    "timeline": {"moves": []},
+    "diff": {"diff": {"version": VERSION, "text": "", "groups": [], "hosts": {}, "lines": []}},
+    "apply": {
+        "version": VERSION,
+        "failed": {"shop": "failed"},
+        "rolled_back": {"failed": {}},
+        "output": {"shop": [LOG]},
+    },
+}
+OPEN_APPLY_DIALOG = """async (version) => {
+  const { change } = await import(new URL("actions/configuration.js", document.querySelector("[type=module]").src));
+  const action = { title: "Change", confirm: "Apply", warnings: [], command: () => ["apply"] };
+  change({ name: "web1" }, "apply", { source: "cluster: web1" }, version, action);
+}"""
 
 
 @pytest.fixture(scope="module")
@@ -32,6 +65,7 @@ def console(agent, tmp_path_factory):
         server = stack.enter_context(fake_coordinator_at(folder / "web1", LINUX_STATUS))
         unit = {"resources": {"data": "online"}, "ill": {}, "explanation": "Active: active (running)"}
         server.answers["instances"] = {"instances": {"web1": unit}, "missing": {}}
+        server.answers.update(FAILURE_ANSWERS)
         clusters = {"db": [folder / "db"], "web1": [folder / "web1"], "legacy": [agent.control.path]}
         yield stack.enter_context(serve(clusters, folder))
 
@@ -83,6 +117,16 @@ def test_every_view_works_or_gives_its_reason(window):
     tab = window.main.get_by_role("link", name="Configuration")
     expect(tab).to_have_accessible_description(re.compile("Not available: Pacemaker"))
     assert window.findings() == []
+
+
+def test_an_incident_and_a_failed_change_show_the_output_as_text(window):
+    window.go("cluster/web1/incidents/7")
+    for text in ("its own cause", "up to 40 s of writes", "last output of data on web1", "<b>no disk</b>"):
+        expect(window.main).to_contain_text(text)
+    assert window.findings() == []
+    window.page.evaluate(OPEN_APPLY_DIALOG, VERSION)
+    window.button("Apply", window.dialog).click()
+    expect(window.dialog).to_contain_text("<b>no disk</b>")
 
 
 def test_a_clone_is_on_all_its_nodes_and_cannot_move(window):

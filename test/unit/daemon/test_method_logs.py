@@ -7,7 +7,7 @@ from sundog.config.model import Group, Resource
 from sundog.daemon.operations import method_logs
 from sundog.daemon.status.resource_settings import public_settings
 from sundog.resource import exec as exec_type
-from sundog.resource import ocf
+from sundog.resource import ocf, service
 from sundog.service_managers.smf import SmfServiceManager
 from sundog.solaris import smf_log
 from sundog.solaris.host import Host
@@ -119,3 +119,13 @@ def test_a_password_in_a_japanese_encoding_is_removed(lines_of, tmp_path):
     (tmp_path / "db").write_bytes("ひみつのことば1\n".encode("euc_jp"))
     (tmp_path / "db").chmod(0o600)
     assert lines_of(run("start", "ひみつのことば1 が違います\n", 1).encode("euc_jp")) == [["(removed) が違います"]]
+
+
+def test_a_failed_check_of_a_service_has_the_services_own_output_since_its_last_start(tmp_path, monkeypatch):
+    monkeypatch.setattr(smf_log, "DIRECTORY", str(tmp_path))
+    monkeypatch.setattr(method_logs, "DIRECTORY", str(tmp_path))
+    (tmp_path / "site-shop:default.log").write_text(run("start", "old\n", 1) + run("start", "up\n", 0) + "disk full\n")
+    group = Group("web", ("n1",), (Resource("app", "service", (), service.Params("svc:/site/shop:default")),))
+    manager = SmfServiceManager(Host().run)
+    assert method_logs.read_logs(manager, group, "n1") == []
+    assert [log["lines"] for log in method_logs.read_logs(manager, group, "n1", "app")] == [["up", "disk full"]]

@@ -15,6 +15,7 @@ from sundog.language import translate_line
 from sundog.platforms.service_manager import FailedRun, UnitLog
 from sundog.support import bundle
 from unit.incident.history_cluster import Cluster
+from unit.scenarios.test_apply_rollback import CHANGED, SERVER, Operator
 from unit.scenarios.test_tie_breakers import QUORUM
 from virtual import threads
 from virtual.site import VirtualSite, scenario
@@ -118,3 +119,20 @@ def test_a_double_run_under_a_ping_tie_breaker_is_one_incident(tmp_path, policy)
     assert (incident["severity"], incident["double_run"]["nodes"]) == ("error", ["n1", "n2"])
     assert 19 < incident["lasted_s"] < 30
     assert_translated(incident)
+
+
+@pytest.mark.slow
+@scenario
+def test_the_output_of_a_failed_partial_restart_is_in_the_result_of_apply_and_in_the_incident(tmp_path):
+    def fail_if_changed(machine, is_changed):
+        machine.resource("tcp", "server").start_error = "it exited" if is_changed else ""
+        runs = [FailedRun("start", "now", "status 1", "no licence\n")] if is_changed else []
+        machine.smf.read_log = lambda unit: UnitLog("log", runs if unit.resource == "server" else [])
+
+    ann = Operator(tmp_path)
+    ann.on_start(fail_if_changed)
+    ann.edits((SERVER, CHANGED))
+    result = json.loads(ann.types(f"sundog apply {ann.file} --yes --rollback --json", 1).out)
+    threads.sleep(5)
+    (incident,) = list_incidents(ann.site, "n3")
+    assert result["output"]["tcp"] == incident["groups"][0]["output"] and "  | no licence" in incident["text"]

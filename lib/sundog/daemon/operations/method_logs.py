@@ -8,7 +8,7 @@ from typing import Iterable, Iterator, Sequence
 
 from sundog.config.fields import Command
 from sundog.config.install import DIRECTORY
-from sundog.config.model import Group, Resource
+from sundog.config.model import Group
 from sundog.control.replies.groups import MethodLog
 from sundog.core.ledger.ledger import OFFLINE, STOP_FAILED, GroupEntry
 from sundog.daemon.components import Daemon
@@ -17,6 +17,7 @@ from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.platforms.service_manager import FailedRun, ServiceManager
+from sundog.resource import by_hook
 from sundog.secret import redaction
 from sundog.system.async_wait import wait_for
 from sundog.text import printable, shorten
@@ -101,7 +102,7 @@ def read_logs(manager: ServiceManager, group: Group, node: str, failed_resource:
     for resource in named or group.resources:
         unit = resource.unit(group.name)
         log = manager.read_log(unit)
-        service = _find_host_service(resource)
+        service = by_hook(resource.type, "stands_for", resource.params)
         wants_output = bool(service) if log.failed_runs else bool(named)
         if wants_output:
             source, output = manager.read_output(service or manager.name_of(unit))
@@ -121,13 +122,6 @@ def read_logs(manager: ServiceManager, group: Group, node: str, failed_resource:
         }
         for name, path, run in found
     ]
-
-
-def _find_host_service(resource: Resource) -> str:
-    """Return the service that the resource stands for, or "". A zone's root controls its logs, so they are not read."""
-    if resource.type != "service" or getattr(resource.params, "zone", None):
-        return ""
-    return str(getattr(resource.params, "service", ""))
 
 
 def _last_lines(output: str, secrets: Sequence[str]) -> list[str]:

@@ -3,6 +3,7 @@ import { call, callOperation, live } from "../base/api.js";
 import { h } from "../base/dom.js";
 import { MAIN } from "../base/draft.js";
 import { formatTime, translate, t } from "../base/language.js";
+import { logExcerpt } from "../base/log-excerpt.js";
 import { query } from "../base/query.js";
 import { renderReply, banner, button, card, errorBanner, loading, row, state, table } from "../base/widgets.js";
 import { closeDialog, openDialog, flagField } from "./dialog.js";
@@ -142,7 +143,8 @@ export function change(cluster, op, args, base, { command, done, undone, merge, 
       return answer;
     },
     follow: (_, answer) => [h("p", translate(answer.text)),
-      Object.entries(answer.failed ?? {}).map(([group, why]) => banner("bad", `${group}: ${translate(why)}`))],
+      Object.entries(answer.failed ?? {}).map(([group, why]) => banner("bad", `${group}: ${translate(why)}`)),
+      Object.values(answer.output ?? {}).flat().map(logExcerpt)],
   });
 }
 
