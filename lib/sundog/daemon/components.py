@@ -265,6 +265,9 @@ class Daemon(LocalNode):
 
     # ---- calls that are passed on to the responsible component
 
+    def describe_outage(self, group: str) -> str:
+        return self.service_evidence.describe_failure(group)
+
     def replica_statuses(self) -> Mapping[str, ReplicaInfo]:
         return self.replication.statuses()
 

@@ -24,7 +24,6 @@ from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.daemon.protection.host_health import HostHealth
 from sundog.daemon.quorum.pinger import Pinger
 from sundog.daemon.scsi_reservations import ScsiReservations
-from sundog.daemon.service_evidence import ServiceEvidence
 from sundog.daemon.tasks import in_thread
 from sundog.daemon.timestamps.group_state_times import GroupTimestamps
 from sundog.errors import SundogError
@@ -59,8 +58,9 @@ class LocalReportContext(Coordinator, Protocol):
     pinger: Pinger
     reservations: ScsiReservations
     rollout: ConfigRollout
-    service_evidence: ServiceEvidence
     shutdown_wait_reason: str
+
+    def describe_outage(self, group: str) -> str: ...
 
     def replica_statuses(self) -> Mapping[str, ReplicaInfo]: ...
 
@@ -170,7 +170,7 @@ class LocalReportBuilder:
                 message = f"group {name} is down on {self._name}, which has rebooted"
                 yield Problem("group-down", name, self._name, message, f"see 'sundog explain {name}'", name)
                 continue
-            outage = daemon.service_evidence.describe_failure(name)
+            outage = daemon.describe_outage(name)
             if track.phase != ACTIVE:
                 yield self._interruption_problem(name, bool(outage))
                 continue
