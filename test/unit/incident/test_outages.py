@@ -229,3 +229,20 @@ def test_forced_quorum_dates_the_loss_from_the_power_cut(tmp_path, wait_s):
         ] * 2
 
     run(tmp_path, scene)
+
+
+def test_monitor_that_failed_with_its_suspended_resource_must_pass_too(tmp_path):
+    async def scene(cluster):
+        owner = cluster["n1"]
+        assert (await owner.sundog("resource", "suspend", "web.app", "--reason", "patch", "--for", "1h")).status == 0
+        owner.check_results["web.page"] = BROKEN
+        owner.smf.end_processes("web", "app")
+        await asyncio.sleep(30)
+        began = now()
+        resuming = asyncio.ensure_future(owner.sundog("resource", "resume", "web.app"))
+        await asyncio.sleep(15)
+        owner.check_results.clear()
+        await expect_outage(cluster, now() - began, 3)
+        await resuming
+
+    run(tmp_path, scene, SOURCE.replace("start_wait: 3s", "start_wait: 60s"))

@@ -540,10 +540,22 @@ class HealthTracker:
         for resource in online.group.resources:
             failure = self._failures.get((group, resource.name))
             if failure is not None and failure.run == online.run:
-                result, _ = self._last_result(online, failure.by)
-                if result is not None and result.state == BAD:
-                    monitor = "" if failure.by == resource.name else failure.by
-                    yield Cause(RESOURCE_FAILED, resource=resource.name, monitor=monitor, detail=result.message)
+                yield from self._failed_checks_of(online, resource.name)
+
+    def _failed_checks_of(self, online: OnlineRun, resource: str) -> Iterator[Cause]:
+        """Include the monitors that have failed with the resource's own check, which monitord reports as unknown."""
+        group = online.group
+        own, _ = self._last_result(online, resource)
+        failing_since = float("inf")
+        if own is not None and own.state == BAD:
+            failing_since = self.good_at.get((group.name, resource), failing_since)
+            yield Cause(RESOURCE_FAILED, resource=resource, detail=own.message)
+        for monitor in actionable_monitors(group.monitors, self._maintenance, group.name):
+            result, since = self._last_result(online, monitor.name)
+            if monitor.resource != resource or result is None or result.state == GOOD:
+                continue
+            if result.state == BAD or (since >= failing_since and self.is_verified(group.name, monitor)):
+                yield Cause(RESOURCE_FAILED, resource=resource, monitor=monitor.name, detail=result.message)
 
     def passed_at(self, group: str, name: str) -> Optional[float]:
         """Return since when a check has been good, or None if it is not. One that no longer counts passes now."""
