@@ -19,6 +19,7 @@ from sundog.alertd.problem_tracker import ProblemTracker
 from sundog.alertd.queue import QUEUE_DIRECTORY, AlertQueue
 from sundog.alertd.queue_delivery import AlertChannel
 from sundog.alertd.rate_limit import RepeatLimiter
+from sundog.alertd.recorded_downtime import RecordedDowntime
 from sundog.alertd.sender_election import SenderElection
 from sundog.alertd.sender_thread import SenderThread, log_line
 from sundog.alertd.state_message import build_state_message
@@ -94,8 +95,9 @@ class AlertDispatcher:
         if status is not None:
             self._answered_at = now
             self._duty.follow(status, now)
-            due += self._problems.due(cluster, status, self._notes.unresolved, now, wall)
-            due += self._failovers.due(cluster.name, status)
+            recorded = RecordedDowntime(self._var, wall) if "manager" in status else None
+            due += self._problems.due(cluster, status, self._notes.unresolved, now, wall, recorded)
+            due += self._failovers.due(cluster.name, status, recorded)
         for one in due:
             self._offer(one, now, wall)
         if due or (

@@ -1,9 +1,10 @@
 """Sends each failover once, for a cluster of another manager. The incidents of such a cluster raise no alerts."""
 
 import os
-from typing import Any, Iterator, Mapping
+from typing import Any, Iterator, Mapping, Optional
 
 from sundog.alertd.messages import DueMessage, failover_message
+from sundog.alertd.recorded_downtime import RecordedDowntime
 from sundog.alertd.state_files import parse_rows, read_object, write_object
 
 FILE = "failovers"
@@ -17,13 +18,16 @@ class FailoverTracker:
         self._seen = parse_rows(read_object(self._path), float)  # the time of each group's last failover
         self._saved = dict(self._seen)
 
-    def due(self, cluster: str, status: Mapping[str, Any]) -> Iterator[DueMessage]:
+    def due(
+        self, cluster: str, status: Mapping[str, Any], recorded: Optional[RecordedDowntime] = None
+    ) -> Iterator[DueMessage]:
         for name, group in status.get("groups", {}).items():
             failover = group.get("last_failover")
             if failover is not None and failover["time"] != self._seen.get(name):
                 self._seen[name] = failover["time"]
                 if failover["age_s"] < OLD_S:
-                    yield DueMessage(failover_message(cluster, name, failover), "moved")
+                    downtime = recorded.of_failover(name, failover) if recorded else None
+                    yield DueMessage(failover_message(cluster, name, failover, downtime), "moved")
 
     def save(self) -> None:
         if self._seen != self._saved and write_object(self._path, self._seen):

@@ -7,6 +7,7 @@ from typing import Any, Mapping, NamedTuple, Optional, Sequence
 from sundog import alert
 from sundog.alert import Message
 from sundog.alert.parts.sanitize import sanitized
+from sundog.alertd.recorded_downtime import Downtime
 from sundog.config.model import Alert
 from sundog.incident import render
 from sundog.incident.model import SERVES, GroupOutcome, Incident, NodeFinding
@@ -79,7 +80,9 @@ def closing_message(cluster: str, incident: str, number: int, opened: Mapping[st
     return Message(cluster, incident, number, (render.WELL,), "notice", headline, text, facts)
 
 
-def failover_message(cluster: str, group: str, failover: Mapping[str, Any]) -> Message:
+def failover_message(
+    cluster: str, group: str, failover: Mapping[str, Any], downtime: Optional[Downtime] = None
+) -> Message:
     """Build the only message about the `last_failover` of a group in the status."""
     time = failover["time"]
     since = format_timestamp(time)
@@ -87,6 +90,10 @@ def failover_message(cluster: str, group: str, failover: Mapping[str, Any]) -> M
     summary = f"{group} failed over from {failover['source']} to {failover['target']}"
     headline = clean(summary, _LONGEST_HEADLINE)
     outcome = GroupOutcome(group, SERVES, failover["source"], failover["target"], since, None, "", "PCMK-GROUP")
+    lines = [summary, "", f"Available since: {render.format_local_time(since)}"]
+    if downtime is not None:
+        outcome = outcome._replace(away_s=downtime.away_s, at_least=downtime.at_least)
+        lines.append(downtime.describe())
     facts = {
         **_plain_facts(name, headline, time, time),
         "kinds": [render.MOVED],
@@ -94,15 +101,16 @@ def failover_message(cluster: str, group: str, failover: Mapping[str, Any]) -> M
         "cause": failover["reason"],
         "groups": [outcome._asdict()],
     }
-    text = (
-        f"{summary}\n\nAvailable since: {render.format_local_time(since)}\nCause: {failover['reason']}\n\n"
-        f"Cluster {cluster}: sundog health, sundog log\n"
-    )
+    text = "\n".join([*lines, f"Cause: {failover['reason']}", "", f"Cluster {cluster}: sundog health, sundog log", ""])
     return sanitized(Message(cluster, name, 0, (render.MOVED,), "warning", headline, text, facts))
 
 
 def problem_message(
-    cluster: str, problem: Mapping[str, Any], ended: Optional[float] = None, follow_ups: int = 0
+    cluster: str,
+    problem: Mapping[str, Any],
+    ended: Optional[float] = None,
+    follow_ups: int = 0,
+    downtime: Optional[Downtime] = None,
 ) -> Message:
     """Build the message about a problem. `ended` is the wall-clock time of its resolution, or None while it lasts.
 
@@ -123,6 +131,8 @@ def problem_message(
     lines = [problem["message"], "", f"Since: {render.format_local_time(format_timestamp(began))}"]
     if ended is not None:
         lines.append(f"Resolved: {render.format_local_time(format_timestamp(ended))}")
+    if downtime is not None:
+        lines.append(downtime.describe())
     lines += [f"To do: {remedy}" for remedy in todo]
     lines += ["", f"Cluster {cluster}, problem {problem['code']}: sundog health", ""]
     finding = NodeFinding(problem.get("node") or "", problem.get("group") or "", problem["subject"]["name"], False)

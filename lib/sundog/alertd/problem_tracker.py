@@ -6,6 +6,7 @@ from typing import Any, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.alert import problem_key
 from sundog.alertd.messages import DueMessage, problem_message
+from sundog.alertd.recorded_downtime import RecordedDowntime
 from sundog.alertd.state_files import parse_rows, read_object, write_object
 from sundog.config.model import Cluster
 from sundog.incident.correlate import Incident
@@ -52,7 +53,13 @@ class ProblemTracker:
         self._repeat_at: dict[str, float] = {}  # the earliest time for its next follow-up
 
     def due(
-        self, cluster: Cluster, status: Mapping[str, Any], unresolved: Sequence[Incident], now: float, wall: float
+        self,
+        cluster: Cluster,
+        status: Mapping[str, Any],
+        unresolved: Sequence[Incident],
+        now: float,
+        wall: float,
+        recorded: Optional[RecordedDowntime] = None,
     ) -> list[DueMessage]:
         """Return the messages that are due.
 
@@ -89,7 +96,7 @@ class ProblemTracker:
             for key, one in self._opened.items()
             if key not in present and view.shows_end_of(one.problem)
         }
-        return [*due, *self._resolve(cluster, now, wall)]
+        return [*due, *self._resolve(cluster, now, wall, recorded)]
 
     @property
     def ending(self) -> dict[str, str]:
@@ -122,7 +129,9 @@ class ProblemTracker:
             message = problem_message(cluster.name, problem, follow_ups=number)
             yield DueMessage(message, f"{OPEN} {number}", only=_audience(cluster, opened))
 
-    def _resolve(self, cluster: Cluster, now: float, wall: float) -> Iterator[DueMessage]:
+    def _resolve(
+        self, cluster: Cluster, now: float, wall: float, recorded: Optional[RecordedDowntime]
+    ) -> Iterator[DueMessage]:
         self._flaps = {key: flaps for key, flaps in self._flaps.items() if now - flaps[1] < FLAPS_WITHIN_S}
         for key, since in list(self._gone_since.items()):
             count = self._flaps.get(key, (0, now))[0]
@@ -130,7 +139,10 @@ class ProblemTracker:
                 opened = self._opened.pop(key)
                 del self._gone_since[key]
                 self._flaps[key] = min(count + 1, 10), now
-                message = problem_message(cluster.name, opened.problem, wall - (now - since), opened.follow_ups)
+                downtime = recorded.of_problem(opened.problem) if recorded else None
+                message = problem_message(
+                    cluster.name, opened.problem, wall - (now - since), opened.follow_ups, downtime
+                )
                 yield DueMessage(message, RESOLVED, only=_audience(cluster, opened))
 
     def save(self) -> None:

@@ -104,7 +104,7 @@ class PacemakerAgent:
         async with self._read_lock:
             try:
                 self.view.record_reading(await in_thread(self.loop, self._reader.read))
-                await self._extend_history()
+                self._extend_history()
             except SundogError as error:
                 self.view.record_error(error)
             except Exception as error:  # noqa: BLE001 (no output of Pacemaker may end the agent, or pass for health)
@@ -113,11 +113,12 @@ class PacemakerAgent:
         self._recorder.record(self.view, self._assess())
         self.on_change()
 
-    async def _extend_history(self) -> None:
+    def _extend_history(self) -> None:
+        """Write the changes before any status shows them, because alertd then looks up their downtime."""
         marks = {"by": self.name, "clock": list(self._clock.reading())}
         records = [{**record, **marks} for record in self._deriver.derive_records(self.view)]
         if records:
-            await in_thread(self.loop, lambda: self._history.add(records))
+            self._history.add(records)
 
     async def read_for_change(self) -> Reading:
         """Return a new reading of a cluster that can take a request. Raises SundogError."""

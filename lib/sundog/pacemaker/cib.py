@@ -1,9 +1,10 @@
 """Reads from the CIB what crm_mon does not show: where attributes are set, and which constraints exist."""
 
 from collections import defaultdict
+from functools import cached_property
 from typing import Iterator, NamedTuple, Optional
 
-from sundog.pacemaker.model import UnreadableOutput
+from sundog.pacemaker.model import UnreadableOutput, strip_instance_number
 from sundog.pacemaker.xml_documents import parse_document
 
 #: `master` is the promotable clone of Pacemaker 1.1, which a CIB may still have.
@@ -55,6 +56,19 @@ class CibDocument:
     def cluster_name(self) -> str:
         pair = self._root.find("configuration/crm_config/*/nvpair[@name='cluster-name']")
         return "" if pair is None else pair.get("value", "")
+
+    @cached_property
+    def last_starts(self) -> dict[tuple[str, str], str]:
+        """By node and primitive, an ID of its last action, if that is a start or a promotion."""
+        return {
+            (node.get("uname", ""), strip_instance_number(resource.get("id", ""))): (
+                f"{action.get('call-id')} {action.get('transition-key')}"
+            )
+            for node in self._root.iterfind("status/node_state")
+            for resource in node.iter("lrm_resource")
+            for action in resource.iterfind("lrm_rsc_op")
+            if action.get("id", "").endswith("_last_0") and action.get("operation") in ("start", "promote")
+        }
 
     def find_meta_attribute(self, resource: str, name: str) -> list[str]:
         """Return the IDs of the resource and of its members that set this meta-attribute themselves."""

@@ -4,6 +4,7 @@ The records have the codes that a coordinator writes (incident/history_merge.py)
 numbers the readings that changed something. Without a DC and quorum, a reading is no evidence of anything.
 """
 
+import zlib
 from dataclasses import dataclass
 from typing import Any, Iterator, Optional, Sequence
 
@@ -20,6 +21,10 @@ from sundog.pacemaker.model import FailedAction, TopResource
 from sundog.pacemaker.reader import Reading
 from sundog.pacemaker.status import explain_no_leader
 
+#: By node and primitive, a checksum of the last start, or 0 if Pacemaker has found it running.
+_Starts = dict[str, dict[str, int]]
+_UNSEEN = "it was interrupted while the agent could not read the cluster"
+
 
 @dataclass
 class _RecordedGroup:
@@ -27,6 +32,7 @@ class _RecordedGroup:
 
     node: str = ""  # where it serves, or last served
     cause: Optional[Cause] = codes.NO_CAUSE  # why it is down; None while it serves
+    starts: Optional[_Starts] = None
     is_migrating: bool = False
     double_run: Optional[dict[str, Any]] = None  # the fields of its DOUBLE-OWNER, while that lasts
 
@@ -41,11 +47,14 @@ class HistoryDeriver:
         self._previous: Optional[Reading] = None
         self._previous_at = 0.0
         self._elapsed_s = 0.0  # since the previous reading
+        self._is_late = False  # the reading follows a gap
         for record in stored:
             cause = entry_fields.entry_cause(record)
             if record["code"] in ("GROUP-ONLINE", "OFFLINE"):
                 is_down = record["code"] == "OFFLINE"
-                self._groups[record["group"]] = _RecordedGroup(record["node"], cause if is_down else None)
+                self._groups[record["group"]] = _RecordedGroup(
+                    record["node"], cause if is_down else None, record.get("starts")
+                )
             elif record["code"] == "NODE-DOWN":
                 self._lost[record["node"]] = cause
             elif record["code"] in ("JOINED", "NODE-REMOVED"):
@@ -57,7 +66,7 @@ class HistoryDeriver:
         if reading is None or view.read_at is None or explain_no_leader(view):
             return []
         self._elapsed_s = view.read_at - self._previous_at if self._previous else 0.0
-        is_late = self._elapsed_s > STALE_S if self._previous else self._version > 0
+        self._is_late = self._elapsed_s > STALE_S if self._previous else self._version > 0
         records = list(self._follow_nodes(reading))
         for name, group in view.groups.items():
             known = self._groups.setdefault(name, _RecordedGroup())
@@ -68,7 +77,7 @@ class HistoryDeriver:
         self._previous = reading
         self._previous_at = view.read_at
         self._version += bool(records)
-        marks = {"ledger": self._version, "manager": "pacemaker", **({"late": 1} if is_late else {})}
+        marks = {"ledger": self._version, "manager": "pacemaker", **({"late": 1} if self._is_late else {})}
         return [{**record, **marks} for record in records]
 
     def _follow_nodes(self, reading: Reading) -> Iterator[Entry]:
@@ -105,6 +114,9 @@ class HistoryDeriver:
         # A whole move or restart may lie between two readings.
         has_moved = only_node not in (None, known.node) and not known.is_migrating
         has_restarted = failure is not None and failure.node == only_node
+        starts = _find_starts(reading, resource, only_node)
+        if self._is_late and known.starts is not None:  # Otherwise a new start may well be a reload.
+            has_restarted = has_restarted or _has_started_again(known.starts, starts)
         if known.cause is None:
             is_down = resource.is_managed and (not is_running or has_moved or has_restarted)
         else:
@@ -112,12 +124,13 @@ class HistoryDeriver:
         if is_down or group.condition == group_states.OWNER_LOST:
             cause = self._find_cause(reading, resource, group, known, failure)
             yield from _record_down(resource.id, known, cause, self._find_beginning(reading, known, failure))
-        if is_running and (known.cause is not None or known.node != group.owner):
+        if is_running and (known.cause is not None or known.node != group.owner or known.starts != starts):
+            known.starts = starts
             known.node = group.owner or ""
             known.cause = None
             text = f"group {resource.id} is online on {known.node}"
             fields = {"cause": codes.NO_CAUSE.as_json()}
-            yield make_entry("GROUP-ONLINE", "notice", text, resource.id, known.node, fields)
+            yield {**make_entry("GROUP-ONLINE", "notice", text, resource.id, known.node, fields), "starts": starts}
         known.is_migrating = False
 
     def _find_new_failure(self, reading: Reading, resource: TopResource) -> Optional[FailedAction]:
@@ -145,6 +158,8 @@ class HistoryDeriver:
             return Cause(codes.OTHER, detail=f"{known.node} has left the cluster")
         if any(is_move_planned(one, resource, group, known.node) for one in (reading, self._previous or reading)):
             return Cause(codes.MOVED, known.node)
+        if self._is_late and group.condition == group_states.RUNNING:
+            return Cause(codes.OTHER, detail=_UNSEEN)
         return Cause(codes.OTHER, detail=group.why or "Pacemaker has moved it because of its constraints or scores")
 
     def _find_beginning(
@@ -157,6 +172,23 @@ class HistoryDeriver:
         node = reading.report.nodes.get(known.node)
         heard = {"heard_s": round(self._elapsed_s + (failure.interval_s if failure else 0.0), 3)}
         return heard if node is not None and node.is_up else {**heard, "unseen": 1}
+
+
+def _find_starts(reading: Reading, resource: TopResource, only_node: Optional[str]) -> _Starts:
+    starts: _Starts = {}
+    for primitive in resource.primitives:
+        for node in (one for one in primitive.nodes if only_node in (None, one)):
+            start = reading.cib.last_starts.get((node, primitive.id), "")
+            starts.setdefault(node, {})[primitive.id] = zlib.crc32(start.encode())
+    return starts
+
+
+def _has_started_again(before: _Starts, after: _Starts) -> bool:
+    """Return whether no node has served throughout. The start of a new member interrupts nothing."""
+    return all(
+        any(start not in (0, before[node].get(name, start)) for name, start in after[node].items())
+        for node in before.keys() & after.keys()
+    )
 
 
 def _record_down(name: str, known: _RecordedGroup, cause: Cause, beginning: Entry) -> Iterator[Entry]:

@@ -4,9 +4,10 @@ import pytest
 
 from sundog.incident import queries
 from sundog.incident.history_files import read_history
+from sundog.incident.render import format_duration
 from sundog.pacemaker.history_records import HistoryDeriver
-from unit.pacemaker.offline_cluster import dummy, group
-from unit.pacemaker.test_pacemaker_alerts import fail_app
+from unit.pacemaker.offline_cluster import dummy, group, running_agent
+from unit.pacemaker.test_pacemaker_alerts import SETTINGS, fail_app, start_alertd
 
 pytestmark = pytest.mark.full
 
@@ -48,3 +49,34 @@ def test_an_incident_is_open_until_the_restart_and_a_double_run_is_critical(star
     cluster.inject("--op-inject=app_start_0@n2=0")
     twice = list_incidents(agent)[-1]
     assert (twice["severity"], twice["double_run"]["nodes"]) == ("error", ["n1", "n2"])
+
+
+def test_a_restart_while_the_agent_is_down_makes_the_downtime_a_lower_bound(start):
+    cluster, agent = start()
+    agent.stop()
+    with cluster.editing() as cib:  # A cleanup replaces the start with a probe.
+        cib.find(".//node_state[@uname='n1']//lrm_rsc_op[@id='data_last_0']").set("operation", "monitor")
+    with running_agent(cluster) as agent:
+        assert list_incidents(agent) == []
+    fail_app(cluster, 1)
+    for _ in range(2):
+        with running_agent(cluster) as agent:
+            (incident,) = list_incidents(agent)
+            assert incident["ended"] and "the agent could not read" in incident["cause"]
+            assert agent.ask("outages")["outages"]["1d"]["web"]["at_least"]
+            assert agent.ask("availability")["groups"][0]["percent"] is None
+
+
+def test_alerts_give_the_downtime_of_the_incident(start, monkeypatch):
+    settings = SETTINGS.replace("}", ", when: [moved, down]}")
+    cluster, agent = start(group("web", dummy("app"), migration_threshold=1), settings=settings)
+    collect = start_alertd(cluster, agent, monkeypatch, lambda one: one)
+    cluster.call("crm_attribute", "--node=n2", "--name=standby", "--update=on")
+    fail_app(cluster, 1)
+    assert [one.resolved for one in collect()] == [False]
+    cluster.call("crm_attribute", "--node=n2", "--name=standby", "--delete")
+    cluster.settle()
+    moved, resolved = collect()
+    away_s = list_incidents(agent)[0]["groups"][0]["away_s"]
+    assert moved.facts["groups"][0]["away_s"] == away_s
+    assert all(f"Downtime: {format_duration(away_s)}\n" in one.text for one in (moved, resolved))

@@ -1,0 +1,58 @@
+"""Finds the downtime for the alerts of another manager's cluster, whose incidents raise no alerts themselves."""
+
+from functools import cached_property
+from typing import Any, Mapping, NamedTuple, Optional, Sequence
+
+from sundog.errors import SundogError
+from sundog.incident.history_files import read_history
+from sundog.incident.outage_record import Outage, find_outages
+from sundog.incident.render import format_duration
+from sundog.incident.timestamps import parse_timestamp
+
+#: The status and the history give times this close to one reading of the cluster.
+_SAME_READING_S = 1.0
+
+
+class Downtime(NamedTuple):
+    away_s: Optional[float]  # None if the agent saw none of it
+    at_least: bool
+
+    def describe(self) -> str:
+        if self.away_s is None:
+            return "Downtime: unknown"
+        duration = format_duration(self.away_s)
+        return f"Downtime: at least {duration}" if self.at_least else f"Downtime: {duration}"
+
+
+class RecordedDowntime:
+    """Reads the history at most once, when it is first needed. The methods return None if it has no such outage."""
+
+    def __init__(self, folder: str, now: float) -> None:
+        self._folder = folder
+        self._now = now
+
+    def of_failover(self, group: str, failover: Mapping[str, Any]) -> Optional[Downtime]:
+        found = self._ended_between(group, failover["time"] - _SAME_READING_S, failover["time"] + _SAME_READING_S)
+        return _add_up([one for one in found if one.source != one.target == failover["target"]][-1:])
+
+    def of_problem(self, problem: Mapping[str, Any]) -> Optional[Downtime]:
+        if problem["severity"] != "critical" or not problem.get("group"):
+            return None
+        return _add_up(self._ended_between(problem["group"], problem["since"], self._now))
+
+    def _ended_between(self, group: str, since: float, until: float) -> list[Outage]:
+        return [one for one in self._outages if one.group == group and since <= parse_timestamp(one.ended) <= until]
+
+    @cached_property
+    def _outages(self) -> list[Outage]:
+        try:
+            return [one for one in find_outages(read_history(self._folder), self._now) if one.ended]
+        except SundogError:
+            return []  # The alert matters more than its figure.
+
+
+def _add_up(outages: Sequence[Outage]) -> Optional[Downtime]:
+    if not outages:
+        return None
+    known = [one.known_s for one in outages if one.known_s is not None]
+    return Downtime(round(sum(known), 1) if known else None, any(one.is_lower_bound for one in outages))
