@@ -51,18 +51,21 @@ class _Tally:
 
     def __init__(self, first_seen_at: Optional[float], now: float) -> None:
         self._now = now
-        self._since = now if first_seen_at is None else min(max(first_seen_at, now - PERIOD_DAYS * DAY_S), now)
+        self._earliest = now - PERIOD_DAYS * DAY_S
+        self._since = now if first_seen_at is None else min(max(first_seen_at, self._earliest), now)
         self._days: dict[int, Plain] = {}
 
     def add_outage(self, outage: Outage) -> None:
         ended_at = parse_timestamp(outage.ended) if outage.ended else self._now
-        if ended_at < self._since:
+        if ended_at < self._earliest:
             return
         ended_at = min(ended_at, self._now)  # the clock may have been set back
+        began_at = max(ended_at - outage.downtime_s, self._earliest)
+        self._since = min(self._since, began_at)  # An outage begins before the record that reports it.
         last_day = self._day(int(ended_at // DAY_S))
         last_day["failovers"] += outage.failovers
         last_day["unmeasured"] += outage.is_lower_bound
-        for day, seconds in _split_by_day(max(ended_at - outage.downtime_s, self._since), ended_at):
+        for day, seconds in _split_by_day(began_at, ended_at):
             self._day(day)["planned_s" if outage.is_planned else "unplanned_s"] += seconds
 
     def _day(self, day: int) -> Plain:

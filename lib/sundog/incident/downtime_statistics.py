@@ -14,7 +14,7 @@ WINDOWS_S = {"1d": 86400, "30d": 30 * 86400}
 
 
 def sum_by_window(outages: Iterable[Outage], now: float) -> dict[str, Answer]:
-    """Return the figures by window and group. An outage counts in full in every window that it overlaps. Pure."""
+    """Return the figures by window and group. Only the part of an outage within a window counts for it. Pure."""
     sums: dict[str, Answer] = {window: {} for window in WINDOWS_S}
     for outage in outages:
         age_s = now - parse_timestamp(outage.ended) if outage.ended else 0
@@ -22,7 +22,7 @@ def sum_by_window(outages: Iterable[Outage], now: float) -> dict[str, Answer]:
             row = sums[window].setdefault(outage.group, {"failovers": 0, "planned_s": 0.0, "unplanned_s": 0.0})
             row["failovers"] += outage.failovers
             kind = "planned_s" if outage.is_planned else "unplanned_s"
-            row[kind] = round(row[kind] + outage.downtime_s, 3)
+            row[kind] = round(row[kind] + min(outage.downtime_s, WINDOWS_S[window] - max(age_s, 0)), 3)
             if outage.is_lower_bound:
                 row["at_least"] = True
     return sums

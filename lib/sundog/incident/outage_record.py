@@ -119,6 +119,11 @@ def _read_steps(history: Sequence[Entry], stopwatch: Stopwatch) -> Iterator[_Ste
         yield step
 
 
+def _is_recovery(entry: Entry) -> bool:
+    """Return whether a record of the shared history reacts to a failure that has an earlier record."""
+    return "by" in entry and (entry["code"] == "RESTARTING" or entry_fields.entry_cause(entry).code == codes.FAILOVER)
+
+
 class _OpenOutage:
     def __init__(self, step: _Step, beginning: Beginning, source: str) -> None:
         self.first = step
@@ -317,6 +322,8 @@ class _GroupState:
             beginning = Beginning(step.at, True)
         outage = self._open
         if outage is None:
+            if self._served_at == _NEVER and not self._code and _is_recovery(step.entry):
+                beginning = beginning._replace(is_unseen=True)  # its failure has left the history
             self._node = self._serving_node(step)
             outage = self._open = _OpenOutage(step, beginning, self._node)
         elif outage.is_only_ordered or beginning.at < outage.beginning.at:

@@ -122,3 +122,30 @@ def test_failed_resource_is_recovered_while_a_suspended_group_serves(tmp_path):
         await cluster.until(lambda: stack.count_starts("front") > 1)
 
     run_cluster(tmp_path, SOURCE, scene)
+
+
+def test_waiting_ends_when_the_dependency_is_removed(tmp_path):
+    async def scene(cluster):
+        stack = await Stack(cluster).start()
+        await stack.run("group suspend base --for 1h --reason upgrade")
+        cluster["n2"].check_results["front.page"] = ProbeResult(BAD, "broken")
+        await asyncio.sleep(10)
+        file = tmp_path / "new.yaml"
+        file.write_text(Path(cluster["n1"].paths.etc, "cluster.yaml").read_text().replace("    after: [middle]\n", ""))
+        await cluster["n3"].sundog("apply", "--yes", str(file))
+        await cluster.until(lambda: cluster.is_online("front", "n3"))
+
+    run_cluster(tmp_path, SOURCE, scene)
+
+
+def test_downtime_of_a_waiting_group_is_recorded_and_names_the_awaited_group(tmp_path):
+    async def scene(cluster):
+        stack = await Stack(cluster).start()
+        await stack.run("resource restart base.app")
+        await asyncio.sleep(25)
+        (incident,) = (await cluster["n3"].ask(op="incidents", planned=True, group="front"))["incidents"]
+        (outcome,) = (one for one in incident["groups"] if one["group"] == "front")
+        assert incident["ended"] and outcome["away_s"] == pytest.approx(15, abs=2)
+        assert "waits for group base" in incident["text"]
+
+    run_cluster(tmp_path, SOURCE, scene)

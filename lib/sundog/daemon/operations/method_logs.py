@@ -125,6 +125,7 @@ def read_logs(manager: ServiceManager, group: Group, node: str, failed_resource:
 
 
 def _last_lines(output: str, secrets: Sequence[str]) -> list[str]:
+    output = output.replace("\r\n", "\n").replace("\r", "\n")  # A progress bar would be one endless line.
     if len(output) > _MAX_OUTPUT_LENGTH:
         # The rest of a line that was cut could be a secret without its keyword.
         output = output[-_MAX_OUTPUT_LENGTH:].partition("\n")[2]
