@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from sundog.monitord.health_state import BAD, GOOD, ProbeResult
+from sundog.units import DEGRADED, UnitStatus
 from virtual.cluster import run_cluster
 from virtual.shapes import build_source
 
@@ -147,5 +148,34 @@ def test_downtime_of_a_waiting_group_is_recorded_and_names_the_awaited_group(tmp
         (outcome,) = (one for one in incident["groups"] if one["group"] == "front")
         assert incident["ended"] and outcome["away_s"] == pytest.approx(15, abs=2)
         assert "waits for group base" in incident["text"]
+
+    run_cluster(tmp_path, SOURCE, scene)
+
+
+def test_restart_limit_holds_while_a_suspended_group_serves(tmp_path):
+    async def scene(cluster):
+        stack = await Stack(cluster).start()
+        await stack.run("group suspend base --for 1h --reason upgrade")
+        results = cluster["n2"].check_results
+        cluster["n2"].resource("front", "app").during_start = results.clear
+        for _ in range(3):
+            results["front.page"] = ProbeResult(BAD, "slow")
+            await asyncio.sleep(5)
+            results["front.app"] = ProbeResult(BAD, "broken")
+            await asyncio.sleep(12)
+        assert cluster.is_online("front", "n3")
+
+    run_cluster(tmp_path, SOURCE, scene)
+
+
+def test_group_does_not_wait_for_a_resource_that_is_marked_degraded(tmp_path):
+    async def scene(cluster):
+        stack = await Stack(cluster).start()
+        smf = cluster["n1"].smf
+        smf.now[smf.find_unit("base", "app")] = UnitStatus(DEGRADED)
+        await asyncio.sleep(12)
+        cluster["n2"].check_results["front.app"] = ProbeResult(BAD, "broken")
+        await asyncio.sleep(15)
+        assert stack.count_starts("front") > 1
 
     run_cluster(tmp_path, SOURCE, scene)

@@ -116,7 +116,7 @@ class GroupAgent:
         self.fenced = False  # rule 10: this host must reset itself
         self._recovery = LocalRecovery(cluster.timing.timeout_s)
         # groups whose failures are explained by a host fault or by a failing dependency
-        self._explained: set[str] = set()
+        self._explained: dict[str, bool] = {}  # False if the only sign is that a dependency is in maintenance
         self._interrupted: set[str] = set()
         self._devices = pool_device_records.DeviceObservations()
         self._held_stops: set[str] = set()  # groups whose graceful stop waits for a replica to catch up
@@ -388,10 +388,10 @@ class GroupAgent:
             return []
         configured = self._cluster.groups[group]
         host_faults = self._recovery.host_faults(group)
-        failing_dependency = dependencies.find_awaited(
-            configured, ledger, self._cluster.groups, self._recovery.has_only_monitor_failures(group)
-        )
-        self._track_external_fault(now, group, bool(host_faults or failing_dependency))
+        suspect = dependencies.find_awaited(configured, ledger, self._cluster.groups, is_monitor_failure=True)
+        certain = suspect and dependencies.find_awaited(configured, ledger, self._cluster.groups, False)
+        failing_dependency = suspect if self._recovery.has_only_monitor_failures(group) else certain
+        self._track_external_fault(now, group, bool(host_faults or certain), bool(suspect))
         may_restart = (
             may_start
             and entry.state == ONLINE
@@ -431,17 +431,18 @@ class GroupAgent:
             Restart(group, record.epoch, decision.restart, reason, decision.restart_cause.monitor),
         ]
 
-    def _track_external_fault(self, now: float, group: str, explained: bool) -> None:
+    def _track_external_fault(self, now: float, group: str, is_certain: bool, is_possible: bool = False) -> None:
         """Track whether a fault outside the group explains its failures.
 
-        Reset the restart limit when the fault ends or the group leaves.
+        Reset the restart limit when the fault ends or the group leaves. A fault that is only possible lasts as long as
+        the maintenance of the dependency, so that the group's own failures reach the limit in that time.
         """
-        if explained:
-            self._explained.add(group)
-        elif group in self._explained:
-            self._explained.discard(group)
-            if group in self._cluster.groups:
-                self._recovery.reset_after_external_fault(now, self._cluster.groups[group])
+        was_certain = self._explained.pop(group, None)
+        if is_certain or is_possible:
+            self._explained[group] = is_certain
+        has_ended = was_certain is not None and not is_certain and (was_certain or not is_possible)
+        if has_ended and group in self._cluster.groups:
+            self._recovery.reset_after_external_fault(now, self._cluster.groups[group])
 
     def _fail_group(self, group: str, record: LocalGroup, finding: Cause) -> list[Effect]:
         """Mark a group as failed, and stop the rest of it at once.

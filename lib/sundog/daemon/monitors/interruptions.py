@@ -14,9 +14,11 @@ from sundog.core.recovery import failure_records
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups.state_machine import ACTIVE, IDLE, GroupStateMachine
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
+from sundog.units import DEGRADED, RUNNING, UnitStatus
 
 #: A dependent's check that began during the interruption may fail just after it.
 _MINIMUM_S = 2.0
+_SERVING = (UnitStatus(RUNNING), UnitStatus(DEGRADED))
 
 
 class InterruptionReporter:
@@ -63,5 +65,8 @@ class InterruptionReporter:
 def _has_stopped_resource(track: GroupStateMachine) -> bool:
     if track.phase != ACTIVE or track.starts.withheld or track.starts.services_in_transition:
         return True
-    states = track.resource_states()
-    return any(states[name] != "online" and not track.is_being_added(name) for name in states)
+    return any(
+        track.states[unit] not in _SERVING and not track.is_being_added(name)
+        for unit, name in track.names.items()
+        if unit in track.states
+    )
