@@ -15,6 +15,7 @@ KEY = "key"
 CREDENTIAL = "credential"
 SCRIPT = "script"
 CONSOLE = "console"
+CONSOLE_RECORDS = "console-records"  # the tokens and clusters that users have added
 
 
 @dataclass(frozen=True)
@@ -74,7 +75,7 @@ class BackupContents:
                 "credentials": self.paths(CREDENTIAL),
                 "secrets": [name for name, update in self.secrets.items() if update.value is not None],
                 "scripts": self.paths(SCRIPT),
-                "console": self.paths(CONSOLE),
+                "console": self.paths(CONSOLE, CONSOLE_RECORDS),
                 "rights": [entry.user for entry in self.rights],
                 "pools": list(self.pools),
             },
@@ -83,7 +84,12 @@ class BackupContents:
 
 
 def to_json(contents: BackupContents) -> str:
-    return json.dumps(asdict(contents), default=lambda data: base64.b64encode(data).decode())
+    """Encode the contents. 0.2.0 refuses a backup with a host file that it does not know, and ignores a new field."""
+    plain = asdict(contents)
+    files = plain["host_files"]
+    plain["host_files"] = [file for file in files if file["kind"] != CONSOLE_RECORDS]
+    plain["console_state"] = [file for file in files if file["kind"] == CONSOLE_RECORDS]
+    return json.dumps(plain, default=lambda data: base64.b64encode(data).decode())
 
 
 def from_json(text: str, path: str) -> BackupContents:
@@ -98,7 +104,7 @@ def from_json(text: str, path: str) -> BackupContents:
             release=_text(plain["release"]),
             source=_text(plain["source"]),
             files=_texts(plain["files"]),
-            host_files=tuple(map(_host_file, plain["host_files"])),
+            host_files=tuple(map(_host_file, [*plain["host_files"], *plain.get("console_state", ())])),
             secrets=parse_updates(plain["secrets"]),
             rights=tuple(map(_rights, plain["rights"])),
             pools=_texts(plain["pools"]),

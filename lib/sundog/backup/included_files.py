@@ -6,7 +6,7 @@ from typing import Iterator
 
 import yaml
 
-from sundog.backup.contents import CONSOLE, CREDENTIAL, KEY, SCRIPT
+from sundog.backup.contents import CONSOLE, CONSOLE_RECORDS, CREDENTIAL, KEY, SCRIPT
 from sundog.config.fields import Command
 from sundog.config.install import DIRECTORY
 from sundog.config.model import Cluster
@@ -113,7 +113,7 @@ def referenced_files(cluster: Cluster, console_settings: str) -> dict[str, str]:
     return {
         **dict.fromkeys(command_paths(cluster), SCRIPT),
         **dict.fromkeys((CONSOLE_SETTINGS, *console_files(console_settings), *CONSOLE_CERTIFICATE), CONSOLE),
-        **dict.fromkeys(CONSOLE_STATE, CONSOLE),
+        **dict.fromkeys(CONSOLE_STATE, CONSOLE_RECORDS),
         **dict.fromkeys(map(os.path.normpath, credential_files(cluster)), CREDENTIAL),
         os.path.normpath(cluster.key_file): KEY,
     }

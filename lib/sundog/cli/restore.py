@@ -171,7 +171,7 @@ def _missing_prerequisites(plan: "RestorePlan") -> list[str]:
 
 
 def _next_steps(plan: "RestorePlan") -> list[str]:
-    from sundog.backup.contents import CONSOLE
+    from sundog.backup.contents import CONSOLE, CONSOLE_RECORDS
     from sundog.backup.restore import RESET
     from sundog.cli.init import start_command
 
@@ -181,7 +181,7 @@ def _next_steps(plan: "RestorePlan") -> list[str]:
     if plan.votes == RESET and others:
         steps.append(f"restore {', '.join(others)} too, unless that is done; the cluster forms when all have started")
     steps.append(start_command())
-    if plan.backup.contents.paths(CONSOLE):
+    if plan.backup.contents.paths(CONSOLE, CONSOLE_RECORDS):
         steps.append(f"for the console: {commands.enable(commands.short_daemon_name('console'))}")
     if plan.votes != RESET and others:
         steps.append("if the cluster has no quorum when all surviving nodes are up, see 'sundog quorum force --help'")

@@ -109,11 +109,20 @@ def test_console_tokens_are_restored_only_to_their_host_if_it_has_lost_them(toke
         restore._plan_files(plan, True)
         return str(tokens) in [file.path for file in plan.files]
 
-    assert gathered.paths(contents.CONSOLE) == [str(tokens)] and f"{tmp_path}/clusters.json" in gathered.omitted
+    assert gathered.summary()["contents"]["console"] == [str(tokens)]
+    assert f"{tmp_path}/clusters.json" in gathered.omitted
     tokens.write_text("newer")
     assert not is_restored(gathered)
     tokens.unlink()
     assert is_restored(gathered) and not is_restored(replace(gathered, host="another"))
+
+
+def test_release_that_knows_no_console_tokens_accepts_a_backup_with_them(tokens, gathered, tmp_path, monkeypatch):
+    released_fields = {
+        name: value for name, value in json.loads(contents.to_json(gathered)).items() if hasattr(gathered, name)
+    }
+    monkeypatch.setattr(included_files, "CONSOLE_STATE", ())
+    assert reopen(tmp_path, envelope.seal(json.dumps(released_fields), "pässe")).key
 
 
 def test_another_library_opens_the_file_by_its_documented_format():
