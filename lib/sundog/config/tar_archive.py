@@ -15,14 +15,15 @@ def read_members(name: str, raw: bytes) -> dict[str, bytes]:
     """Return the regular files of an archive, by their path from its topmost cluster.yaml. Raises BadValue."""
     import tarfile  # slow to import, and every daemon loads this module
 
+    members: dict[PurePosixPath, bytes] = {}
     try:
         with tarfile.open(fileobj=io.BytesIO(raw), mode="r:") as archive:
-            members = {
-                PurePosixPath(member.name): raw[member.offset_data : member.offset_data + member.size]
-                for member in archive
-                if member.isfile() and not member.issparse()
-            }
-    except tarfile.TarError as error:
+            for member in archive:
+                if archive.offset < member.offset_data:  # tarfile follows a negative size, and never ends
+                    raise tarfile.ReadError
+                if member.isfile() and not member.issparse():
+                    members[PurePosixPath(member.name)] = raw[member.offset_data : member.offset_data + member.size]
+    except (tarfile.TarError, ValueError, OverflowError, IndexError, RecursionError) as error:
         raise BadValue(f"{quoted(name)} is not a tar archive", "create it with 'tar cf', uncompressed") from error
     roots = sorted((path.parent for path in members if path.name == FILE), key=lambda path: len(path.parts))
     if not roots:

@@ -1,9 +1,13 @@
 """The commands and the builder read the archive that the builder exports."""
 
+import tarfile
+
 import pytest
 
 from sundog.cli.main import run
+from sundog.config.fields import BadValue
 from sundog.config.load import validate_file
+from sundog.config.tar_archive import read_members
 from sundog.console.builder.archive import pack_draft
 from sundog.console.builder.standalone import read_draft
 from sundog.resource import parameters
@@ -34,3 +38,24 @@ def test_an_incomplete_archive_is_refused(tmp_path, raw, error):
     (tmp_path / "cluster.tar").write_bytes(raw)
     result = validate_file(str(tmp_path / "cluster.tar"), parameters())
     assert result.cluster is None and any(error in problem.text for problem in result.problems)
+
+
+def pack_after_configuration(tar_format, **header):
+    member = tarfile.TarInfo("other")
+    for name, value in header.items():
+        setattr(member, name, value)
+    return pack_draft({"cluster.yaml": "text"})[:1024] + member.tobuf(tar_format) + bytes(1024)
+
+
+@pytest.mark.parametrize(
+    "tar_format, header",
+    [
+        (tarfile.GNU_FORMAT, {"size": -512}),
+        (tarfile.GNU_FORMAT, {"size": 1 << 70}),
+        (tarfile.PAX_FORMAT, {"pax_headers": {"GNU.sparse.map": "x"}}),
+    ],
+    ids=["negative size", "huge size", "invalid number"],
+)
+def test_a_damaged_header_is_refused(tar_format, header):
+    with pytest.raises(BadValue, match="is not a tar archive"):
+        read_members("a.tar", pack_after_configuration(tar_format, **header))
