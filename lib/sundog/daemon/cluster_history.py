@@ -196,6 +196,9 @@ class HistoryRecorder:
     def track_record(self, record: Mapping[str, Any]) -> None:
         """Update the entry order and the recent outages from a history record of any node."""
         self.outages.add(record)
+        self.track_order(record)
+
+    def track_order(self, record: Mapping[str, Any]) -> None:
         if not record.get("own"):
             return
         author = record.get("by", "")

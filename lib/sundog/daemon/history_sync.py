@@ -12,7 +12,7 @@ be reset. A node that has lost its leader therefore waits for one timeout, and t
 import asyncio
 import contextlib
 from functools import partial
-from typing import Any, Awaitable, Callable, Optional, Sequence
+from typing import Any, Awaitable, Callable, NamedTuple, Optional, Sequence
 
 from sundog.control.client import Refused
 from sundog.control.operation_table import UNKNOWN_OP
@@ -20,6 +20,7 @@ from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.cluster_history import HistoryRecorder
 from sundog.daemon.health_reports.exception_guard import HISTORY, InternalErrors
 from sundog.daemon.history_store import HistoryStore, bucket_of, total_digest
+from sundog.daemon.recent_outages import select_recent
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.incident.timestamps import ClusterClockReading
@@ -40,6 +41,11 @@ _SHUTDOWN_TIMEOUT_S = 2.0
 _MAX_PAGES = 200
 #: The errors of a node that cannot be asked, has no such operation, or gives its refusals no code.
 _EARLIER_VERSION_ERRORS = (PeerTooOld.code, UNKNOWN_OP, Refused.code)
+
+
+class _StoredRecords(NamedTuple):
+    everything: list[Entry]
+    recent: list[Entry]
 
 
 async def _run_with_timeout(work: Awaitable[bool], limit_s: float) -> None:
@@ -75,7 +81,7 @@ class HistorySync:
         self._new_ledger_at: Optional[tuple[int, int]] = None  # the first version, if this node had no ledger
         self._unstored: list[Entry] = []
         self._storing = asyncio.Lock()
-        self._loading: "Optional[asyncio.Future[list[Entry]]]" = None
+        self._loading: "Optional[asyncio.Future[_StoredRecords]]" = None
         self._is_loaded = False
         self._changed = asyncio.Event()
         self._running: "Optional[asyncio.Future[bool]]" = None
@@ -256,7 +262,10 @@ class HistorySync:
         try:
             async with self._storing:
                 if not self._is_loaded:
-                    for record in await self._load():
+                    stored = await self._load()
+                    for record in stored.everything:
+                        self._recorder.track_order(record)
+                    for record in stored.recent:
                         self._recorder.track_record(record)
                     self._is_loaded = True
                     self._loading = None
@@ -268,10 +277,14 @@ class HistorySync:
             return False
         return True
 
-    async def _load(self) -> list[Entry]:
+    def _read_store(self, new_ledger_at: Optional[tuple[int, int]]) -> _StoredRecords:
+        records = self._store.load(new_ledger_at)
+        return _StoredRecords(records, select_recent(records))
+
+    async def _load(self) -> _StoredRecords:
         """Load the store. It returns its records only once, so the result must survive a cancelled round."""
         if self._loading is None:
-            self._loading = in_thread(self._loop, partial(self._store.load, self._new_ledger_at))
+            self._loading = in_thread(self._loop, partial(self._read_store, self._new_ledger_at))
         try:
             return await asyncio.shield(self._loading)
         except Exception:

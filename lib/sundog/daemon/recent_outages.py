@@ -23,6 +23,25 @@ _RECORDS_BEFORE_OUTAGE = 3
 _GROUPS_PER_CALL = 10
 
 
+def select_recent(stored: list[Entry]) -> list[Entry]:
+    """Return the part of a stored history that a new coordinator must follow. Too slow for the event loop.
+
+    It lacks the records of each group that lie well before its latest outages.
+    """
+    history: list[Entry] = list(history_merge.merge_records(stored))
+    newest_at = parse_timestamp(history[-1]["time"]) if history else 0.0
+    first: dict[str, int] = {}
+    for outage in reversed(find_outages(history, newest_at)):
+        if outage.group not in first or parse_timestamp(outage.ended) >= newest_at - _RECENT_S:
+            first[outage.group] = outage.first
+    earlier: dict[str, list[int]] = {}
+    for position, record in enumerate(history):
+        if position < first.get(record["group"], 0) and record["code"] not in entry_fields.WARNING_SOURCES:
+            earlier.setdefault(record["group"], []).append(position)
+    dropped = {position for positions in earlier.values() for position in positions[:-_RECORDS_BEFORE_OUTAGE]}
+    return [record for position, record in enumerate(history) if position not in dropped]
+
+
 class RecentOutages:
     def __init__(self, clock: ClusterClock, log: Callable[..., None]) -> None:
         self._clock = clock

@@ -24,6 +24,7 @@ def test_stored_records_reach_the_chronicle_though_the_first_round_is_cancelled(
     has_read = threading.Event()
     may_return = threading.Event()
     learned = []
+    ordered = []
 
     class SlowStore(HistoryStore):
         def load(self, *given):
@@ -39,7 +40,7 @@ def test_stored_records_reach_the_chronicle_though_the_first_round_is_cancelled(
         sync = HistorySync(
             loop,
             SlowStore(str(tmp_path), "shop"),
-            SimpleNamespace(track_record=learned.append),
+            SimpleNamespace(track_record=learned.append, track_order=ordered.append),
             peers,
             lambda: ledger,
             lambda: "n1",
@@ -55,4 +56,4 @@ def test_stored_records_reach_the_chronicle_though_the_first_round_is_cancelled(
             await sync.catch_up()
 
     asyncio.run(scene())
-    assert learned == [record]
+    assert learned == ordered == [record]

@@ -113,8 +113,10 @@ async def sum_outages(call: SharedCall, here: bool) -> Answer:
         for window, groups in reply.get("outages", {}).items():
             for group, peer_totals in groups.items():
                 totals = sums.setdefault(window, {}).setdefault(group, {})
+                # An earlier release never marks a lower bound, and rounds to tenths of a second.
+                has_seen_more = any(round(peer_totals[key], 1) > round(totals.get(key, 0), 1) for key in peer_totals)
                 totals.update({key: max(figure, totals.get(key, 0)) for key, figure in peer_totals.items()})
-                if not peer_totals.get("at_least") and all(totals[key] == peer_totals[key] for key in peer_totals):
+                if has_seen_more and not peer_totals.get("at_least") and peer_totals.items() <= totals.items():
                     totals.pop("at_least", None)  # that node saw all of it
     return {"ok": True, "outages": sums}
 
