@@ -6,7 +6,7 @@ from functools import partial
 import pytest
 
 from sundog import runtime
-from sundog.monitord.health_state import BAD, GOOD, ProbeResult
+from sundog.monitord.health_state import BAD, GOOD, UNKNOWN, ProbeResult
 from sundog.units import FAILED
 from virtual.site import VirtualSite, scenario
 
@@ -149,3 +149,22 @@ def test_added_resource_that_failed_to_start_is_not_retried_by_other_restarts(tm
     assert site.method_runs("n1", "server") == ["start", "stop", "start"]
     assert ann.group()["owner"] == "n1" and not ann.group()["failures"]
     site.sh("n1", "sundog rollback --yes")
+
+
+@pytest.mark.parametrize(
+    "check, state, edits",
+    [("flag", BAD, []), ("server", BAD, []), ("flag", UNKNOWN, []), ("flag", BAD, [("tmp/ill", "tmp/other")])],
+    ids=["monitor", "health check", "no result", "changed monitor"],
+)
+@scenario
+def test_a_change_that_fails_only_a_check_shows_the_output_of_the_checked_resource(tmp_path, check, state, edits):
+    def fail_check_if_changed(machine, is_changed):
+        machine.check_results[f"tcp.{check}"] = ProbeResult(state, "no answer") if is_changed else ProbeResult(GOOD)
+        machine.smf.read_output = lambda name: ("log", "no licence\n" if is_changed else "ready\n")
+
+    ann = Operator(tmp_path)
+    ann.on_start(fail_check_if_changed)
+    ann.edits((SERVER, CHANGED), *edits)
+    (log,) = json.loads(ann.types(f"sundog apply {ann.file} --yes --rollback --json", 1).out)["output"]["tcp"]
+    assert (log["node"], log["resource"], log["lines"]) == ("n1", "server", ["no licence"])
+    assert json.loads(ann.types("sundog explain tcp --json").out)["method_logs"] == []

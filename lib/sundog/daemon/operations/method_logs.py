@@ -4,13 +4,14 @@ import asyncio
 import contextlib
 import glob
 from functools import partial
-from typing import Iterable, Iterator, Sequence
+from typing import Collection, Iterable, Iterator, Sequence
 
 from sundog.config.fields import Command
 from sundog.config.install import DIRECTORY
 from sundog.config.model import Group
 from sundog.control.replies.groups import MethodLog
 from sundog.core.ledger.ledger import OFFLINE, STOP_FAILED, GroupEntry
+from sundog.core.messages.check_result import BAD, UNKNOWN
 from sundog.daemon.components import Daemon
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.status.cluster_status import UnknownGroup
@@ -60,7 +61,8 @@ async def _gather_logs(daemon: Daemon, group: str, here: bool) -> Answer:
     }
     if daemon.name in nodes:
         try:
-            read = partial(read_logs, daemon.execution.manager, configured, daemon.name)
+            unhealthy = _find_unhealthy_resources(daemon, configured, entry)
+            read = partial(read_logs, daemon.execution.manager, configured, daemon.name, unhealthy=unhealthy)
             replies[daemon.name] = {"logs": await in_thread(daemon.loop, read)}
         except SundogError as error:
             replies[daemon.name] = {"error": str(error)}
@@ -77,6 +79,16 @@ async def _gather_logs(daemon: Daemon, group: str, here: bool) -> Answer:
     }
 
 
+def _find_unhealthy_resources(daemon: Daemon, group: Group, entry: GroupEntry) -> set[str]:
+    """Return the resources whose checks fail on this node. A change also fails by checks that stay inconclusive."""
+    checks = [
+        *daemon.health_tracker.resource_rows(group).items(),
+        *((row["resource"], row) for row in daemon.health_tracker.monitor_rows(group).values()),
+    ]
+    bad = {resource for resource, row in checks if row["state"] == BAD}
+    return bad or {resource for resource, row in checks if entry.probation and row["state"] == UNKNOWN}
+
+
 async def collect_output(daemon: Daemon, groups: Iterable[str]) -> dict[str, list[MethodLog]]:
     """Return the logs of the groups that a change has broken, as far as they can be read at once."""
     output: dict[str, list[MethodLog]] = {}
@@ -91,11 +103,14 @@ async def collect_output(daemon: Daemon, groups: Iterable[str]) -> dict[str, lis
     return dict(sorted(output.items()))
 
 
-def read_logs(manager: ServiceManager, group: Group, node: str, failed_resource: str = "") -> list[MethodLog]:
+def read_logs(
+    manager: ServiceManager, group: Group, node: str, failed_resource: str = "", unhealthy: Collection[str] = ()
+) -> list[MethodLog]:
     """Return the failed runs of the group's resources on this host. Blocks, and raises OSError or SundogError.
 
-    With `failed_resource`, return only its runs, or its latest output if no run has failed. A `service` resource
-    also has the output of the service itself, which has a log of its own.
+    With `failed_resource`, return only its runs, or its latest output if no run has failed. The resources in
+    `unhealthy` fall back to their latest output too. A `service` resource also has the output of the service itself,
+    which has a log of its own.
     """
     found = []
     named = [resource for resource in group.resources if resource.name == failed_resource]
@@ -103,7 +118,7 @@ def read_logs(manager: ServiceManager, group: Group, node: str, failed_resource:
         unit = resource.unit(group.name)
         log = manager.read_log(unit)
         service = by_hook(resource.type, "stands_for", resource.params)
-        wants_output = bool(service) if log.failed_runs else bool(named)
+        wants_output = bool(service) if log.failed_runs else bool(named) or resource.name in unhealthy
         if wants_output:
             source, output = manager.read_output(service or manager.name_of(unit))
             if any(line.strip() and not line.startswith("sundog: ") for line in output.splitlines()):
