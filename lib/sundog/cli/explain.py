@@ -60,6 +60,8 @@ def command(session: Session, group: str) -> None:
 
 
 def _describe_recovery(group: str, explanation: Mapping[str, Any]) -> Iterator[str]:
+    if "local_failure" in explanation:
+        yield explanation["local_failure"]
     for suspension in explanation.get("suspensions", ()):
         yield f"{suspension['what']} is suspended: {suspension['reason']} ({suspension['by']})"
     for restarts in explanation.get("restarts", ()):

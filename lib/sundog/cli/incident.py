@@ -1,7 +1,7 @@
 """`sundog incident`: lists and shows incidents, with their causes and the downtime of each group."""
 
 import os
-from typing import Any
+from typing import Any, Mapping, Sequence
 
 import click
 
@@ -22,7 +22,7 @@ from sundog.terminal import formatting
 
 #: If the coordinator has not updated the history files within this time, they are read as they are.
 _FETCH_S = 6.0
-COLUMNS = ("ID", "BEGAN", "LASTED", "WHAT", "CAUSE")
+COLUMNS = ("ID", "BEGAN", "LASTED", "DOWNTIME", "WHAT", "CAUSE")
 directory_option = click.option(
     "--directory",
     default=DIRECTORY,
@@ -75,6 +75,7 @@ def list_incidents(session: Session, lines: int, planned: bool, directory: str) 
             incident["id"],
             formatting.format_clock_time(incident["began"]),
             incident["lasted"],
+            _format_longest_downtime(incident["groups"]),
             incident["headline"],
             incident["cause"],
         )
@@ -83,6 +84,14 @@ def list_incidents(session: Session, lines: int, planned: bool, directory: str) 
     session.print_result(
         formatting.table(COLUMNS, rows) if rows else "no incidents are recorded", {"ok": True, **answer}
     )
+
+
+def _format_longest_downtime(groups: Sequence[Mapping[str, Any]]) -> str:
+    known = [group["away_s"] for group in groups if group["away_s"] is not None]
+    if not known:
+        return "unknown" if groups else "-"
+    age = render.format_duration(max(known))
+    return f"at least {age}" if any(group.get("at_least") for group in groups) else age
 
 
 @command.command("show", epilog=EXITS)

@@ -208,9 +208,20 @@ def find_moves(entries: Iterable[Entry], group: str, outages: Optional[Sequence[
     # The owner may report that the group serves before the ledger has it online.
     found = [index.find(group, last) or index.find(group, before) for _, before, last in reader.moves]
     return [
-        move._replace(away_s=outage.known_s, at_least=outage.is_lower_bound) if outage and outage != following else move
+        _with_outage(move, outage) if outage and outage != following else move
         for (move, _, _), outage, following in zip(reader.moves, found, [*found[1:], None])
     ]
+
+
+def _with_outage(move: GroupMove, outage: Outage) -> GroupMove:
+    """Add the downtime. An owner that reboots quickly is never declared down, so only the outage has that phase."""
+    phases = move.phases
+    began = timestamps.parse_timestamp(outage.began)
+    lacks_beginning = move.source and move.source == outage.source and phases[0].kind == STARTED
+    # The time of day may have been set meanwhile, but the downtime is from a monotonic clock.
+    if lacks_beginning and not outage.is_lower_bound and 0 < round(phases[0].begin - began, 2) <= outage.downtime_s:
+        phases = (TimelinePhase(NOTICED, f"no service on {move.source}", began, phases[0].begin), *phases)
+    return move._replace(phases=phases, away_s=outage.known_s, at_least=outage.is_lower_bound)
 
 
 class _MoveBuilder:
@@ -364,6 +375,7 @@ _HANDLERS = {
     "RESOURCE-ILL": _MoveBuilder.on_unhealthy,
     "RESOURCE-WELL": _MoveBuilder.on_healthy,
     "GROUP-WELL": _MoveBuilder.on_healthy,
+    entry_fields.SERVICE_UP: _MoveBuilder.on_healthy,
     "MOVE": _MoveBuilder.on_stopping,
     "STOPPING": _MoveBuilder.on_stopping,
     "GROUP-STOPPING": _MoveBuilder.on_stopping,

@@ -3,6 +3,7 @@
 from bisect import bisect_right
 from typing import Any, Iterator, Mapping, Optional, Sequence
 
+from sundog.incident import entry_fields
 from sundog.incident.double_runs import DoubleRunEvidence, find_double_runs
 from sundog.incident.model import OFF, SERVES, Entry, Incident, NodeFinding
 from sundog.incident.timestamps import parse_timestamp
@@ -16,7 +17,7 @@ _EXCERPT_TEXTS = ("node", "resource", "method", "logged", "result", "file")
 
 def add_group_details(incidents: Sequence[Incident], history: Sequence[Entry]) -> list[Incident]:
     """Return the incidents with these details, and with a further incident for each double run."""
-    result = list(incidents)
+    result = list(map(_with_reasons_for_waiting, incidents))
     for index, incident in enumerate(incidents):
         for entry in incident.entries:
             loss = entry.get("fields", {}).get("lost_writes")
@@ -43,6 +44,22 @@ def add_group_details(incidents: Sequence[Incident], history: Sequence[Entry]) -
         earlier = (index for index, one in enumerate(result, 1) if one.began <= evidence.run.until)
         result.insert(max(earlier, default=0), _build_incident(evidence))
     return result
+
+
+def _with_reasons_for_waiting(incident: Incident) -> Incident:
+    """If a failed check started no recovery, add the reason to the cause. It may be work on a required group."""
+    responses = {
+        entry["group"]: entry
+        for entry in reversed(incident.entries)
+        if entry["code"] not in (entry_fields.SERVICE_DOWN, "RESOURCE-ILL")
+    }
+    causes = {name: entry_fields.entry_reason(one) for name, one in responses.items() if one["code"] == "GROUP-ILL"}
+    if not causes:
+        return incident
+    return incident._replace(
+        cause=causes.get(incident.entries[0]["group"], incident.cause),
+        groups=tuple(one._replace(cause=causes.get(one.group, one.cause)) for one in incident.groups),
+    )
 
 
 def _append(incidents: list[Incident], index: Optional[int], group: str, field: str, item: Mapping[str, Any]) -> None:

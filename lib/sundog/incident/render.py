@@ -326,9 +326,16 @@ def format_local_time(instant: str) -> str:
     return f"{datetime.fromtimestamp(parse_timestamp(instant)):%Y-%m-%d %H:%M:%S}"
 
 
+def _has_stayed_online(outcome: GroupOutcome) -> bool:
+    """Return whether the group's stop was refused before it began."""
+    return outcome.state == SERVES and outcome.code == "STAYS" and outcome.away_s == 0
+
+
 def _describe_outcome(outcome: GroupOutcome, planned: bool) -> str:
     if outcome.state != SERVES:
         return _STATE_PHRASES[outcome.state].format(node=outcome.node)
+    if _has_stayed_online(outcome):
+        return f"stayed online on {outcome.node}"
     if not outcome.was:
         return f"is online on {outcome.node}"
     if outcome.node != outcome.was:
@@ -346,6 +353,8 @@ def _describe_outcome_before_reason(outcome: GroupOutcome, planned: bool) -> str
 def _describe_downtime(outcome: GroupOutcome) -> str:
     if outcome.state == OFF:
         return f"since {format_local_time(outcome.since)}"
+    if _has_stayed_online(outcome):
+        return "no downtime"
     if outcome.away_s is None:
         return f"downtime unknown (the reporting node was out of the cluster until {format_local_time(outcome.since)})"
     since = format_local_time(outcome.since)

@@ -83,6 +83,7 @@ def test_group_waits_for_a_suspended_resource_and_names_it(tmp_path):
         await asyncio.sleep(45)
         assert (stack.count_starts("base"), stack.count_starts("front")) == (2, 1)
         assert "SUNDOG OK" in await stack.run("health")
+        assert "because base.app is suspended" in await stack.run(f"incident list --directory {tmp_path}/n3/var")
 
     run_cluster(tmp_path, SOURCE, scene)
 

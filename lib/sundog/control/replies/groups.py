@@ -146,6 +146,7 @@ class GroupSuspension(TypedDict):
 class ExplanationExtras(TypedDict):
     """Fields that only the explanations of some groups have."""
 
+    local_failure: NotRequired[Annotated[str, "Only while the owner recovers the group by itself: what has failed."]]
     restarts: NotRequired[Annotated[list[LocalRestarts], "Only after recent local restarts."]]
     suspensions: NotRequired[Annotated[list[GroupSuspension], "Only while something is suspended or frozen."]]
     replica: NotRequired[Annotated[ReplicaInfo, "Only for a group with a `zfs-replica`: the state of its copies."]]

@@ -80,13 +80,18 @@ async def _gather_logs(daemon: Daemon, group: str, here: bool) -> Answer:
 
 
 def _find_unhealthy_resources(daemon: Daemon, group: Group, entry: GroupEntry) -> set[str]:
-    """Return the resources whose checks fail on this node. A change also fails by checks that stay inconclusive."""
+    """Return the resources whose checks fail on this node.
+
+    A failed check is only inconclusive while its server may be starting, as after a change or a restart.
+    """
     checks = [
         *daemon.health_tracker.resource_rows(group).items(),
         *((row["resource"], row) for row in daemon.health_tracker.monitor_rows(group).values()),
     ]
     bad = {resource for resource, row in checks if row["state"] == BAD}
-    return bad or {resource for resource, row in checks if entry.probation and row["state"] == UNKNOWN}
+    if bad or not (entry.probation or daemon.describe_outage(group.name)):
+        return bad
+    return {resource for resource, row in checks if row["state"] == UNKNOWN}
 
 
 async def collect_output(daemon: Daemon, groups: Iterable[str]) -> dict[str, list[MethodLog]]:

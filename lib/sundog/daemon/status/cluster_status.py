@@ -299,6 +299,10 @@ async def explain_group(daemon: StatusContext, group: str, reports: Mapping[str,
     for node, report in sorted(reports.items()):
         for resource, count in sorted(report.restarts.get(group, {}).items()):
             extras.setdefault("restarts", []).append({"node": node, "resource": resource, "count": count})
+    if entry.state == ONLINE and not entry.is_unhealthy:
+        for problem in reports.get(entry.owner or "", NodeReport()).problems:
+            if (problem.code, problem.group) == ("group-unhealthy", group):
+                extras["local_failure"] = problem.message
     if suspensions := maintenance.list_suspensions(daemon.node.ledger, group):
         extras["suspensions"] = suspensions
     return {

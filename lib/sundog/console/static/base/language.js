@@ -182,7 +182,7 @@ export function formatDuration(seconds) {
   if (seconds >= 172800) return t("{n} d", { n: Math.floor(seconds / 86400) });
   if (seconds >= 7200) return t("{n} h", { n: Math.floor(seconds / 3600) });
   if (seconds >= 120) return t("{n} min", { n: Math.floor(seconds / 60) });
-  if (seconds >= 1) return t("{n} s", { n: Number(seconds.toFixed(seconds < 10 ? 1 : 0)) });
+  if (seconds >= 1) return t("{n} s", { n: seconds < 10 ? Number(seconds.toFixed(1)) : Math.floor(seconds) });
   return t("{n} ms", { n: Number((seconds * 1000).toFixed(seconds < 0.01 ? 1 : 0)) });
 }
 
