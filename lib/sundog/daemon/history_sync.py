@@ -12,7 +12,7 @@ be reset. A node that has lost its leader therefore waits for one timeout, and t
 import asyncio
 import contextlib
 from functools import partial
-from typing import Any, Awaitable, Callable, NamedTuple, Optional, Sequence
+from typing import Any, Awaitable, Callable, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.control.client import Refused
 from sundog.control.operation_table import UNKNOWN_OP
@@ -44,8 +44,8 @@ _EARLIER_VERSION_ERRORS = (PeerTooOld.code, UNKNOWN_OP, Refused.code)
 
 
 class _StoredRecords(NamedTuple):
-    everything: list[Entry]
-    recent: list[Entry]
+    everything: list[Mapping[str, Any]]
+    recent: list[Mapping[str, Any]]
 
 
 async def _run_with_timeout(work: Awaitable[bool], limit_s: float) -> None:
