@@ -29,6 +29,10 @@ class Network:
         subnets = self._cuts.get((sender, receiver), ())
         return any(subnet is None or address and _is_in(address, subnet) for subnet in subnets)
 
+    def is_impaired(self, name):
+        """Return whether any message from or to this host may be dropped."""
+        return self.loss > 0 or any(name in pair for pair in self._cuts)
+
     def can_deliver(self, sender, receiver, address=None):
         return (
             receiver is not None

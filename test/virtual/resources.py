@@ -25,18 +25,22 @@ class VirtualResource:
     during_start: Callable[[], None] = lambda: None  # may block
     during_stop: Callable[[], None] = lambda: None
     is_active: bool = False  # also while it starts, and after a failed start or stop
+    has_started: bool = False  # from the end of a good start until the next stop or start begins
     runs: list = field(default_factory=list)  # "start" or "stop", each with the variables of its command
 
     def start(self, variables):
         self.runs.append(("start", variables))
         self.is_active = True
+        self.has_started = False
         self.during_start()
         threads.sleep(self.start_s)
         if self.start_error:
             raise SundogError(self.start_error)
+        self.has_started = True
 
     def stop(self, variables):
         self.runs.append(("stop", variables))
+        self.has_started = False
         self.during_stop()
         threads.sleep(self.stop_s)
         if self.stop_error:

@@ -2,6 +2,7 @@
 
 test/virtual/run --seeds 100 --new-seeds
 test/virtual/run --seed 17 --trace
+test/virtual/run --client --seeds 20
 """
 
 import argparse
@@ -14,6 +15,7 @@ import traceback
 from contextlib import redirect_stderr
 from pathlib import Path
 
+from virtual.judge.sequence import JudgedSequence
 from virtual.storm import Storm
 
 _INTERRUPTED = 130
@@ -43,19 +45,21 @@ def main():
     first.add_argument("--new-seeds", action="store_true", help="choose the first seed at random")
     parser.add_argument("--seeds", type=int, default=1, metavar="COUNT", help="how many seeds to run (default: 1)")
     parser.add_argument("--trace", action="store_true", help="print the faults, commands and journals of each run")
+    parser.add_argument("--client", action="store_true", help="compare health and downtime with what a client sees")
     options = parser.parse_args()
     if options.seeds < 1:
         parser.error("--seeds must be at least 1")
     start = random.randrange(10**9) if options.new_seeds else options.seed
+    command = "test/virtual/run --client" if options.client else "test/virtual/run"
     failed = 0
     finished = 0
     virtual_s = 0.0
     for seed in range(start, start + options.seeds):
         try:
-            storm = Storm(seed)
+            storm = JudgedSequence(seed) if options.client else Storm(seed)
             failure = run_storm(storm)
         except KeyboardInterrupt:
-            say(f"interrupted; to continue: test/virtual/run --seed {seed} --seeds {options.seeds - finished}")
+            say(f"interrupted; to continue: {command} --seed {seed} --seeds {options.seeds - finished}")
             break
         finished += 1
         virtual_s += storm.cluster.scheduler.now
@@ -63,7 +67,7 @@ def main():
             say(storm.format_trace())
         if failure:
             failed += 1
-            say(f"seed {seed} ({storm.shape}): {failure}\n  to repeat it: test/virtual/run --seed {seed} --trace")
+            say(f"seed {seed} ({storm.shape}): {failure}\n  to repeat it: {command} --seed {seed} --trace")
     say(
         f"{failed} of {finished} seeds from {start} failed; "
         f"{virtual_s:.0f} virtual seconds took {time.process_time():.0f} s of processor time"

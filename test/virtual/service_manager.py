@@ -20,6 +20,7 @@ class VirtualServiceManager(FakeManager):
         self.definition_s = 0.0
         self.failure_rate = 0.0  # the fraction of the coordinator's commands that fail
         self.replication_enabled = []
+        self.defined = None  # the configuration from which the units were last defined
         self.reset()
 
     def reset(self):
@@ -45,6 +46,7 @@ class VirtualServiceManager(FakeManager):
         kept = {unit: status for unit, status in self.now.items() if status != UnitStatus(STOPPED)}
         self.now = {**dict.fromkeys(needs, UnitStatus(STOPPED)), **kept}
         self._needs = needs
+        self.defined = cluster
         self._advance()
 
     def start(self, units):

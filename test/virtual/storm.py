@@ -24,6 +24,8 @@ _RECOVERY_S = 400.0
 
 
 class Storm:
+    quiet_rounds = 6  # of half a second each
+
     def __init__(self, seed):
         self.seed = seed
         self.random = random.Random(f"faults {seed}")
@@ -99,10 +101,10 @@ class Storm:
                     await self.faults.run_command(machine, f"group restart {group}")
 
     async def _expect_none(self, *finders):
-        """Wait until the finders have found no problem for three seconds."""
+        """Wait until the finders have found no problem for `quiet_rounds`."""
         end = self.cluster.scheduler.now + _RECOVERY_S
         good_rounds = 0
-        while good_rounds < 6:
+        while good_rounds < self.quiet_rounds:
             await asyncio.sleep(0.5)
             problems = [problem for find in finders for problem in find()]
             good_rounds = 0 if problems else good_rounds + 1

@@ -1,0 +1,119 @@
+"""Reads every downtime that one node publishes. Sentences are parsed here, because operators read them."""
+
+import math
+import re
+from typing import NamedTuple, Optional
+
+from sundog.alertd.messages import incident_message
+from sundog.console.metrics import ScrapeCollector
+from sundog.incident.correlate import build_incidents
+from sundog.incident.history_files import read_history
+from sundog.incident.timestamps import parse_timestamp
+from virtual.judge.applications import NEEDS
+from virtual.scheduler import EPOCH
+
+_DOWNTIME = re.compile(r"downtime (at least )?([\d.]+) (s|min)")
+_TENTHS_S = 0.051
+
+
+class Figure(NamedTuple):
+    """The downtime of a group between two true times. Its rounding has changed it by `rounding_s` at most."""
+
+    group: str
+    seconds: Optional[float]
+    is_lower_bound: bool = False
+    began_at: float = 0.0
+    ended_at: float = 0.0
+    rounding_s: float = 0.002
+
+    def __str__(self):
+        return f"{'at least ' * self.is_lower_bound}{self.seconds} s until {self.ended_at:.2f}"
+
+
+class NodeOutputs(NamedTuple):
+    node: str
+    figures: dict  # by the name of the output
+    open_incidents: list
+    unserved_groups: list
+
+
+async def read_outputs(machine):
+    status = await machine.status()
+    incidents = (await machine.ask(op="incidents", lines=1000, planned=True))["incidents"]
+    timelines = [await machine.ask(op="timeline", group=group, moves=100) for group in NEEDS]
+    figures = {
+        "record": [_read_outage(one["group"], outage) for one in timelines for outage in one["outages"]],
+        "incidents": [_read_outcome(one, outcome) for one in incidents for outcome in one["groups"]],
+        "alerts": machine.coordinator.call(lambda: list(_read_alerts(machine))),
+        "journal": await _read_journal(machine),
+        "timeline": [figure for one in timelines for figure in _read_moves(one)],
+        "availability": [
+            Figure(one["group"], one["planned_s"] + one["unplanned_s"], bool(one["unmeasured"]))
+            for one in (await machine.ask(op="availability"))["groups"]
+        ],
+        "metrics": _read_metrics(status, (await machine.ask(op="outages"))["outages"]),
+    }
+    return NodeOutputs(
+        machine.name,
+        figures,
+        [one["headline"] for one in incidents if not one["ended"]],
+        [name for name, group in status["groups"].items() if not group["serving"]],
+    )
+
+
+def _to_true_time(timestamp):
+    return parse_timestamp(timestamp) - EPOCH
+
+
+def _parse_downtime(group, sentence):
+    at_least, number, unit = _DOWNTIME.search(sentence).groups()
+    unit_s = 60 if unit == "min" else 1
+    return Figure(group, float(number) * unit_s, bool(at_least), rounding_s=_TENTHS_S if "." in number else unit_s)
+
+
+def _read_outcome(incident, outcome):
+    ended_at = _to_true_time(outcome["since"])
+    began_at = min(_to_true_time(incident["began"]), ended_at - (outcome["away_s"] or 0.0))
+    return Figure(outcome["group"], outcome["away_s"], outcome["at_least"], began_at, ended_at, _TENTHS_S)
+
+
+def _read_alerts(machine):
+    """Yield the figures in the messages that alertd builds from this node's history."""
+    for incident in build_incidents(read_history(machine.paths.var), machine.clock.wall(), warnings=True):
+        for line in incident_message("shop", incident, 0).text.splitlines():
+            group = line.partition(" ")[0]
+            if group in NEEDS and _DOWNTIME.search(line):
+                yield _parse_downtime(group, line)
+
+
+async def _read_journal(machine):
+    figures = []
+    for entry in (await machine.ask(op="journal", lines=1000, codes="GROUP-BACK"))["entries"]:
+        figure = _parse_downtime(entry["group"], entry["text"])
+        ended_at = _to_true_time(entry["fields"]["ended"])
+        figures.append(figure._replace(began_at=ended_at - figure.seconds, ended_at=ended_at))
+    return figures
+
+
+def _read_outage(group, outage):
+    span = _to_true_time(outage["began"]), _to_true_time(outage["ended"]) if outage["ended"] else math.inf
+    return Figure(group, outage["away_s"], outage["at_least"], *span)
+
+
+def _read_moves(timeline):
+    for move in timeline["moves"]:
+        began_at = move["begin"] - EPOCH
+        ended_at = began_at + max(phase["at_s"] + phase["took_s"] for phase in move["phases"])
+        if move["away_s"] is not None:
+            yield Figure(timeline["group"], move["away_s"], move["at_least"], began_at, ended_at)
+
+
+def _read_metrics(status, outages):
+    families = ScrapeCollector({"shop": {"status": status, "outages": outages}}).collect()
+    samples = [one for family in families for one in family.samples if one.labels.get("window") == "1d"]
+    bounded = {one.labels["group"] for one in samples if one.name == "sundog_group_away_is_lower_bound" and one.value}
+    return [
+        Figure(one.labels["group"], one.value, one.labels["group"] in bounded, rounding_s=_TENTHS_S)
+        for one in samples
+        if one.name == "sundog_group_away_seconds"
+    ]
