@@ -15,6 +15,9 @@ MESSAGES: dict[str, JournalCode] = {
     "SERVICE-STOPS": JournalCode(
         811, NOTICE, "owner", "a group's resources begin to stop; only in the cluster history"
     ),
+    "SERVICE-WAITS": JournalCode(
+        814, NOTICE, "owner", "a group has started, but a health check still fails; only in the cluster history"
+    ),
     "SERVICE-UP": JournalCode(812, NOTICE, "owner", "a group serves again; only in the cluster history"),
     "LAST-HEARD": JournalCode(
         813, NOTICE, "the node", "a node without a leader records when each owner last ran; only in the cluster history"

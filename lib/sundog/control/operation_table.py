@@ -763,6 +763,20 @@ OPERATIONS: dict[str, Operation] = {
         "`watched`; `unverified`: the monitor is new and has had no good result; `failing_s`: the seconds since its "
         "last good result",
     ),
+    "check-evidence": Operation(
+        MONITOR,
+        ROOT,
+        {
+            "group": TEXT,
+            "epoch": RequestField("number"),
+            "resource": TEXT,
+            "bad": RequestField("flag", False),
+            "has_passed": RequestField("flag", False),
+            "failing_s": RequestField("real", 0),
+        },
+        "Reports each bad result of a health check, and the first other result after it, to date an outage. "
+        "`has_passed`: the check has been good since its start; `failing_s`: as in `found`",
+    ),
     "verified-monitors": Operation(
         COMMAND,
         ROOT,

@@ -94,6 +94,8 @@ class HistoryRecorder:
     def record_journal_entry(self, entry: Entry) -> None:
         """Copy an entry of this node's journal to the history, if other nodes cannot derive it from the ledger."""
         code = entry["code"]
+        if code == "GROUP-BACK":
+            self.record_evidence(entry)  # tells the next leader that it has been logged
         if code not in _LOCAL_CODES:
             return
         if code == "HOST-WAS-RESET" and not entry["fields"]["single"]:
@@ -113,6 +115,10 @@ class HistoryRecorder:
 
     def unsuspended_failure_s(self, group: str, resource: str) -> float:
         """Return the seconds since the last good result, but count from no earlier than the end of a suspension."""
+        return self.exclude_suspension(group, self.failing_for_s(group, resource))
+
+    def exclude_suspension(self, group: str, seconds: float) -> float:
+        """Return how many of the last `seconds` have passed since the end of the group's last suspension."""
         now = self.clock.reading().seconds
         resumed = [
             now - at
@@ -120,7 +126,7 @@ class HistoryRecorder:
             if ledger_maintenance.find_suspension({name: maintenance}, group)
             or ledger_maintenance.suspended_parts({name: maintenance}, group)
         ]
-        return max(min([self.failing_for_s(group, resource), *resumed]), 0.0)
+        return max(min([seconds, *resumed]), 0.0)
 
     def record_evidence(self, entry: Entry) -> None:
         """Record evidence for outages. An owner of an earlier release would never end an outage that it opens."""

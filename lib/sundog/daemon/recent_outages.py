@@ -4,18 +4,21 @@ They come from the same state machine as all other figures (incident/outage_reco
 only the end of one group's history.
 """
 
+from collections import deque
 from typing import Any, Callable, Optional
 
 from sundog.incident import entry_fields, history_merge
 from sundog.incident.cluster_clock import ClusterClock
-from sundog.incident.entry_fields import LAST_HEARD, SERVICE_DOWN, Entry
+from sundog.incident.entry_fields import LAST_HEARD, SERVICE_DOWN, SERVICE_WAITS, Entry
 from sundog.incident.outage_record import Outage, find_outages
 from sundog.incident.timestamps import parse_timestamp
 
 #: The leader waits this long for the records of other nodes, before it logs an outage that has ended.
 SETTLE_S = 2.0
-#: An outage that ended longer ago has been logged by another leader.
+#: An outage that ended longer ago is not logged any more.
 _RECENT_S = 60.0
+#: The journal shows tenths of a second.
+_SAME_S = 0.05
 _NODE_CODES = ("NODE-DOWN", "JOINED", "NODE-LEAVES", "ADOPTED", "NO-LEADER", "LEADER-BACK", LAST_HEARD)
 _MAX_NODE_RECORDS = 128
 _MAX_GROUP_RECORDS = 200
@@ -52,15 +55,18 @@ class RecentOutages:
         self._open: dict[str, Optional[Outage]] = {}  # a group is missing if it has new records
         self._due: dict[str, float] = {}  # group -> when it is next examined for outages to log
         self._failed: set[str] = set()  # groups whose failure may not be over
-        self._logged: dict[str, set[Any]] = {}
+        self._logged: dict[str, deque[tuple[float, float, bool]]] = {}
+        self._leads_since = self._called_at = self._started_at
 
     def add(self, record: Entry) -> None:
         group = record["group"]
-        if group and record["code"] not in entry_fields.WARNING_SOURCES:
+        if record["code"] == "GROUP-BACK":
+            self._remember_logged(group, record.get("fields", {}))
+        elif group and record["code"] not in entry_fields.WARNING_SOURCES:
             self._of_groups.setdefault(group, []).append(record)
             self._open.pop(group, None)
             self._due[group] = float("-inf")
-            if record["code"] == SERVICE_DOWN:
+            if record["code"] in (SERVICE_DOWN, SERVICE_WAITS):
                 self._failed.add(group)
         elif record["code"] in _NODE_CODES:
             self._of_nodes.append(record)
@@ -73,34 +79,53 @@ class RecentOutages:
         return self._open[group]
 
     def failed_checks(self) -> dict[str, frozenset[str]]:
-        """Return by group the checks that must pass to end an open outage."""
+        """Return by group the checks that must pass to end an unplanned outage."""
         outages = {group: outage for group in sorted(self._failed) if (outage := self.find_open(group))}
         self._failed = set(outages)
-        return {group: outage.failed_checks for group, outage in outages.items() if outage.failed_checks}
+        return {group: one.failed_checks for group, one in outages.items() if one.failed_checks and not one.is_planned}
 
     def log_ended(self, leads: bool, settle_s: float) -> None:
-        """Log the outages that have ended. Every node follows them, because any node may be the next leader."""
+        """Log the outages that have ended, and again if late evidence changes their downtime.
+
+        Any node may be the next leader, so each follows an outage until the history says that it has been logged.
+        Without `settle_s` the history does not say so, and a node relies on the leader of that moment.
+        """
         now = self._clock.monotonic()
+        if not leads or now > self._called_at + settle_s:
+            self._leads_since = now
+        self._called_at = now
+        may_log = leads and now >= self._leads_since + settle_s  # a new leader first collects the others' records
         for group in [name for name, at in self._due.items() if at <= now][:_GROUPS_PER_CALL]:
             del self._due[group]
             history, outages = self._fold(group)
-            logged = self._logged.get(group, set())
-            self._logged[group] = set()
             needed = outages[-1:]
             for outage in (one for one in outages if one.target):
                 end = history[outage.last]
                 age_s = self._age_s(end)
-                if age_s > min(now - self._started_at, _RECENT_S) or end.get("late"):
+                if age_s > _RECENT_S or (not settle_s and (age_s > now - self._started_at or end.get("late"))):
                     continue
                 needed.append(outage)
-                if abs(age_s) < settle_s:
-                    self._due[group] = min(self._due.get(group, float("inf")), now + settle_s - age_s)
+                if self._is_logged(outage):
                     continue
-                key = end.get("epoch"), end.get("order")
-                self._logged[group].add(key)
-                if leads and key not in logged:
+                if abs(age_s) < settle_s or (settle_s and not may_log):
+                    due_at = max(now - age_s, self._leads_since) + settle_s
+                    self._due[group] = min(self._due.get(group, now + settle_s), due_at)
+                    continue
+                self._remember_logged(group, outage.to_plain())
+                if leads:
                     self._log_outage(outage)
             self._trim(group, history, min((one.first for one in needed), default=len(history)))
+
+    def _remember_logged(self, group: str, fields: Entry) -> None:
+        if isinstance(fields.get("away_s"), (int, float)):
+            self._logged.setdefault(group, deque(maxlen=_MAX_GROUP_RECORDS)).append(_summarize(fields))
+
+    def _is_logged(self, outage: Outage) -> bool:
+        ended_at, downtime_s, is_lower_bound = _summarize(outage.to_plain())
+        return any(
+            abs(at - ended_at) < _SAME_S and abs(seconds - downtime_s) < _SAME_S and at_least == is_lower_bound
+            for at, seconds, at_least in self._logged.get(outage.group, ())
+        )
 
     def _log_outage(self, outage: Outage) -> None:
         group, node = outage.group, outage.target
@@ -132,3 +157,7 @@ class RecentOutages:
         kept += [one for one in history[first:] if one["group"]]
         del kept[_MAX_GROUP_RECORDS // 2 : -_MAX_GROUP_RECORDS // 2]
         self._of_groups[group] = kept
+
+
+def _summarize(fields: Entry) -> tuple[float, float, bool]:
+    return parse_timestamp(str(fields.get("ended"))), fields["away_s"], bool(fields.get("at_least"))

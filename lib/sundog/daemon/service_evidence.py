@@ -20,6 +20,7 @@ from sundog.daemon.groups.state_machine_types import with_dependents
 from sundog.daemon.groups.state_poller import POLL_INTERVAL_S
 from sundog.daemon.health_reports.exception_guard import HISTORY, InternalErrors
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
+from sundog.daemon.monitors.online_run import decisive_checks
 from sundog.journal.writer import make_entry
 from sundog.scripts.variables import RECONFIGURED, RESOURCE_RESTART, SMF_RESTART
 from sundog.system import host_speed
@@ -40,9 +41,10 @@ class _Interruption(NamedTuple):
 class _Service:
     """What this node knows of one group during one epoch."""
 
-    def __init__(self, epoch: int, has_run: bool) -> None:
+    def __init__(self, epoch: int, has_run: bool, now: float) -> None:
         self.epoch = epoch
         self.has_run = has_run
+        self.served_at = now  # bad results from before this time belong to an earlier outage
         self.is_down = False  # the history has been told so
         self.has_failed = False  # and that this is not planned
         self.awaited: set[str] = set()  # checks that have failed, here or on an earlier owner
@@ -72,12 +74,16 @@ class ServiceEvidence:
         execution.on_outcome = self.record_outcome
         execution.on_permit = self.record_permit
         checks.on_restart = self.record_restart
+        checks.on_bad_start = self.record_bad_start
 
     def describe_failure(self, group: str) -> str:
         """Return what an unplanned outage of the group waits for, or "" if there is none or that part is suspended."""
         self.examine(group)
         service = self._find_service(group)
         if service is None or not (service.has_failed or service.awaited):
+            return ""
+        outage = self._recorder.outages.find_open(group)
+        if outage is not None and outage.is_planned and not service.has_failed:
             return ""
         track = self._execution.tracks[group]
         suspended = self._suspended(track, has_dependents=False)
@@ -107,6 +113,22 @@ class ServiceEvidence:
                 is_unseen = not service.stopped_at
                 self._report_down(group, service, _Interruption(_restart_cause(resource), is_unseen=is_unseen))
                 self._daemon.loop.call_soon(self.examine, group)
+
+    def record_bad_start(self, group: str, check: str) -> None:
+        """Record that a check fails after a start. The outage before that start then lasts until the check passes."""
+        with self._defects.suppress(HISTORY):
+            service = self._find_service(group)
+            run = self._checks.bad_results.find(group, check)
+            if service is None or run is None or check in service.awaited:
+                return
+            if check not in self._suspended(self._execution.tracks[group]):
+                node = self._daemon.name
+                reason = f"health check {check} has not passed since it failed"
+                text = f"group {group} does not serve on {node}: {reason}"
+                fields = {"cause": Cause(codes.OTHER, detail=reason).as_json(), "checks": [check]}
+                entry = make_entry("SERVICE-WAITS", "notice", text, group, node, fields)
+                self._recorder.record_evidence({**entry, "silent_s": round(run.first_at - run.since, 3)})
+                self.examine(group)
 
     def record_outcome(self, group: str, resource: str, method: str, ok: bool, error: str) -> None:
         """Record the end of a method. Only what follows a stop without an order shows whether it was planned."""
@@ -156,7 +178,7 @@ class ServiceEvidence:
             return None
         service = self._services.get(group)
         if service is None or service.epoch != entry.epoch:
-            service = self._services[group] = _Service(entry.epoch, entry.state == ONLINE)
+            service = self._services[group] = _Service(entry.epoch, entry.state == ONLINE, daemon.loop.time())
             is_failover = entry.state == STARTING and entry.cause.code == codes.FAILOVER
             if is_failover and entry.cause.resource and self._checks.liveness.is_connected:
                 # The ledger arrives before the former owner's records do.
@@ -216,6 +238,10 @@ class ServiceEvidence:
             if name not in service.reported and name not in self._suspended(track, has_dependents=False):
                 ago_s = self._recorder.unsuspended_failure_s(group, cause.resource)
                 is_unseen = self._checks.has_failed_unwatched(group, cause.resource)
+                run = self._checks.bad_results.find(group, name)
+                if is_unseen and run is not None:
+                    is_unseen = not run.has_passed
+                    ago_s = min(ago_s, self._daemon.loop.time() - run.first_at) if is_unseen else ago_s
                 self._report_down(group, service, _Interruption(cause, False, ago_s, is_unseen), name)
 
     def _report_down(self, group: str, service: _Service, found: _Interruption, check: str = "") -> None:
@@ -229,6 +255,8 @@ class ServiceEvidence:
         service.reported.update(checks)
         now = self._daemon.loop.time()
         ago_s = max([found.ago_s, *(now - at for at in service.stopped_at.values())])
+        if not found.is_unseen:
+            ago_s = max(ago_s, self._unconfirmed_failure_s(group, service))
         node = self._daemon.name
         fields = {"cause": found.cause.as_json(), "checks": checks}
         if found.is_planned:
@@ -237,6 +265,15 @@ class ServiceEvidence:
             text = f"group {group} does not serve on {node}: {sentences.render_check_result(found.cause)}"
             entry = make_entry("SERVICE-DOWN", "notice", text, group, node, fields)
         self._recorder.record_evidence({**entry, "silent_s": round(ago_s, 3), "unseen": int(found.is_unseen)})
+
+    def _unconfirmed_failure_s(self, group: str, service: _Service) -> float:
+        """Return the seconds since a check that has just failed was last good. A stop prevents its confirmation."""
+        track = self._execution.tracks[group]
+        names = decisive_checks(track.checked_group) - self._suspended(track)
+        runs = filter(None, (self._checks.bad_results.find(group, name) for name in names))
+        times = [one.since for one in runs if one.has_passed and not one.is_over and one.last_at > service.served_at]
+        now = self._daemon.loop.time()
+        return self._recorder.exclude_suspension(group, now - min(times, default=now))
 
     def _report_return(self, track: GroupStateMachine, service: _Service) -> None:
         """Report that the group serves, if an outage waits for that, all resources run and the failed checks pass."""
@@ -256,7 +293,10 @@ class ServiceEvidence:
         node = self._daemon.name
         fields = {"cause": Cause(codes.RECOVERED).as_json(), "checks": sorted(service.awaited)}
         entry = make_entry("SERVICE-UP", "notice", f"group {group} serves again on {node}", group, node, fields)
-        self._recorder.record_evidence({**entry, "silent_s": round(self._daemon.loop.time() - since, 3)})
+        runs = filter(None, (self._checks.bad_results.find(group, name) for name in service.awaited))
+        down_at = max([service.runs_since, *(one.last_at for one in runs)])
+        now = service.served_at = self._daemon.loop.time()
+        self._recorder.record_evidence({**entry, "silent_s": round(now - since, 3), "down_s": round(now - down_at, 3)})
         service.is_down = service.has_failed = False
         service.awaited = set()
         service.reported = set()

@@ -61,7 +61,11 @@ def availability_by_group(evidence: Evidence, known_problems: Sequence[Problem])
     interrupted = {
         problem.group for problem in known_problems if problem.code in ("group-unhealthy", "group-in-transition")
     }
-    unchecked = {problem.group for problem in known_problems if problem.code == "check-unknown"}
+    unchecked = {
+        problem.group
+        for problem in known_problems
+        if problem.code == "check-unknown" or (problem.code == "check-failed" and problem.planned)  # it is suspended
+    }
     unchecked_nodes = {problem.node for problem in known_problems if problem.code in _PROBLEMS_HIDING_CHECKS}
     is_incomplete = any(problem.code == "health-failed" for problem in known_problems)
     states: dict[str, Optional[bool]] = {}

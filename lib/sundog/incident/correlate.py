@@ -17,7 +17,7 @@ from typing import Iterable, Optional
 
 from sundog.core.cause import codes
 from sundog.incident import entry_fields
-from sundog.incident.entry_fields import SERVICE_DOWN, SERVICE_STOPS, SERVICE_UP
+from sundog.incident.entry_fields import SERVICE_DOWN, SERVICE_STOPS, SERVICE_UP, SERVICE_WAITS
 from sundog.incident.failure_origins import NODE, FailureOrigin, find_origin, has_same_origin
 from sundog.incident.group_details import add_group_details
 from sundog.incident.history_merge import CONSEQUENCES, find_superseded
@@ -231,6 +231,8 @@ class _Correlator:
         self._place = position
         if entry.get("group") and code in _STATES:
             self._on_group_entry(str(entry["group"]), at, entry)
+        elif code == SERVICE_WAITS:
+            self._on_bad_start(str(entry["group"]), at, entry)
         elif code == "LAST-WORDS":
             self._final_lines[node] = at, entry
         elif code == "NODE-LEAVES":
@@ -349,6 +351,13 @@ class _Correlator:
             elif state not in (SERVES, OFF) or name not in incident.away:
                 incident.add_group_failure(find_origin(entry, at), reason or str(entry["text"]))
             self._change(incident, name, state, at, entry, reason)
+
+    def _on_bad_start(self, name: str, at: float, entry: Entry) -> None:
+        """Reopen the group's last incident if its start turns out not to have restored the service."""
+        incident = self._of_group.get(name)
+        if incident is not None and name not in incident.away and self._outages.find(name, self._place):
+            state = STARTING if incident.asked else ILL
+            self._change(incident, name, state, at, entry, entry_fields.entry_reason(entry))
 
     def _is_planned(self, name: str, cause: codes.Cause) -> bool:
         if cause.code in CONSEQUENCES and cause.group in self._of_group:

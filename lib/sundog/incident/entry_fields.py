@@ -19,9 +19,11 @@ WARNING_SOURCES = {
     "STRAY-ACTIVE": "standby",
     "STRAY-EXPIRED": "standby",
 }
-#: The evidence for outages, which is only in the history: a group has failed, begins to stop, or serves again.
+#: The evidence for outages, which is only in the history: a group has failed, begins to stop, has started but
+#: fails a check, or serves again.
 SERVICE_DOWN = "SERVICE-DOWN"
 SERVICE_STOPS = "SERVICE-STOPS"
+SERVICE_WAITS = "SERVICE-WAITS"
 SERVICE_UP = "SERVICE-UP"
 LAST_HEARD = "LAST-HEARD"
 #: The codes of the owner's health checks. A local restart of a resource changes nothing in the ledger.

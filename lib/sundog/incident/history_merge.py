@@ -55,7 +55,7 @@ _GROUP_CODES = (
 _SAME_STATE = {"STAYS": "GROUP-ONLINE", "GROUP-WELL": "GROUP-ONLINE", "TAKEOVER": "ASSIGNED"}
 #: Causes which mean that a group changes because another group does.
 CONSEQUENCES = (codes.FOLLOWS_PARTNER, codes.DISPLACED)
-_NUMBERS = ("silent_s", "order", "seen", "heard_s", "wait_s", "ledger_s")
+_NUMBERS = ("silent_s", "order", "seen", "heard_s", "wait_s", "ledger_s", "down_s")
 _LARGEST = 1e11
 
 

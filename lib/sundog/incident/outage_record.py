@@ -12,7 +12,7 @@ from typing import Any, Iterator, NamedTuple, Optional, Sequence
 
 from sundog.core.cause import codes
 from sundog.incident import entry_fields
-from sundog.incident.entry_fields import SERVICE_DOWN, SERVICE_STOPS, SERVICE_UP, Entry
+from sundog.incident.entry_fields import SERVICE_DOWN, SERVICE_STOPS, SERVICE_UP, SERVICE_WAITS, Entry
 from sundog.incident.history_files import History
 from sundog.incident.history_merge import CONSEQUENCES, find_superseded
 from sundog.incident.owner_losses import Beginning, OwnerLosses
@@ -20,6 +20,8 @@ from sundog.incident.timestamps import Stopwatch, format_timestamp, parse_timest
 
 #: A start that waits for a node is an outage only if it waits this long, by when an alert may have reported it.
 REPORTED_AFTER_S = 55.0
+#: Checks begin within this time after a start, and an outage that has ended is not yet reported within it.
+_AT_ONCE_S = 1.0
 _NEVER = float("-inf")
 #: The codes that begin with GROUP-ST, and GROUP-KEPT, occur only in journals. The first release kept no history.
 _STOP_ORDERS = ("MOVE", "STOPPING", "GROUP-STOPPING")
@@ -148,6 +150,7 @@ class _GroupState:
         self._groups = groups
         self._closed: list[Outage] = []
         self._open: Optional[_OpenOutage] = None
+        self._ended: Optional[_OpenOutage] = None  # the outage that ended at `_served_at`, with the group online
         self._node = ""
         self._served_at = _NEVER
         self._clock = ""  # of its latest record
@@ -167,6 +170,8 @@ class _GroupState:
         code = entry["code"]
         if code in (SERVICE_DOWN, SERVICE_STOPS):
             self._on_service_down(step)
+        elif code == SERVICE_WAITS:
+            self._on_service_waits(step)
         elif code == SERVICE_UP:
             self._on_service_up(step)
         elif code in ("RESOURCE-ILL", "RESTARTING", "GROUP-ILL"):
@@ -193,6 +198,23 @@ class _GroupState:
         entry = step.entry
         outage = self._begin(step, Beginning(step.at - entry_fields.silent_s(entry), bool(entry.get("unseen"))))
         outage.is_planned = outage.is_planned and entry["code"] == SERVICE_STOPS
+        self._await_owner(outage, entry)
+
+    def _on_service_waits(self, step: _Step) -> None:
+        """Continue the outage that a start seemed to have ended. If that may have been reported, begin another."""
+        ended = self._ended
+        started_at = step.at - entry_fields.silent_s(step.entry)
+        if self._open is None and ended is not None and started_at < self._served_at + _AT_ONCE_S:
+            if step.at < self._served_at + _AT_ONCE_S:
+                self._closed.pop()
+                self._open = ended
+                self._served_at = ended.beginning.at
+            else:
+                self._begin(step, Beginning(self._served_at)).is_planned = ended.is_planned
+        if self._open is not None and not self._open.is_only_ordered:
+            self._await_owner(self._open, step.entry)
+
+    def _await_owner(self, outage: _OpenOutage, entry: Entry) -> None:
         outage.awaits_owner = self._has_owner_reported = True
         for check in entry_fields.names_in(entry, "checks"):
             outage.failed_checks.setdefault(check, entry.get("order", 0))
@@ -338,14 +360,20 @@ class _GroupState:
     def _end(self, step: _Step, node: str, ago_s: float = 0.0) -> None:
         """Record that the group serves on `node`, or with "" that it is offline on purpose."""
         outage = self._open
-        self._open = None
+        if outage is None and node and node == self._node and self._has_owner_reported:
+            return  # the ledger repeats what the owner has said
+        self._open = self._ended = None
         self._node = node
         self._served_at = at = step.at - ago_s
         if outage is None or (not outage.source and at - outage.beginning.at < REPORTED_AFTER_S):
             return
         self._arrive(outage, node)
         is_late = bool(step.entry.get("late"))
-        found = self._describe(outage, outage.seen_at if is_late else at, step.position)
+        until = outage.seen_at if is_late else at
+        if outage.beginning.is_unseen:  # a lower bound counts only the time in which the group is known to be down
+            until = min(until, step.at - step.entry.get("down_s", 0))
+        self._ended = outage if node else None
+        found = self._describe(outage, until, step.position)
         self._closed.append(
             found._replace(ended=step.timestamp(at), target=node, is_lower_bound=found.is_lower_bound or is_late)
         )

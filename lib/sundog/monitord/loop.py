@@ -119,9 +119,10 @@ class CheckLoop:
         for order in self._scheduler.orders:
             self._begin_check(order)
         self._scheduler.orders.clear()
-        if self._scheduler.reports:
-            self._sender.send(self._scheduler.reports)
-            self._scheduler.reports.clear()
+        for requests in (self._scheduler.evidence, self._scheduler.reports):
+            if requests:
+                self._sender.send(requests)
+                requests.clear()
         if self._scheduler.samples:
             self._store_samples(now)
         if now >= self._alive_at and self._sender.is_idle:

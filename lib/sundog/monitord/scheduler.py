@@ -81,6 +81,7 @@ class ScheduledCheck:
             False  # a monitor added during this run, which may itself be wrong until its first good result
         )
         self.is_awaited = False  # an outage lasts until it passes
+        self.was_bad = False  # its last result, whether confirmed or not
         self.restart_run = 0  # the run number of its last restart by SMF
         self.renewals = 0  # preceding restarts that no good result followed
         self.timeouts = 0  # consecutive secondary checks that timed out
@@ -126,7 +127,7 @@ class CheckedGroup(NamedTuple):
 class CheckScheduler:
     """The schedule of all checks.
 
-    The caller runs the checks in `orders`, sends `reports`, stores `samples`, and clears all three.
+    The caller runs the checks in `orders`, sends `evidence` and `reports`, stores `samples`, and clears them all.
     """
 
     def __init__(self) -> None:
@@ -134,6 +135,7 @@ class CheckScheduler:
         self.verified: set[str] = set()  # keys of the monitors that have had a good result in the cluster
         self.orders: list[CheckOrder] = []
         self.reports: list[dict[str, Any]] = []
+        self.evidence: list[dict[str, Any]] = []  # single results, which date an outage and start no recovery
         self.samples: list[tuple[str, result_history.Sample]] = []  # results of monitors, by GROUP.MONITOR
         self._running: dict[tuple[str, str, bool], tuple[ScheduledCheck, CheckOrder]] = {}
         self._late: set[tuple[str, str, bool]] = set()  # the running checks that have timed out
@@ -347,6 +349,8 @@ class CheckScheduler:
         item, _ = self._running.pop(key)
         late = key in self._late
         self._late.discard(key)
+        if not late and self._is_current(item):
+            self._report_evidence(item, order, now, probe_result)
         early = order.at == item.early_at
         if probe_result.state == BAD and order.kind == PROBE:
             self._schedule_early_check(item, now + max(EARLY_S, (now - item.since) / 2))
@@ -485,6 +489,26 @@ class CheckScheduler:
         return min(probe_result.settles_s, max(MIN_STARTUP_S, 2 * before_s))
 
     # ---- reports to the coordinator
+
+    def _report_evidence(self, item: ScheduledCheck, order: CheckOrder, now: float, probe_result: ProbeResult) -> None:
+        """Report each bad result of a group's check, and the first other result after it."""
+        is_unverified = item.is_new_monitor and not item.has_been_good
+        if not item.group or is_unverified or probe_result.starved or item.good_at > order.at:
+            return
+        is_bad = probe_result.state == BAD
+        if is_bad or item.was_bad:
+            self.evidence.append(
+                {
+                    "op": "check-evidence",
+                    "group": item.group,
+                    "epoch": self.groups[item.group].epoch,
+                    "resource": item.resource,
+                    "bad": is_bad,
+                    "has_passed": item.has_been_good,
+                    "failing_s": round(now - max(item.good_at, item.since), 3),
+                }
+            )
+        item.was_bad = is_bad
 
     def _report(self, item: ScheduledCheck, now: float) -> None:
         health = item.health

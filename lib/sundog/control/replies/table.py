@@ -121,6 +121,7 @@ REPLY_TYPES: dict[str, type] = {
     "watched": methods.WatchedReply,
     "found": common.Reply,
     "verified-monitors": peers.VerifiedMonitorsReply,
+    "check-evidence": common.Reply,
     "monitor-alive": common.Reply,
     "timings": common.Reply,
     "monitors": monitors.MonitorsReply,

@@ -30,11 +30,12 @@ from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.state_machine import ACTIVE
 from sundog.daemon.groups.state_machine_types import with_dependents
 from sundog.daemon.monitors import peer_comparison, specs_and_status_rows
+from sundog.daemon.monitors.bad_results import BadResults
 from sundog.daemon.monitors.first_good_result_records import VerifiedMonitors
 from sundog.daemon.monitors.first_result_times import FirstResultTimer
 from sundog.daemon.monitors.host_monitors import HostMonitors
 from sundog.daemon.monitors.monitord_liveness import MonitordLiveness
-from sundog.daemon.monitors.online_run import OnlineRun, check_names, run_fields
+from sundog.daemon.monitors.online_run import OnlineRun, check_names, decisive_checks, run_fields
 from sundog.daemon.monitors.smf_restarts import SmfRestartLog, affected_checks
 from sundog.daemon.monitors.specs_and_status_rows import OFF, WAITING, status_row
 from sundog.daemon.tasks import TaskSet, in_thread
@@ -111,6 +112,9 @@ class HealthTracker:
         self.on_result: Callable[[str], None] = lambda group: None
         #: Called with a group and a resource that the service manager starts again.
         self.on_restart: Callable[[str, str], None] = lambda group, resource: None
+        #: Called with a group and a check at its first bad result, if it has not passed since its start.
+        self.on_bad_start: Callable[[str, str], None] = lambda group, check: None
+        self.bad_results = BadResults()
         self.liveness = MonitordLiveness(loop.time)
         self._first_results = FirstResultTimer(node, loop.time, log)
         self._smf_restarts = SmfRestartLog(loop.time, log)
@@ -429,6 +433,19 @@ class HealthTracker:
         else:
             take(result)
 
+    def record_evidence(
+        self, group: str, epoch: int, check: str, is_bad: bool, has_passed: bool, failing_s: float
+    ) -> None:
+        """Record a single result from monitord. It may date an outage, but starts no recovery."""
+        online = self._online.get(group)
+        now = self._loop.time()
+        if not is_bad:
+            self.bad_results.end(group, check)
+        elif online is not None and online.epoch == epoch and check in decisive_checks(online.group):
+            is_first = self.bad_results.add(group, check, now, now - failing_s, has_passed)
+            if is_first and not has_passed:
+                self.on_bad_start(group, check)
+
     def _accept_result(self, group: str, run: int, name: str, result: CheckResult) -> bool:
         """Store a result. Return False if it is obsolete, because its resource no longer runs here or is being
         restarted.
@@ -468,6 +485,7 @@ class HealthTracker:
         self._warn(key, result)
         if result.state == GOOD:
             self._first_results.record_good(*key)
+            self.bad_results.end(*key)
         if result.identities and (before is None or before.identities != result.identities):
             self._submit(IdentitiesFound(online.group.name, result.identities))
         resource = next((one.resource for one in online.group.monitors if one.name == name), name)
@@ -567,7 +585,8 @@ class HealthTracker:
 
     def has_failed_unwatched(self, group: str, resource: str) -> bool:
         """Return whether a resource's check has failed ever since monitord began, and so perhaps for longer."""
-        return 0 <= self._loop.time() - self.failing_for_s(group, resource) - self._changed_at < _FIRST_LIST_S
+        began_s = self._loop.time() - self.failing_for_s(group, resource) - self._changed_at
+        return 0 <= round(began_s, 2) < _FIRST_LIST_S  # monitord rounds its durations
 
     def failing_for_s(self, group: str, resource: str) -> float:
         """Return the seconds since the check that makes a resource unhealthy was last good, or 0 if there is no such

@@ -29,6 +29,12 @@ def check_names(group: Group) -> set[str]:
     return {one.name for one in group.resources if one.watch.on} | {one.name for one in group.monitors}
 
 
+def decisive_checks(group: Group) -> set[str]:
+    """Return the checks whose bad result counts by itself, without those of other monitors or other nodes."""
+    members = {name for one in group.monitors for name in one.members}
+    return check_names(group) - members - {one.name for one in group.monitors if one.compared}
+
+
 def run_fields(online: OnlineRun) -> Plain:
     """Return the run numbers of a group.
 

@@ -66,6 +66,13 @@ async def receive_check_result(
     return {"ok": True}
 
 
+async def receive_check_evidence(
+    call: ClientCall, group: str, epoch: int, resource: str, bad: bool, has_passed: bool, failing_s: float
+) -> Answer:
+    call.daemon.health_tracker.record_evidence(group, epoch, resource, bad, has_passed, max(failing_s, 0))
+    return {"ok": True}
+
+
 async def handle_network_change(call: ClientCall) -> Answer:
     """Handle monitord's report that an address has gone or that a datalink has changed."""
     call.daemon.network_changed()
@@ -79,5 +86,6 @@ HANDLERS = {
     "outcome": receive_outcome,
     "watched": stream_health_checks,
     "found": receive_check_result,
+    "check-evidence": receive_check_evidence,
     "network": handle_network_change,
 }
