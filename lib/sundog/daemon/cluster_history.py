@@ -290,9 +290,9 @@ class HistoryRecorder:
             self.clock.lead()
         if leader:
             self._report_leader(leader)
-            self._log_outages(leader == self._node)
         elif now >= self._leader_seen_at + NO_LEADER_DELAY_S:
             self._report_no_leader(now - self._leader_seen_at, waits, speaks)
+        self._log_outages(leader == self._node)
         if not leader and now >= self._leader_seen_at + _ISOLATION_S:
             self._was_isolated = True
         self._leader_seen_at = now if leader or self._leader_seen_at == float("inf") else self._leader_seen_at

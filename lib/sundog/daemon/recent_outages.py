@@ -39,7 +39,8 @@ def select_recent(stored: list[Entry]) -> list[Entry]:
             first[outage.group] = outage.first
     earlier: dict[str, list[int]] = {}
     for position, record in enumerate(history):
-        if position < first.get(record["group"], 0) and record["code"] not in entry_fields.WARNING_SOURCES:
+        is_evidence = record["code"] != "GROUP-BACK" and record["code"] not in entry_fields.WARNING_SOURCES
+        if position < first.get(record["group"], 0) and is_evidence:
             earlier.setdefault(record["group"], []).append(position)
     dropped = {position for positions in earlier.values() for position in positions[:-_RECORDS_BEFORE_OUTAGE]}
     return [record for position, record in enumerate(history) if position not in dropped]
@@ -56,7 +57,7 @@ class RecentOutages:
         self._due: dict[str, float] = {}  # group -> when it is next examined for outages to log
         self._failed: set[str] = set()  # groups whose failure may not be over
         self._logged: dict[str, deque[tuple[float, float, bool]]] = {}
-        self._leads_since = self._called_at = self._started_at
+        self._leads_since = self._started_at
 
     def add(self, record: Entry) -> None:
         group = record["group"]
@@ -79,9 +80,10 @@ class RecentOutages:
         return self._open[group]
 
     def failed_checks(self) -> dict[str, frozenset[str]]:
-        """Return by group the checks that must pass to end an unplanned outage."""
-        outages = {group: outage for group in sorted(self._failed) if (outage := self.find_open(group))}
-        self._failed = set(outages)
+        """Return by group the checks that must pass to end an unplanned outage. Of many groups, some come later."""
+        postponed = set(sorted(self._failed - self._open.keys())[_GROUPS_PER_CALL:])
+        outages = {group: outage for group in sorted(self._failed - postponed) if (outage := self.find_open(group))}
+        self._failed = postponed.union(outages)
         return {group: one.failed_checks for group, one in outages.items() if one.failed_checks and not one.is_planned}
 
     def log_ended(self, leads: bool, settle_s: float) -> None:
@@ -91,9 +93,8 @@ class RecentOutages:
         Without `settle_s` the history does not say so, and a node relies on the leader of that moment.
         """
         now = self._clock.monotonic()
-        if not leads or now > self._called_at + settle_s:
+        if not leads:
             self._leads_since = now
-        self._called_at = now
         may_log = leads and now >= self._leads_since + settle_s  # a new leader first collects the others' records
         for group in [name for name, at in self._due.items() if at <= now][:_GROUPS_PER_CALL]:
             del self._due[group]

@@ -28,6 +28,8 @@ from sundog.units import FAILED, STOPPED, WAITING
 
 #: For this long after a method has run, the polled state of its unit may be from before it.
 _STALE_S = 2 * POLL_INTERVAL_S
+#: A leader registers the end of a start within this time.
+_LEDGER_DELAY_S = 0.5
 _RESTARTING = "a failed resource is being restarted"
 
 
@@ -122,6 +124,7 @@ class ServiceEvidence:
             if service is None or run is None or check in service.awaited:
                 return
             if check not in self._suspended(self._execution.tracks[group]):
+                service.answered = None  # this may reopen the outage whose end was reported
                 node = self._daemon.name
                 reason = f"health check {check} has not passed since it failed"
                 text = f"group {group} does not serve on {node}: {reason}"
@@ -167,7 +170,17 @@ class ServiceEvidence:
                 service.runs_since = None
             elif service.runs_since is None:
                 service.runs_since = self._daemon.loop.time()
+                self._daemon.loop.call_later(_LEDGER_DELAY_S, self._report_unregistered_start, group)
             self._report_return(track, service)
+
+    def _report_unregistered_start(self, group: str) -> None:
+        """End the outage of a group that runs, if the ledger is slow to say so, as during an election."""
+        with self._defects.suppress(HISTORY):
+            service = self._find_service(group)
+            is_starting = self._daemon.node.ledger.groups.get(group, NEW_ENTRY).state == STARTING
+            if service and service.runs_since is not None and is_starting and self._recorder.outages.find_open(group):
+                service.is_down = True
+                self.examine(group)
 
     def _find_service(self, group: str) -> Optional[_Service]:
         daemon = self._daemon
@@ -271,7 +284,8 @@ class ServiceEvidence:
         track = self._execution.tracks[group]
         names = decisive_checks(track.checked_group) - self._suspended(track)
         runs = filter(None, (self._checks.bad_results.find(group, name) for name in names))
-        times = [one.since for one in runs if one.has_passed and not one.is_over and one.last_at > service.served_at]
+        onsets = [one.onset for one in runs if one.onset and not one.is_over]
+        times = [good_at for good_at, bad_at in onsets if bad_at > service.served_at]
         now = self._daemon.loop.time()
         return self._recorder.exclude_suspension(group, now - min(times, default=now))
 

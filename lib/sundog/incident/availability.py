@@ -39,6 +39,11 @@ def tally_outages(
     for entry in history:
         if entry["group"] not in first_seen:
             first_seen[entry["group"]] = parse_timestamp(entry["time"])
+    outages = list(outages)
+    for outage in outages:
+        if outage.ended and outage.group in first_seen:  # the clock may have been set back since the first record
+            began_at = min(parse_timestamp(outage.ended), now) - outage.downtime_s
+            first_seen[outage.group] = min(first_seen[outage.group], began_at)
     tallies = {name: _Tally(first_seen.get(name), now) for name in groups}
     for outage in outages:
         if outage.group in tallies:

@@ -13,6 +13,8 @@ class BadRun(NamedTuple):
     has_passed: bool
     first_at: float
     last_at: float
+    #: The last good result and the first bad one after it, even if the check was reset since, as by a refused stop.
+    onset: Optional[tuple[float, float]]
     is_over: bool = False
 
 
@@ -29,7 +31,8 @@ class BadResults:
         if run is not None and abs(run.since - since) < _SAME_INSTANT_S:
             self._runs[group, check] = run._replace(last_at=now, is_over=False)
             return False
-        self._runs[group, check] = BadRun(since, has_passed, now, now)
+        earlier = None if run is None or run.is_over else run.onset
+        self._runs[group, check] = BadRun(since, has_passed, now, now, (since, now) if has_passed else earlier)
         return True
 
     def end(self, group: str, check: str) -> None:
