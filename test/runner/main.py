@@ -24,6 +24,7 @@ PYTEST = [PYTHON, "-m", "pytest"]
 XDIST_OPTIONS = ["--dist", "loadfile", "--no-loadscope-reorder", "--max-worker-restart", "0"]
 CORES = min(len(os.sched_getaffinity(0)), 6)
 COORDINATOR_SEEDS = 300
+CLIENT_SEEDS = 500
 FORMATTED = ["lib", "test", "pkg", "pkg/build", "pkg/generate", "setup.py"]
 #: These tests only compute, and PyPy runs them twice as fast.
 FOR_PYPY = ["test/simulation/groups", "test/simulation/votes", "test/simulation/harness/test_script.py"]
@@ -83,13 +84,14 @@ def run_default(run: Run, options: Sequence[str] = ()) -> None:
         run.execute(build_pytest_stage("labs", "smoke", ["test/lab"], 1, options))
 
 
-def build_coordinator_stages(has_new_seeds: bool) -> list[Stage]:
+def build_coordinator_stages(name: str, seeds: int, has_new_seeds: bool, *options: str) -> list[Stage]:
     """Divide the seeds among the cores."""
-    count = COORDINATOR_SEEDS // CORES
     stages = []
     for index in range(CORES):
-        first = ["--new-seeds"] if has_new_seeds else ["--seed", str(index * count)]
-        stages.append(Stage(f"coordinators-{index + 1}", ["test/virtual/run", "--seeds", str(count), *first]))
+        start = seeds * index // CORES
+        count = seeds * (index + 1) // CORES - start
+        first = ["--new-seeds"] if has_new_seeds else ["--seed", str(start)]
+        stages.append(Stage(f"{name}-{index + 1}", ["test/virtual/run", *options, "--seeds", str(count), *first]))
     return stages
 
 
@@ -107,7 +109,8 @@ def run_full(run: Run, options: list[str], has_new_seeds: bool) -> None:
         Stage("scenarios", [*pypy, "--timeout", "3000", *FOR_PYPY], is_pytest=True),
         build_pytest_stage("models", "", others, 1, options),
         Stage("long-simulation", [*hours, *seeds]),
-        *build_coordinator_stages(has_new_seeds),
+        *build_coordinator_stages("coordinators", COORDINATOR_SEEDS, has_new_seeds),
+        *build_coordinator_stages("client", CLIENT_SEEDS, has_new_seeds, "--client"),
     )
     run.execute(build_pytest_stage("servers", "full", ["test/unit"], CORES + 1, options))
     run.execute(build_pytest_stage("labs", "", ["test/lab", "test/conformance"], CORES, options))

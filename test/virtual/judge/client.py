@@ -1,4 +1,4 @@
-"""A client that polls every group. It knows the machines, and nothing that Sundog believes. Times are true times."""
+"""A client that polls every group. It knows the machines, and nothing that Sundog believes of a group."""
 
 import math
 from dataclasses import dataclass
@@ -18,8 +18,10 @@ class TrueOutage:
     began_at: float
     node: str  # the node that answered last
     is_host_lost: bool  # that node was switched off, reset or paused
+    listeners: list  # the nodes to which it sent every heartbeat
     ended_at: float = math.inf
     next_node: str = ""
+    is_ended_by_start: bool = False  # otherwise only the next check can tell that it is over
     revealed_at: float = math.inf  # when a check confirmed it, or the group was no longer started
     confirmed_at: float = math.inf  # when a check failed for the second time
     confirmed_on: str = ""
@@ -74,11 +76,13 @@ class Client:
         }
         self.outages = []
         self.current = {}  # by group: the outage that has not ended
+        self._started = {}  # by group: the nodes on which all its resources had started at the last poll
         self.hosts = {}  # by group: the node that answered last
         #: By node: when its coordinator did not run, when it ran no checks, and when the network dropped its messages.
         self.absent = {machine.name: Periods() for machine in cluster.machines}
         self.unchecked = {machine.name: Periods() for machine in cluster.machines}
         self.cut_off = {machine.name: Periods() for machine in cluster.machines}
+        self.shutdowns = Periods()  # when all nodes that were still running were being shut down
         for machine in cluster.machines:
             machine.run_check = partial(self._run_check, machine)
 
@@ -98,6 +102,9 @@ class Client:
         now = self.cluster.scheduler.now
         for machine in self.cluster.machines:
             self._observe_machine(machine, now)
+        running = [one for one in self.cluster.machines if one.is_running and not one.is_paused]
+        if running and all(one.smf.disabled == [True] for one in running):
+            self.shutdowns.mark(now)
         for group in NEEDS:
             self._request(group, now)
         self.cluster.scheduler.call_later(POLL_S, self.poll)
@@ -116,17 +123,21 @@ class Client:
         applications = self.applications[group]
         host = next((name for name, one in applications.items() if one.is_answering), "")
         outage = self.current.get(group)
+        was_started = self._started.get(group, ())
+        self._started[group] = [name for name, one in applications.items() if one.is_started]
         if host:
             self.hosts[group] = host
             if outage:
                 outage.ended_at = now
                 outage.next_node = host
+                outage.is_ended_by_start = host not in was_started
                 del self.current[group]
                 self.cluster.note("client", f"{group} answers on {host} after {outage.seconds:.2f} s")
         elif not outage:
             last = self.cluster[self.hosts[group]]
-            self.current[group] = TrueOutage(group, now, last.name, last.is_paused or not last.is_on)
+            listeners = [name for name in applications if last.run.node.leader in (name, last.name)]
+            self.current[group] = TrueOutage(group, now, last.name, last.is_paused or not last.is_on, listeners)
             self.outages.append(self.current[group])
             self.cluster.note("client", f"{group} does not answer")
-        elif not applications[outage.node].is_started or sum(one.is_started for one in applications.values()) > 1:
+        elif self._started[group] != [outage.node]:
             outage.revealed_at = min(outage.revealed_at, now)

@@ -11,6 +11,7 @@ from virtual.judge.faults import SUSPENSION_S
 CHECK_INTERVAL_S = 2.0
 #: The client's polling, one command of the service manager, and the rounding of a figure.
 _PRECISION_S = 0.15
+_LOGGED_WITHIN_S = 3.0
 #: These add outages up in different ways, so their totals are compared.
 _SUMMED_OUTPUTS = ("incidents", "alerts", "availability", "metrics")
 
@@ -77,18 +78,21 @@ class GroupComparison:
         agreements["timeline"] = all(any(_is_same([move], [one]) for one in record) for move in figures["timeline"])
         for name in (name for name, agrees in agreements.items() if not agrees):
             yield f"disagreement: {self._group}: {name} {_describe(figures[name])}, record {_describe(record)}"
-        for outages, moves in self._match(figures["timeline"]):
+        for outages, found in self._match([*record, *figures["timeline"]]):
+            moves = [one for one in found if one in figures["timeline"]]
             if not moves and any(one.node != one.next_node and not self._find_offline_s(one)[1] for one in outages):
                 yield f"missing: {self._group}: the timeline has no downtime for the move in {_describe(outages)}"
 
     def _is_journal_complete(self, journal, record):
         """Return whether each outage has one entry. One that ends with the group offline on request needs none."""
         unlogged = list(record)
-        for entry in journal:
+        obstacles = [*self._client.absent.values(), *self._client.cut_off.values()]
+        for entry in reversed(journal):
             alike = [one for one in unlogged if _is_same([entry], [one])]
-            if not alike:
-                return False
-            unlogged.remove(min(alike, key=lambda one: abs(one.ended_at - entry.ended_at)))
+            if alike:
+                unlogged.remove(min(alike, key=lambda one: abs(one.ended_at - entry.ended_at)))
+            elif not any(one.seconds_within(entry.ended_at, entry.ended_at + _LOGGED_WITHIN_S) for one in obstacles):
+                return False  # its writer had the records of all nodes, so no later entry may replace it
         return all(
             any(self._find_offline_s(one)[1] for one in outages) for outages, rest in self._match(unlogged) if rest
         )
@@ -144,6 +148,9 @@ class GroupComparison:
                 others = [begin for other, _, begin, end in commands if end > began_at and other is not words]
                 if status == 0:
                     certain_s = max(certain_s, min([*others, outage.ended_at]) - ended_at)
+        for began_at, ended_at in self._client.shutdowns.spans:
+            if began_at < outage.ended_at and outage.began_at < ended_at:
+                possible_s = max(possible_s, outage.ended_at - max(began_at, outage.began_at))
         return certain_s, possible_s
 
     def _find_unseen_s(self, outage):
@@ -153,7 +160,8 @@ class GroupComparison:
         seen_at = client.unchecked[outage.node].extend_forward(began_at, 2 * CHECK_INTERVAL_S)
         if outage.is_host_lost:
             span = began_at - CHECK_INTERVAL_S, outage.ended_at
-            for name, absent in client.absent.items():
+            for name in outage.listeners:
+                absent = client.absent[name]
                 if not absent.seconds_within(*span) and not client.cut_off[name].seconds_within(span[0], began_at):
                     return 0.0  # this node heard the owner's last heartbeat
             seen_at = max(min(one.find_last_end(outage.ended_at) for one in client.absent.values()), seen_at)
@@ -166,4 +174,6 @@ class GroupComparison:
         if outage.is_host_lost:
             proven_until = client.cut_off[outage.node].extend_back(proven_until, CHECK_INTERVAL_S)
         proven_from = client.unchecked[outage.next_node].extend_forward(outage.ended_at, CHECK_INTERVAL_S)
+        if not outage.is_ended_by_start:
+            proven_from += CHECK_INTERVAL_S
         return outage.began_at - proven_until + proven_from - outage.ended_at

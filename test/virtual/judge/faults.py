@@ -75,14 +75,15 @@ class ClientFaults(Faults):
         await self.run_command(machine, "group move web")
         host.holders = lambda group, name: []
 
-    async def apply_defect(self, machine, group=None, defect=None):
+    async def apply_defect(self, machine, group=None, defect=None, option=None):
         """Apply a defective start command. It is repaired when `apply` ends, in case that has not rolled it back."""
         program = _PROGRAMS[group or self._choose_group()]
         number = self.random.randrange(1, 10**6)
         self.client.defects[f"{program} {number}"] = defect or self.random.choice((FAILS, NEVER_ANSWERS))
         path = self.cluster.tmp_path / f"defect-{number}.yaml"
         path.write_text(re.sub(rf"{program} \d+", f"{program} {number}", machine.run.node.cluster.source))
-        await self.run_command(machine, f"apply {path} --yes --json")
+        option = option or ("--rollback" if number % 4 else "--no-rollback")
+        await self.run_command(machine, f"apply {path} --yes --json {option}")
         del self.client.defects[f"{program} {number}"]
 
     async def svcadm(self, machine):
@@ -91,7 +92,7 @@ class ClientFaults(Faults):
         owner = self.cluster[self.client.hosts[group]]
         if owner.runs(group):
             now = self.cluster.scheduler.now
-            self.commands.append((["group", "offline", group], None, now, now))
+            self.commands.append((["group", "offline", group], None, now, now + 2))
             owner.smf.stop([owner.smf.find_unit(group)])
             await self._last()
 

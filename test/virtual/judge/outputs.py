@@ -80,6 +80,9 @@ def _read_outcome(incident, outcome):
 def _read_alerts(machine):
     """Yield the figures in the messages that alertd builds from this node's history."""
     for incident in build_incidents(read_history(machine.paths.var), machine.clock.wall(), warnings=True):
+        for one in incident.groups:
+            if one.state == "off":  # only the data of the message has its downtime
+                yield Figure(one.group, one.away_s or 0.0, one.at_least, rounding_s=_TENTHS_S)
         for line in incident_message("shop", incident, 0).text.splitlines():
             group = line.partition(" ")[0]
             if group in NEEDS and _DOWNTIME.search(line):
@@ -91,7 +94,7 @@ async def _read_journal(machine):
     for entry in (await machine.ask(op="journal", lines=1000, codes="GROUP-BACK"))["entries"]:
         figure = _parse_downtime(entry["group"], entry["text"])
         ended_at = _to_true_time(entry["fields"]["ended"])
-        figures.append(figure._replace(began_at=ended_at - figure.seconds, ended_at=ended_at))
+        figures.append(figure._replace(began_at=ended_at - figure.seconds, ended_at=ended_at, rounding_s=0.1))
     return figures
 
 

@@ -88,7 +88,8 @@ class JudgedSequence(Storm):
         for _ in range(20):
             await self._expect_none(self._find_unsettled_nodes)
             count = len(self.client.outages)
-            was_down = list(self.client.current)
+            entries = self.cluster.invariants.latest.groups.values()
+            was_down = bool(self.client.current) or any(one.is_unhealthy for one in entries)
             await asyncio.sleep(2 * CHECK_INTERVAL_S)
             problems = [*self._find_unsettled_nodes(), *self._find_unserved_groups()]
             if not (was_down or problems) and count == len(self.client.outages):

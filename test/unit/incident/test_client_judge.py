@@ -1,0 +1,178 @@
+"""A simulated client judges health and downtime: on a few seeds, in scripted cases, and on defective products."""
+
+import asyncio
+
+import pytest
+
+from sundog.daemon.recent_outages import RecentOutages
+from sundog.daemon.service_evidence import ServiceEvidence
+from sundog.incident import availability, outage_record
+from virtual.judge.applications import NEVER_ANSWERS
+from virtual.judge.sequence import JudgedSequence
+
+pytestmark = pytest.mark.slow
+#: This seed has two nodes and a witness. n1 runs web.
+TWO_NODES = 2
+
+
+@pytest.mark.parametrize("seed", [0, 13, 17])
+def test_outputs_agree_with_the_client_under_random_faults(tmp_path, seed):
+    JudgedSequence(seed).run(tmp_path)
+
+
+async def run_command(sequence, line):
+    return await sequence.faults.run_command(sequence.cluster["n1"], line)
+
+
+async def move(sequence):
+    await run_command(sequence, "group move web")
+
+
+async def break_through_a_restart(sequence):
+    await sequence.faults.break_for(sequence.client.applications["web"].values(), 9)
+
+
+async def answer_long_after_the_start(sequence):
+    sequence.client.applications["web"]["n2"].warm_up_s = 3.5
+    await move(sequence)
+    assert (await sequence.cluster["n2"].status())["health"] != "critical"
+
+
+async def fail_a_late_first_check(sequence):
+    repair = asyncio.ensure_future(sequence.faults.break_for([sequence.client.applications["db"]["n1"]], 4))
+    await run_command(sequence, "group move db")
+    await repair
+
+
+async def stop_before_the_confirmation(sequence):
+    sequence.client.applications["web"]["n1"].is_hung = True
+    await sequence.cluster.until(lambda: sequence.cluster.trace[-1].endswith("web.page fails"))
+    await sequence.faults.refuse_stop(sequence.cluster["n1"])
+    await asyncio.sleep(3)
+    await move(sequence)
+
+
+async def apply_a_server_that_never_answers(sequence):
+    await sequence.faults.apply_defect(sequence.cluster["n1"], "web", NEVER_ANSWERS, "--rollback")
+    (outage,) = (await sequence.cluster["n1"].ask(op="timeline", group="web"))["outages"]
+    assert not outage["planned"]
+
+
+async def lose_the_leader_after_a_move(sequence):
+    await move(sequence)
+    sequence.cluster[sequence.cluster["n1"].run.node.leader].kill()
+    await asyncio.sleep(2)
+
+
+async def lose_the_leader_during_a_start(sequence):
+    leader = sequence.cluster[sequence.cluster["n1"].run.node.leader]
+    (other,) = (one for one in sequence.cluster.machines if one is not leader)
+    leader.disable()
+    await sequence.cluster.until(lambda: len(other.active_groups()) == 2)
+    await asyncio.sleep(6)
+    (outage,) = (await other.ask(op="timeline", group=sequence.client.outages[0].group))["outages"]
+    assert outage["away_s"] == pytest.approx(sequence.client.outages[0].seconds, abs=0.2)
+    leader.enable()
+
+
+async def report_bad_results_late(sequence):
+    """monitord delivers its queue when the resource has restarted, and its check has passed again."""
+    await run_command(sequence, "resource restart web.app")
+    await asyncio.sleep(0.1)
+    for failing_s in (0.3, 0.6):
+        fields = {"group": "web", "epoch": 1, "resource": "page", "bad": True, "failing_s": failing_s}
+        assert (await sequence.cluster["n1"].ask(op="check-evidence", **fields))["ok"]
+
+
+async def fail_without_monitord(sequence):
+    sequence.cluster["n1"].monitord.kill()
+    sequence.client.applications["web"]["n1"].is_hung = True
+    await asyncio.sleep(5)
+    sequence.cluster["n1"].start_monitord()
+
+
+async def fail_during_a_suspension(sequence):
+    await run_command(sequence, "group suspend web --for 8s --reason test")
+    await break_through_a_restart(sequence)
+
+
+async def set_the_clocks_back(sequence):
+    sequence.faults.has_set_clock = True
+    for machine in sequence.cluster.machines:
+        machine.clock.step(-40)
+    await asyncio.sleep(3)
+    await move(sequence)
+
+
+async def cut_all_power(sequence):
+    for machine in sequence.cluster.machines:
+        machine.reset()
+
+
+@pytest.mark.parametrize(
+    "script",
+    [
+        break_through_a_restart,
+        answer_long_after_the_start,
+        fail_a_late_first_check,
+        stop_before_the_confirmation,
+        apply_a_server_that_never_answers,
+        lose_the_leader_after_a_move,
+        lose_the_leader_during_a_start,
+        report_bad_results_late,
+        fail_without_monitord,
+        fail_during_a_suspension,
+        set_the_clocks_back,
+        cut_all_power,
+    ],
+)
+def test_outputs_agree_with_the_client(tmp_path, script):
+    JudgedSequence(TWO_NODES, script).run(tmp_path)
+
+
+def expect_violation(folder, script, kind):
+    with pytest.raises(AssertionError, match=f"(?m)^ *{kind}: "):
+        JudgedSequence(TWO_NODES, script).run(folder)
+
+
+def test_client_notices_health_that_trusts_a_restart(tmp_path, monkeypatch):
+    monkeypatch.setattr(ServiceEvidence, "describe_failure", lambda evidence, group: "")
+    monkeypatch.setattr(RecentOutages, "failed_checks", lambda outages: {})
+    expect_violation(tmp_path, break_through_a_restart, "health")
+
+
+def test_client_notices_a_restart_that_is_not_recorded(tmp_path, monkeypatch):
+    monkeypatch.setattr(ServiceEvidence, "_report_down", lambda *arguments: None)
+    expect_violation(tmp_path, lambda sequence: run_command(sequence, "resource restart web.app"), "missing")
+
+
+def test_client_notices_a_refused_stop_that_is_recorded(tmp_path, monkeypatch):
+    monkeypatch.setattr(outage_record._GroupState, "_on_aborted_stop", lambda state, step: state._end(step, "n1"))
+    expect_violation(tmp_path, lambda sequence: sequence.faults.refuse_stop(sequence.cluster["n1"]), "invented")
+
+
+def test_client_notices_an_output_with_its_own_figure(tmp_path, monkeypatch):
+    split = availability._split_by_day
+    monkeypatch.setattr(availability, "_split_by_day", lambda began_at, ended_at: split(began_at + 0.1, ended_at))
+    expect_violation(tmp_path, move, "disagreement")
+
+
+def test_client_notices_an_outage_that_ends_before_the_first_answer(tmp_path, monkeypatch):
+    monkeypatch.setattr(ServiceEvidence, "record_bad_start", lambda *arguments: None)
+    expect_violation(tmp_path, answer_long_after_the_start, "too short")
+
+
+@pytest.mark.parametrize(
+    ("script", "change", "kind"),
+    [
+        (move, {"downtime_s": 4.0}, "too long"),
+        (move, {"is_lower_bound": True}, "needless 'at least'"),
+        (fail_without_monitord, {"is_lower_bound": False}, "too short"),
+        (fail_without_monitord, {"downtime_s": 1.0}, "too short"),
+        (cut_all_power, {"downtime_s": 12.0}, "too long"),
+    ],
+)
+def test_client_notices_a_wrong_figure_on_which_all_outputs_agree(tmp_path, monkeypatch, script, change, kind):
+    describe = outage_record._GroupState._describe
+    monkeypatch.setattr(outage_record._GroupState, "_describe", lambda *given: describe(*given)._replace(**change))
+    expect_violation(tmp_path, script, kind)
