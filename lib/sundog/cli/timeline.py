@@ -57,7 +57,7 @@ def command(session: Session, group: str, count: int, directory: str, files: Seq
     resource comes from the node where it stopped or started.
 
     AWAY is the downtime: from the last good health check or heartbeat until the group served again. FIRST ANSWER is
-    the time from then until all its monitors passed. It is empty for a group without monitors.
+    the time from the end of the start until all its monitors passed. It is empty for a group without monitors.
 
     \b
     Examples:
