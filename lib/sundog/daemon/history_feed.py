@@ -2,6 +2,7 @@
 
 from typing import Any, Callable, Optional
 
+from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import OFFLINE, GroupEntry, Ledger
 from sundog.daemon.cluster_history import HistoryRecorder
 from sundog.daemon.coordinator_interface import Coordinator
@@ -13,6 +14,8 @@ from sundog.journal.writer import Entry
 
 #: An owner without a leader records that it still runs when this fraction of the timeout is left until its reset.
 _LAST_FRACTION = 0.25
+#: A follower that has not heard a lost owner for more than this many leases may only have been cut off from it.
+_WITNESS_WAITS = 3
 
 
 class HistoryFeed:
@@ -77,7 +80,10 @@ class HistoryFeed:
             return {"heard_s": round(now - self._node_timestamps.began_at, 3), "unseen": 1}
         core = self._daemon.node
         decides = core.leader == self._daemon.name or core.ledger.generation != before.generation
-        return {"heard_s": round(now - at, 3)} if decides else {}
+        if decides:
+            return {"heard_s": round(now - at, 3)}
+        is_witness = before.format >= formats.FOURTH and now - at < _WITNESS_WAITS * wait_s
+        return {"heard_s": round(now - at, 3), "witness": 1} if is_witness else {}
 
     def _follow_owners(self, now: float) -> None:
         """Record when the owners last ran, once the leader is lost. The next leader may have booted since."""

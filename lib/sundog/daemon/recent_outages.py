@@ -71,6 +71,8 @@ class RecentOutages:
                 self._failed.add(group)
         elif record["code"] in _NODE_CODES:
             self._of_nodes.append(record)
+            if record["code"] == LAST_HEARD:  # it may date an outage that has been logged
+                self._due.update(dict.fromkeys(self._logged, float("-inf")))
             if len(self._of_nodes) > 2 * _MAX_NODE_RECORDS:
                 self._of_nodes = sorted(self._of_nodes, key=history_merge.record_position)[-_MAX_NODE_RECORDS:]
 

@@ -22,6 +22,7 @@ Records are ordered by the ledger's version, never by a clock.
 | `heard_s` | the seconds since the boot from which the group is taken was last known to run |
 | `heard`, `wait_s` | the same for each owner, from a node without a leader; how long a leader waits for a lease |
 | `unseen` | `heard_s` or `silent_s` is only a lower bound |
+| `witness` | a follower has heard the lost owner; its entry outranks that of a leader which has not |
 | `down_s` | the seconds since a group that serves again was last known to be down |
 | `ledger_s` | the seconds since the writer last recorded a change of the ledger |
 | `planned` | the cluster was stopped, or all its nodes were shutting down |
@@ -109,6 +110,7 @@ def record_rank(record: Entry) -> Order:
     return (
         bool(record.get("late")),
         not _is_exact(record),
+        not (record.get("witness") or (record.get("leads") and not record.get("unseen"))),
         not record.get("leads"),
         record["time"],
         record.get("by", ""),

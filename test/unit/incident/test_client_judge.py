@@ -13,6 +13,8 @@ from virtual.judge.sequence import JudgedSequence
 pytestmark = pytest.mark.slow
 #: This seed has two nodes and a witness. n1 runs web.
 TWO_NODES = 2
+#: n1 leads, and n3 runs db.
+THREE_NODES = 250
 
 
 @pytest.mark.parametrize("seed", [0, 13, 17])
@@ -128,6 +130,34 @@ async def cut_all_power(sequence):
 )
 def test_outputs_agree_with_the_client(tmp_path, script):
     JudgedSequence(TWO_NODES, script).run(tmp_path)
+
+
+def test_follower_dates_a_loss_that_the_restarted_leader_has_forgotten(tmp_path):
+    async def script(sequence):
+        sequence.cluster["n3"].reset()
+        await asyncio.sleep(1.5)
+        sequence.cluster["n1"].kill()
+
+    JudgedSequence(THREE_NODES, script).run(tmp_path)
+
+
+def test_old_report_of_a_lost_owner_does_not_count_when_quorum_returns(tmp_path):
+    async def script(sequence):
+        for name, reboot_s in (("n1", 9), ("n3", 13)):
+            sequence.cluster[name].reboot_s = reboot_s
+            sequence.cluster[name].reset()
+
+    JudgedSequence(THREE_NODES, script).run(tmp_path)
+
+
+def test_journal_is_corrected_when_the_only_witness_returns(tmp_path):
+    async def script(sequence):
+        sequence.cluster["n1"].reboot_s = 14
+        for name in ("n2", "n3"):
+            sequence.cluster[name].reboot_s = 4
+            sequence.cluster[name].reset()
+
+    JudgedSequence(THREE_NODES, script).run(tmp_path)
 
 
 def expect_violation(folder, script, kind):

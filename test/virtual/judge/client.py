@@ -1,4 +1,4 @@
-"""A client that polls every group. It knows the machines, and nothing that Sundog believes of a group."""
+"""A client that polls every group. It knows the machines, and nothing that Sundog believes. Times are true times."""
 
 import math
 from dataclasses import dataclass
@@ -18,7 +18,6 @@ class TrueOutage:
     began_at: float
     node: str  # the node that answered last
     is_host_lost: bool  # that node was switched off, reset or paused
-    listeners: list  # the nodes to which it sent every heartbeat
     ended_at: float = math.inf
     next_node: str = ""
     is_ended_by_start: bool = False  # otherwise only the next check can tell that it is over
@@ -135,8 +134,7 @@ class Client:
                 self.cluster.note("client", f"{group} answers on {host} after {outage.seconds:.2f} s")
         elif not outage:
             last = self.cluster[self.hosts[group]]
-            listeners = [name for name in applications if last.run.node.leader in (name, last.name)]
-            self.current[group] = TrueOutage(group, now, last.name, last.is_paused or not last.is_on, listeners)
+            self.current[group] = TrueOutage(group, now, last.name, last.is_paused or not last.is_on)
             self.outages.append(self.current[group])
             self.cluster.note("client", f"{group} does not answer")
         elif self._started[group] != [outage.node]:

@@ -160,8 +160,7 @@ class GroupComparison:
         seen_at = client.unchecked[outage.node].extend_forward(began_at, 2 * CHECK_INTERVAL_S)
         if outage.is_host_lost:
             span = began_at - CHECK_INTERVAL_S, outage.ended_at
-            for name in outage.listeners:
-                absent = client.absent[name]
+            for name, absent in client.absent.items():
                 if not absent.seconds_within(*span) and not client.cut_off[name].seconds_within(span[0], began_at):
                     return 0.0  # this node heard the owner's last heartbeat
             seen_at = max(min(one.find_last_end(outage.ended_at) for one in client.absent.values()), seen_at)

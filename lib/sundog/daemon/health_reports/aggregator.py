@@ -82,6 +82,8 @@ class HealthAggregator:
         self._view: Optional[ReceivedView] = None
         self._view_inputs: tuple[object, ...] = ()
         self._newest: dict[str, tuple[int, float]] = {}  # node -> incarnation and clock of its last message
+        self._unheard: set[str] = set()
+        self._unheard_until = 0.0
         self._onsets = Onsets()
         self._standbys = StandbySearch(self._clock)
         self._latest: Optional[Assessment] = None
@@ -111,7 +113,8 @@ class HealthAggregator:
         now = self._clock()
         self._reports[self._name] = self._own_report(now)
         has_quorum = core_evidence.has_quorum(node, now)
-        reports = self.current_reports()
+        doubted = self._follow_unheard_nodes(now, has_quorum)
+        reports = {name: report for name, report in self.current_reports().items() if name not in doubted}
         evidence = Evidence(
             daemon.rollout.cluster,
             node.ledger,
@@ -145,6 +148,21 @@ class HealthAggregator:
         self._onsets.follow((item.key for item in problems), Onset(now, int(runtime.current().time())), is_complete)
         self._latest = Assessment(evidence, problems)
         return self._latest
+
+    def _follow_unheard_nodes(self, now: float, has_quorum: bool) -> set[str]:
+        """Return the nodes that have been silent since before the quorum returned. Their reports prove nothing.
+
+        The ledger keeps them as members until the new leader has waited for their leases.
+        """
+        cluster = self._daemon.cluster
+        if not has_quorum:
+            self._unheard = set(self._reports) - {self._name}
+            self._unheard_until = now + 2 * cluster.timing.timeout_s
+        elif now > self._unheard_until:
+            self._unheard = set()
+        if self._unheard:
+            self._unheard.difference_update(core_evidence.heard_nodes(self._daemon.node, now))
+        return self._unheard if has_quorum else set()
 
     def _own_report(self, now: float) -> ReceivedReport:
         report = NodeReport()
