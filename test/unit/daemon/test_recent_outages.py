@@ -12,6 +12,8 @@ from sundog.incident.cluster_clock import ClusterClock
 from sundog.incident.outage_record import find_outages
 from sundog.incident.timestamps import format_timestamp
 from sundog.journal.writer import make_entry
+from virtual.cluster import run_cluster
+from virtual.shapes import SHAPES
 
 
 def make_record(number, code, group, node="n1"):
@@ -32,6 +34,27 @@ def test_a_long_stored_history_is_cut_to_the_latest_outages():
     assert recent.failed_checks() == {"db": {"page"}, "web": {"page"}}
     for outage in (one for one in find_outages(stored, 0) if not one.ended):
         assert recent.find_open(outage.group).began == outage.began
+
+
+def test_failed_checks_of_many_groups_are_folded_in_several_calls():
+    recent = recent_outages.RecentOutages(ClusterClock(), print)
+    for number in range(25):
+        recent.add(make_record(number, "SERVICE-DOWN", f"group{number}"))
+    assert [len(recent.failed_checks()) for _ in range(4)] == [10, 20, 25, 25]
+
+
+def test_records_are_trimmed_without_a_leader(tmp_path):
+    async def scene(cluster):
+        await cluster.until(lambda: cluster.is_online("web", "n1"))
+        cluster["n1"].power_off()
+        cluster["n3"].power_off()
+        await cluster.until(lambda: cluster["n2"].run.node.leader is None)
+        recent = cluster["n2"].run.daemon.history_recorder.outages
+        for number in range(300):
+            recent.add(make_record(number, ("SERVICE-DOWN", "SERVICE-UP")[number % 2], "old"))
+        await cluster.until(lambda: len(recent._of_groups["old"]) < 10)
+
+    run_cluster(tmp_path, SHAPES["three nodes"], scene)
 
 
 @pytest.mark.parametrize("peer_s, at_least", [(2.0, True), (9.0, False)])
