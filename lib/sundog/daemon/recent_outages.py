@@ -53,7 +53,7 @@ class RecentOutages:
         self._started_at = clock.monotonic()
         self._of_nodes: list[Entry] = []
         self._of_groups: dict[str, list[Entry]] = {}
-        self._open: dict[str, Optional[Outage]] = {}  # a group is missing if it has new records
+        self._latest: dict[str, Optional[Outage]] = {}  # a group is missing if it has new records
         self._due: dict[str, float] = {}  # group -> when it is next examined for outages to log
         self._failed: set[str] = set()  # groups whose failure may not be over
         self._logged: dict[str, deque[tuple[float, float, bool]]] = {}
@@ -65,7 +65,7 @@ class RecentOutages:
             self._remember_logged(group, record.get("fields", {}))
         elif group and record["code"] not in entry_fields.WARNING_SOURCES:
             self._of_groups.setdefault(group, []).append(record)
-            self._open.pop(group, None)
+            self._latest.pop(group, None)
             self._due[group] = float("-inf")
             if record["code"] in (SERVICE_DOWN, SERVICE_WAITS):
                 self._failed.add(group)
@@ -77,13 +77,17 @@ class RecentOutages:
                 self._of_nodes = sorted(self._of_nodes, key=history_merge.record_position)[-_MAX_NODE_RECORDS:]
 
     def find_open(self, group: str) -> Optional[Outage]:
-        if group not in self._open:
+        outage = self.find_latest(group)
+        return None if outage is None or outage.ended else outage
+
+    def find_latest(self, group: str) -> Optional[Outage]:
+        if group not in self._latest:
             self._fold(group)
-        return self._open[group]
+        return self._latest[group]
 
     def failed_checks(self) -> dict[str, frozenset[str]]:
         """Return by group the checks that must pass to end an unplanned outage. Of many groups, some come later."""
-        postponed = set(sorted(self._failed - self._open.keys())[_GROUPS_PER_CALL:])
+        postponed = set(sorted(self._failed - self._latest.keys())[_GROUPS_PER_CALL:])
         outages = {group: outage for group in sorted(self._failed - postponed) if (outage := self.find_open(group))}
         self._failed = postponed.union(outages)
         return {group: one.failed_checks for group, one in outages.items() if one.failed_checks and not one.is_planned}
@@ -150,7 +154,7 @@ class RecentOutages:
         of_nodes = [one for one in self._of_nodes if history_merge.version(one) >= oldest]
         history = history_merge.merge_records([*of_nodes, *records])
         outages = find_outages(history, self._clock.time_of_day())
-        self._open[group] = next((one for one in outages if not one.ended), None)
+        self._latest[group] = outages[-1] if outages else None
         return history, outages
 
     def _trim(self, group: str, history: list[dict[str, Any]], first: int) -> None:

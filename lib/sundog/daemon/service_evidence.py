@@ -4,13 +4,14 @@ The ledger has neither: a stop may be refused, a restart changes nothing in it, 
 fail the check that moved it. incident/outage_record.py turns them into outages. Times are on the loop's clock.
 """
 
-from typing import NamedTuple, Optional
+from typing import Any, NamedTuple, Optional
 
 from sundog import platforms
 from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING
+from sundog.core.recovery.failure_records import recheck_period_s
 from sundog.daemon.cluster_history import HistoryRecorder
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups.execution import GroupExecutor
@@ -21,6 +22,7 @@ from sundog.daemon.groups.state_poller import POLL_INTERVAL_S
 from sundog.daemon.health_reports.exception_guard import HISTORY, InternalErrors
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.daemon.monitors.online_run import decisive_checks
+from sundog.daemon.planned_waits import PlannedWait, find_planned_wait
 from sundog.journal.writer import make_entry
 from sundog.scripts.variables import RECONFIGURED, RESOURCE_RESTART, SMF_RESTART
 from sundog.system import host_speed
@@ -31,6 +33,7 @@ _STALE_S = 2 * POLL_INTERVAL_S
 #: A leader registers the end of a start within this time.
 _LEDGER_DELAY_S = 0.5
 _RESTARTING = "a failed resource is being restarted"
+_CHANGING = Cause(codes.OTHER, detail="its resources are being changed")
 
 
 class _Interruption(NamedTuple):
@@ -38,6 +41,7 @@ class _Interruption(NamedTuple):
     is_planned: bool = False
     ago_s: float = 0.0
     is_unseen: bool = False
+    waits_for: str = ""  # the required group whose planned work explains a failed check
 
 
 class _Service:
@@ -51,6 +55,7 @@ class _Service:
         self.has_failed = False  # and that this is not planned
         self.awaited: set[str] = set()  # checks that have failed, here or on an earlier owner
         self.reported: set[str] = set()  # those of them that this node has reported
+        self.waits: dict[str, PlannedWait] = {}  # those of them that planned work on a required group explains
         self.stopped_at: dict[str, float] = {}  # resources that the service manager has stopped or starts by itself
         self.missing: set[str] = set()  # resources that have been down during this outage
         self.runs_since: Optional[float] = None  # all resources run
@@ -85,7 +90,7 @@ class ServiceEvidence:
         if service is None or not (service.has_failed or service.awaited):
             return ""
         outage = self._recorder.outages.find_open(group)
-        if outage is not None and outage.is_planned and not service.has_failed:
+        if outage is not None and outage.is_planned and not (service.has_failed or service.waits):
             return ""
         track = self._execution.tracks[group]
         suspended = self._suspended(track, has_dependents=False)
@@ -248,21 +253,42 @@ class ServiceEvidence:
         group = track.group.name
         for cause in self._checks.failed_checks(group):
             name = cause.monitor or cause.resource
-            if name not in service.reported and name not in self._suspended(track, has_dependents=False):
+            if name in self._suspended(track, has_dependents=False):
+                continue
+            if name in service.waits:
+                self._follow_wait(track, service, cause)
+            elif name not in service.reported:
                 ago_s = self._recorder.unsuspended_failure_s(group, cause.resource)
                 is_unseen = self._checks.has_failed_unwatched(group, cause.resource)
                 run = self._checks.bad_results.find(group, name)
                 if is_unseen and run is not None:
                     is_unseen = not run.has_passed
                     ago_s = min(ago_s, self._daemon.loop.time() - run.first_at) if is_unseen else ago_s
-                self._report_down(group, service, _Interruption(cause, False, ago_s, is_unseen), name)
+                wait = find_planned_wait(self._daemon, self._recorder.outages, group, cause)
+                if wait is not None:
+                    service.waits[name] = wait
+                found = _Interruption(cause, False, ago_s, is_unseen, wait.group if wait else "")
+                self._report_down(group, service, found, name)
+
+    def _follow_wait(self, track: GroupStateMachine, service: _Service, cause: Cause) -> None:
+        """Make the outage unplanned if a check still fails when it has had time to notice the end of the work."""
+        group, name = track.group.name, cause.monitor or cause.resource
+        earlier = service.waits[name]
+        wait = find_planned_wait(self._daemon, self._recorder.outages, group, cause, earlier)
+        if wait is not None:
+            service.waits[name] = wait
+            return
+        periods = (recheck_period_s(track.group, one) for one in track.group.resources if one.name == cause.resource)
+        if self._daemon.loop.time() > earlier.seen_at + max(periods, default=0.0):
+            del service.waits[name]
+            self._report_down(group, service, _Interruption(cause))
 
     def _report_down(self, group: str, service: _Service, found: _Interruption, check: str = "") -> None:
         if service.is_down and (service.has_failed or found.is_planned) and not check:
             return
         checks = [check] if check else []
         service.is_down = True
-        service.has_failed = service.has_failed or not found.is_planned
+        service.has_failed = service.has_failed or not (found.is_planned or found.waits_for)
         service.runs_since = None
         service.awaited.update(checks)
         service.reported.update(checks)
@@ -271,7 +297,13 @@ class ServiceEvidence:
         if not found.is_unseen:
             ago_s = max(ago_s, self._unconfirmed_failure_s(group, service))
         node = self._daemon.name
-        fields = {"cause": found.cause.as_json(), "checks": checks}
+        fields: dict[str, Any] = {"cause": found.cause.as_json(), "checks": checks}
+        if found.waits_for:
+            fields["waits_for"] = found.waits_for
+        ledger = self._daemon.node.ledger
+        is_verified_now = ledger.groups[group].probation.endswith(f"/{ledger.config_version - 1}")  # its base version
+        if found.cause == _CHANGING or is_verified_now:
+            fields["config_version"] = ledger.config_version
         if found.is_planned:
             entry = make_entry("SERVICE-STOPS", "notice", f"group {group} stops serving on {node}", group, node, fields)
         else:
@@ -314,6 +346,7 @@ class ServiceEvidence:
         service.is_down = service.has_failed = False
         service.awaited = set()
         service.reported = set()
+        service.waits = {}
         service.answered = question
         self._checks.await_checks(group, ())
 
@@ -324,7 +357,7 @@ def _describe_restart(resource: str, reason: str) -> _Interruption:
     if reason == RESOURCE_RESTART:
         return _Interruption(_failure(resource, _RESTARTING))
     if reason == RECONFIGURED:
-        return _Interruption(Cause(codes.OTHER, detail="its resources are being changed"), is_planned=True)
+        return _Interruption(_CHANGING, is_planned=True)
     return _Interruption(Cause(codes.RESTART_REQUESTED), is_planned=True)
 
 

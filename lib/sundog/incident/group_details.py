@@ -3,6 +3,7 @@
 from bisect import bisect_right
 from typing import Any, Iterator, Mapping, Optional, Sequence
 
+from sundog.core.cause import codes
 from sundog.incident import entry_fields
 from sundog.incident.double_runs import DoubleRunEvidence, find_double_runs
 from sundog.incident.model import OFF, SERVES, Entry, Incident, NodeFinding
@@ -17,7 +18,7 @@ _EXCERPT_TEXTS = ("node", "resource", "method", "logged", "result", "file")
 
 def add_group_details(incidents: Sequence[Incident], history: Sequence[Entry]) -> list[Incident]:
     """Return the incidents with these details, and with a further incident for each double run."""
-    result = list(map(_with_reasons_for_waiting, incidents))
+    result = [_with_configuration_changes(_with_reasons_for_waiting(one)) for one in incidents]
     for index, incident in enumerate(incidents):
         for entry in incident.entries:
             loss = entry.get("fields", {}).get("lost_writes")
@@ -60,6 +61,29 @@ def _with_reasons_for_waiting(incident: Incident) -> Incident:
         cause=causes.get(incident.entries[0]["group"], incident.cause),
         groups=tuple(one._replace(cause=causes.get(one.group, one.cause)) for one in incident.groups),
     )
+
+
+def _with_configuration_changes(incident: Incident) -> Incident:
+    """Name the change with which a group's failure began. A later change may be its repair."""
+    if incident.asked or incident.nodes or not incident.groups:
+        return incident
+    first = {entry["group"]: entry for entry in reversed(incident.entries)}
+    return incident._replace(
+        cause=_name_change(incident.entries[0], incident.cause),
+        groups=tuple(one._replace(cause=_name_change(first.get(one.group), one.cause)) for one in incident.groups),
+    )
+
+
+def _name_change(entry: Optional[Entry], why: str) -> str:
+    if entry is None or not why:
+        return why
+    version = entry.get("fields", {}).get("config_version")
+    if isinstance(version, int):
+        return f"after the change to configuration {version}: {why}"
+    cause = entry_fields.entry_cause(entry)
+    if cause.code == codes.RESTART_REQUESTED and cause.node:
+        return f"after a change of the configuration: {why}"
+    return why
 
 
 def _append(incidents: list[Incident], index: Optional[int], group: str, field: str, item: Mapping[str, Any]) -> None:

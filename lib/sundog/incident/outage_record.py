@@ -197,7 +197,10 @@ class _GroupState:
     def _on_service_down(self, step: _Step) -> None:
         entry = step.entry
         outage = self._begin(step, Beginning(step.at - entry_fields.silent_s(entry), bool(entry.get("unseen"))))
-        outage.is_planned = outage.is_planned and entry["code"] == SERVICE_STOPS
+        if not entry.get("fields", {}).get("waits_for"):
+            outage.is_planned = outage.is_planned and entry["code"] == SERVICE_STOPS
+        elif outage.is_local and not outage.awaits_owner:
+            outage.is_planned = True  # only the check's own record came before, which does not know of the work
         self._await_owner(outage, entry)
 
     def _on_service_waits(self, step: _Step) -> None:

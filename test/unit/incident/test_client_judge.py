@@ -7,7 +7,7 @@ import pytest
 from sundog.daemon.recent_outages import RecentOutages
 from sundog.daemon.service_evidence import ServiceEvidence
 from sundog.incident import availability, outage_record
-from virtual.judge.applications import NEVER_ANSWERS
+from virtual.judge.applications import FAILS, NEVER_ANSWERS
 from virtual.judge.sequence import JudgedSequence
 
 pytestmark = pytest.mark.slow
@@ -58,6 +58,18 @@ async def apply_a_server_that_never_answers(sequence):
     await sequence.faults.apply_defect(sequence.cluster["n1"], "web", NEVER_ANSWERS, "--rollback")
     (outage,) = (await sequence.cluster["n1"].ask(op="timeline", group="web"))["outages"]
     assert not outage["planned"]
+    await expect_named_change(sequence)
+
+
+async def apply_a_server_that_fails_to_start(sequence):
+    await sequence.faults.apply_defect(sequence.cluster["n1"], "web", FAILS, "--no-rollback")
+    await expect_named_change(sequence)
+
+
+async def expect_named_change(sequence):
+    incidents = (await sequence.cluster["n1"].ask(op="incidents", group="web"))["incidents"]
+    (incident,) = (one for one in incidents if one["groups"])
+    assert "after the change to configuration 2: " in incident["text"]
 
 
 async def lose_the_leader_after_a_move(sequence):
@@ -119,6 +131,7 @@ async def cut_all_power(sequence):
         fail_a_late_first_check,
         stop_before_the_confirmation,
         apply_a_server_that_never_answers,
+        apply_a_server_that_fails_to_start,
         lose_the_leader_after_a_move,
         lose_the_leader_during_a_start,
         report_bad_results_late,

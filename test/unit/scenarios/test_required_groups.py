@@ -64,6 +64,10 @@ class Stack:
         assert ran.status == 0 or line == "health", ran
         return ran.out
 
+    async def list_planned(self):
+        """Return for each outage of `front` whether it is planned."""
+        return [one["planned"] for one in (await self.cluster["n3"].ask(op="timeline", group="front"))["outages"]]
+
     def count_starts(self, group):
         runs = [run for machine in self.cluster.machines for run in machine.resource(group, "app").runs]
         return sum(method == "start" for method, _ in runs)
@@ -84,6 +88,7 @@ def test_group_waits_for_a_suspended_resource_and_names_it(tmp_path):
         assert (stack.count_starts("base"), stack.count_starts("front")) == (2, 1)
         assert "SUNDOG OK" in await stack.run("health")
         assert "because base.app is suspended" in await stack.run(f"incident list --directory {tmp_path}/n3/var")
+        assert await stack.list_planned() == [True]
 
     run_cluster(tmp_path, SOURCE, scene)
 
@@ -98,6 +103,7 @@ def test_group_waits_until_a_restarted_group_answers(tmp_path, line):
         await asyncio.sleep(25)
         assert (stack.count_starts("base"), stack.count_starts("front")) == (2, 1)
         assert "SUNDOG OK" in await stack.run("health")
+        assert await stack.list_planned() == [True]
 
     run_cluster(tmp_path, SOURCE, scene)
 
@@ -109,9 +115,35 @@ def test_failure_that_outlasts_the_work_is_recovered(tmp_path):
         cluster["n2"].check_results["front.page"] = ProbeResult(BAD, "broken")
         await asyncio.sleep(15)
         assert stack.count_starts("front") == 1
+        assert await stack.list_planned() == [True]
         await stack.run("group resume base")
         await cluster.until(lambda: cluster.is_online("front", "n3"))
         assert "recent restarts of front.app on n2: 2" in await stack.run("explain front")
+        assert await stack.list_planned() == [False]
+
+    run_cluster(tmp_path, SOURCE, scene)
+
+
+def test_waiting_for_a_failed_group_is_unplanned(tmp_path):
+    async def scene(cluster):
+        stack = await Stack(cluster).start()
+        cluster["n1"].smf.end_processes("base", "app")
+        await asyncio.sleep(10)
+        assert await stack.list_planned() == [False]
+
+    run_cluster(tmp_path, SOURCE, scene)
+
+
+def test_waiting_becomes_unplanned_when_the_work_fails(tmp_path):
+    async def scene(cluster):
+        stack = await Stack(cluster).start()
+        await stack.run("resource restart base.app")
+        await asyncio.sleep(6)
+        assert await stack.list_planned() == [True]
+        cluster["n1"].power_off()
+        await asyncio.sleep(20)
+        assert stack.count_starts("front") == 1
+        assert await stack.list_planned() == [False]
 
     run_cluster(tmp_path, SOURCE, scene)
 
