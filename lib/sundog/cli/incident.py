@@ -22,7 +22,7 @@ from sundog.terminal import formatting
 
 #: If the coordinator has not updated the history files within this time, they are read as they are.
 _FETCH_S = 6.0
-COLUMNS = ("ID", "BEGAN", "LASTED", "DOWNTIME", "WHAT", "CAUSE")
+COLUMNS = ("ID", "BEGAN", "LASTED", "WHAT", "CAUSE")
 directory_option = click.option(
     "--directory",
     default=DIRECTORY,
@@ -75,8 +75,7 @@ def list_incidents(session: Session, lines: int, planned: bool, directory: str) 
             incident["id"],
             formatting.format_clock_time(incident["began"]),
             incident["lasted"],
-            _format_longest_downtime(incident["groups"]),
-            incident["headline"],
+            _describe_with_downtime(incident["headline"], incident["groups"]),
             incident["cause"],
         )
         for incident in incidents
@@ -86,12 +85,13 @@ def list_incidents(session: Session, lines: int, planned: bool, directory: str) 
     )
 
 
-def _format_longest_downtime(groups: Sequence[Mapping[str, Any]]) -> str:
-    known = [group["away_s"] for group in groups if group["away_s"] is not None]
+def _describe_with_downtime(headline: str, groups: Sequence[Mapping[str, Any]]) -> str:
+    known = [group["away_s"] for group in groups if group["away_s"]]
     if not known:
-        return "unknown" if groups else "-"
+        return headline
     age = render.format_duration(max(known))
-    return f"at least {age}" if any(group.get("at_least") for group in groups) else age
+    downtime = f"downtime at least {age}" if any(group.get("at_least") for group in groups) else f"downtime {age}"
+    return f"{headline}; {downtime}"
 
 
 @command.command("show", epilog=EXITS)

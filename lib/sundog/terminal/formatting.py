@@ -35,7 +35,7 @@ COLOURS: Mapping[str, str] = {
 }
 
 #: Columns that contain Sundog's own text. The others contain names, which are never translated.
-_TRANSLATED_COLUMNS = frozenset(("STATE", "FOR", "WHY", "VERDICT", "WHAT", "CAUSE", "LASTED", "DOWNTIME", "AWAY"))
+_TRANSLATED_COLUMNS = frozenset(("STATE", "FOR", "WHY", "VERDICT", "WHAT", "CAUSE", "LASTED", "AWAY"))
 #: Inserted before each double-width character during layout, so that a text's length equals its width.
 _WIDE_PADDING = "\uffff"
 

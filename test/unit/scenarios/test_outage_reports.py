@@ -50,7 +50,10 @@ def test_the_timeline_and_the_list_show_the_whole_downtime_of_a_quick_reboot(tmp
     assert sum(phase["took_s"] for phase in move["phases"]) == pytest.approx(move["away_s"], abs=0.5)
     assert not translate_line(move["phases"][0]["text"], "ja").isascii()
     head, row = read_report(site, "incident list").splitlines()
-    assert row[head.index("DOWNTIME") :].startswith(format_duration(round(move["away_s"], 1)))
+    assert head.split() == ["ID", "BEGAN", "LASTED", "WHAT", "CAUSE"]
+    what = row[head.index("WHAT") : head.index("CAUSE")].strip()
+    assert what.endswith(f"; downtime {format_duration(round(move['away_s'], 1))}")
+    assert "downtime" not in translate_line(what, "ja")
 
 
 @scenario
