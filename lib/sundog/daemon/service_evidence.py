@@ -58,6 +58,7 @@ class _Service:
         self.waits: dict[str, PlannedWait] = {}  # those of them that planned work on a required group explains
         self.stopped_at: dict[str, float] = {}  # resources that the service manager has stopped or starts by itself
         self.missing: set[str] = set()  # resources that have been down during this outage
+        self.suspended_before: set[str] = set()  # parts that were suspended when the last outage or start began
         self.runs_since: Optional[float] = None  # all resources run
         self.answered: object = None  # the open outage whose end was last reported
 
@@ -128,7 +129,7 @@ class ServiceEvidence:
             run = self._checks.bad_results.find(group, check)
             if service is None or run is None or check in service.awaited:
                 return
-            if check not in self._suspended(self._execution.tracks[group]):
+            if check not in self._suspended(self._execution.tracks[group]) & service.suspended_before:
                 service.answered = None  # this may reopen the outage whose end was reported
                 node = self._daemon.name
                 reason = f"health check {check} has not passed since it failed"
@@ -197,6 +198,7 @@ class ServiceEvidence:
         service = self._services.get(group)
         if service is None or service.epoch != entry.epoch:
             service = self._services[group] = _Service(entry.epoch, entry.state == ONLINE, daemon.loop.time())
+            service.suspended_before = self._suspended(self._execution.tracks[group])
             is_failover = entry.state == STARTING and entry.cause.code == codes.FAILOVER
             if is_failover and entry.cause.resource and self._checks.liveness.is_connected:
                 # The ledger arrives before the former owner's records do.
@@ -287,6 +289,8 @@ class ServiceEvidence:
         if service.is_down and (service.has_failed or found.is_planned) and not check:
             return
         checks = [check] if check else []
+        if not service.is_down:
+            service.suspended_before = self._suspended(self._execution.tracks[group])
         service.is_down = True
         service.has_failed = service.has_failed or not (found.is_planned or found.waits_for)
         service.runs_since = None
