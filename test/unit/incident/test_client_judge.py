@@ -40,6 +40,23 @@ async def answer_long_after_the_start(sequence):
     assert (await sequence.cluster["n2"].status())["health"] != "critical"
 
 
+async def warm_up_without_monitord(sequence):
+    sequence.cluster["n2"].monitord.kill()
+    sequence.client.applications["web"]["n2"].warm_up_s = 3.5
+    await move(sequence)
+    await asyncio.sleep(5)
+    sequence.cluster["n2"].start_monitord()
+
+
+async def suspend_the_monitor_during_a_restart(sequence):
+    sequence.client.applications["web"]["n1"].warm_up_s = 3.5
+    sequence.cluster["n1"].resource("web", "app").start_s = 1.0
+    restart = asyncio.ensure_future(run_command(sequence, "resource restart web.app"))
+    await asyncio.sleep(0.6)
+    await run_command(sequence, "monitor freeze web.page --for 8s --reason test")
+    await restart
+
+
 async def fail_a_late_first_check(sequence):
     repair = asyncio.ensure_future(sequence.faults.break_for([sequence.client.applications["db"]["n1"]], 4))
     await run_command(sequence, "group move db")
@@ -128,6 +145,8 @@ async def cut_all_power(sequence):
     [
         break_through_a_restart,
         answer_long_after_the_start,
+        warm_up_without_monitord,
+        suspend_the_monitor_during_a_restart,
         fail_a_late_first_check,
         stop_before_the_confirmation,
         apply_a_server_that_never_answers,

@@ -21,6 +21,7 @@ class TrueOutage:
     ended_at: float = math.inf
     next_node: str = ""
     is_ended_by_start: bool = False  # otherwise only the next check can tell that it is over
+    started_at: float = math.inf  # when all resources last finished starting
     revealed_at: float = math.inf  # when a check confirmed it, or the group was no longer started
     confirmed_at: float = math.inf  # when a check failed for the second time
     confirmed_on: str = ""
@@ -124,6 +125,8 @@ class Client:
         outage = self.current.get(group)
         was_started = self._started.get(group, ())
         self._started[group] = [name for name, one in applications.items() if one.is_started]
+        if outage and set(self._started[group]).difference(was_started):
+            outage.started_at = now
         if host:
             self.hosts[group] = host
             if outage:

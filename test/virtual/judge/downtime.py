@@ -135,7 +135,14 @@ class GroupComparison:
             is_suspension = words[1] in ("suspend", "freeze") and words[2].partition(".")[0] == self._group
             if is_suspension and began_at < max(outage.revealed_at, counts_from) + _PRECISION_S:
                 counts_from = max(counts_from, ended_at + SUSPENSION_S + CHECK_INTERVAL_S)
-        return outage.ended_at - counts_from - self._find_offline_s(outage)[1]
+        return outage.ended_at - counts_from - max(self._find_offline_s(outage)[1], self._find_warm_up_s(outage))
+
+    def _find_warm_up_s(self, outage):
+        """Return the time from the last start to the first answer, if no check ran in it and none had to pass."""
+        unchecked_until = self._client.unchecked[outage.next_node].extend_forward(outage.started_at, 0.0)
+        if outage.confirmed_on or unchecked_until < outage.ended_at:
+            return 0.0
+        return max(outage.ended_at - outage.started_at, 0.0)
 
     def _find_offline_s(self, outage):
         """Return how much of the outage the group was certainly offline on request, and how much it may have been."""
