@@ -195,8 +195,7 @@ class Daemon(LocalNode):
 
     def _follow_progress(self, group: str) -> None:
         self.service_evidence.examine(group)
-        if group in self.execution.tracks:
-            self._interruptions.observe(self.execution.tracks[group])
+        self._interruptions.observe(self.execution.tracks.get(group))
 
     def _connect_event_loop(self) -> None:
         history_feed = HistoryFeed(

@@ -6,6 +6,8 @@ suspension or probation nothing else reports a failed check, so that is an inter
 meanwhile (core/group/dependencies.py).
 """
 
+from typing import Optional
+
 from sundog.config.model import Group
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY
@@ -27,8 +29,10 @@ class InterruptionReporter:
         self._health = health
         self._stopped_at: dict[str, float] = {}  # by interrupted group: when it was last known not to serve
 
-    def observe(self, track: GroupStateMachine) -> None:
-        """Report a change. Called after each order, method outcome and poll."""
+    def observe(self, track: Optional[GroupStateMachine]) -> None:
+        """Report a change. Called after each order, method outcome and poll; None is a group that was removed."""
+        if track is None:
+            return
         group = track.group
         now = self._daemon.loop.time()
         was_interrupted = group.name in self._stopped_at
