@@ -201,8 +201,8 @@ def test_console_outside_the_cluster_authenticates_by_pam_and_shows_a_failover(s
         assert list(next(one for one in groups if one["web"]["state"] == "online" and one["web"]["owner"] != "n1")) == [
             "web"
         ]
-    # This cluster has no replicated group; test/unit/console/test_metrics.py has one.
-    expected = {name for name in METRICS if not name.startswith("replica_")}
+    # This cluster has no replicated group; the unit tests of the metrics and of drills have one.
+    expected = {name for name in METRICS if not name.startswith(("replica_", "drill_"))}
     now = site.until(
         "all metrics are present and count the failover",
         lambda: set(one := scrape()) >= expected and one["group_failovers"].get(("1d", "site", "web")) and one,
