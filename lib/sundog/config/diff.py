@@ -62,15 +62,16 @@ def diff(old: Cluster, new: Cluster) -> ConfigDiff:
     heartbeats = {
         "timing": old.timing != new.timing,
         "nodes": any(
-            replace(node, votes=0) != replace(new.nodes[name], votes=0)
-            for name, node in old.nodes.items()
-            if name in new.nodes
+            node.addresses != new.nodes[name].addresses for name, node in old.nodes.items() if name in new.nodes
         ),
         "links": _comparable_links(old, new) != _comparable_links(new, old),
     }
     live = {
         "votes": any(node.votes != new.nodes[name].votes for name, node in old.nodes.items() if name in new.nodes),
         "capacity": any(node.capacity != new.nodes.get(name, node).capacity for name, node in old.nodes.items()),
+        "sites": any(node.site != new.nodes.get(name, node).site for name, node in old.nodes.items())
+        or old.device_sites != new.device_sites,
+        "site_failover": old.site_failover != new.site_failover,
         "quorum": (old.holders, old.arbiter) != (new.holders, new.arbiter),
         "on_double_owner": old.on_double_owner != new.on_double_owner,
         "recovery": old.recovery != new.recovery,

@@ -42,6 +42,7 @@ from sundog.config.sections import (
     recovery,
     scripts,
     single_mode,
+    sites,
 )
 from sundog.config.size_limits import MAX_FILE_BYTES
 from sundog.config.topology_checks import Topology, check_votes
@@ -151,6 +152,7 @@ def validate(
         zone_command_checks.check(top, files, report)
         replicas.check(top, topology, read_timing(top), report)
         check_votes(top, report)
+        sites.check(top, report)
         drills.check(top, report)
         ping_tie_breaker.check(top, report)
         host_protection.check(top, report)
@@ -289,6 +291,8 @@ def build_cluster(top: ParsedSection, types: Mapping[str, type], text: str, file
         scripts=model_value(top.value("scripts", ())),
         clusterpro=clusterpro_names.build(top.record("clusterpro")),
         unfenced_vms=str(top.value("unfenced_vms")) if "unfenced_vms" in top else None,
+        site_failover=model_value(top.value("site_failover", Cluster.site_failover)),
+        device_sites=sites.device_sites(top),
     )
 
 

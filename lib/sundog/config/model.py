@@ -61,6 +61,7 @@ class NodeSpec:
     addresses: tuple[str, ...]  # one for each LAN to which the node is connected
     votes: int = 1
     capacity: Mapping[str, float] = field(default_factory=dict, compare=False)  # a unit that is not listed has no limit
+    site: str = ""  # empty in a cluster without sites
 
 
 @dataclass(frozen=True)
@@ -454,6 +455,14 @@ class Cluster:
     scripts: tuple[str, ...] = ()  # the names of the `files` that are distributed scripts
     clusterpro: ClusterproNames = ClusterproNames()
     unfenced_vms: Optional[str] = None  # "warn", "notice" or "accept", as configured; None acts as "notice"
+    site_failover: str = "manual"  # or "automatic"
+    device_sites: Mapping[str, str] = field(default_factory=dict)  # quorum device or disk link -> its configured site
+
+    @cached_property
+    def sites(self) -> Mapping[str, tuple[str, ...]]:
+        """The nodes of each site, in the file's order. Empty in a cluster without sites."""
+        names = dict.fromkeys(node.site for node in self.nodes.values() if node.site)
+        return {site: tuple(node.name for node in self.nodes.values() if node.site == site) for site in names}
 
     @cached_property
     def nodes_with_shared_storage(self) -> "frozenset[str]":

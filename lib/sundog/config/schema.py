@@ -25,6 +25,7 @@ from sundog.config.sections import (
     recovery,
     scripts,
     single_mode,
+    sites,
 )
 from sundog.config.sections.quorum_devices import QUORUM_DEVICE, ZOOKEEPER, LedgerBackend
 from sundog.kinds import ALERTS, FENCES, MONITORS, ByType, Family, usable
@@ -47,6 +48,7 @@ NODE = Section(
     {
         "addresses": Key(ListOf(Scalar(Address), least=1), required=True),
         "votes": Key(Integer(0, 1)),
+        "site": Key(Scalar(Name)),
         "capacity": Key(
             placement.AMOUNTS, False, "the total that groups may use on the node: memory, cpu, custom units", "no limit"
         ),
@@ -114,6 +116,7 @@ def cluster_shape(types: Mapping[str, type]) -> Section:
             "fence": Key(Named(ListOf(Typed(PluginSections(FENCES, fencing.common_keys)), least=1))),
             "on_double_owner": Key(Scalar(ping_tie_breaker.OnDoubleOwner)),
             "unfenced_vms": Key(Scalar(fencing.UnfencedVms)),
+            "site_failover": Key(Scalar(sites.SiteFailover)),
             "mode": Key(Scalar(single_mode.Mode)),
             "monitors": Key(Named(monitor)),
             "cluster_links": Key(cluster_links.SECTION),

@@ -57,7 +57,7 @@ LINK = Typed(
                 "speed": Key(SerialSpeed()),
             }
         ),
-        "disk": Section({"type": Key(Scalar(Name), required=True), **disk_paths.KEYS}),
+        "disk": Section({"type": Key(Scalar(Name), required=True), **disk_paths.KEYS, "site": Key(Scalar(Name))}),
     }
 )
 

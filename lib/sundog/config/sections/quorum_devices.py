@@ -61,12 +61,13 @@ class ZnodePath(AbsPath):
 
 QUORUM_DEVICE = Typed(
     {
-        "disk": Section({"type": Key(Scalar(Name), required=True), **disk_paths.KEYS}),
+        "disk": Section({"type": Key(Scalar(Name), required=True), **disk_paths.KEYS, "site": Key(Scalar(Name))}),
         "witness": Section(
             {
                 "type": Key(Scalar(Name), required=True),
                 "address": Key(Scalar(Address), required=True),
                 "port": Key(Integer(1, 65535)),
+                "site": Key(Scalar(Name)),
             }
         ),
     }
@@ -96,6 +97,7 @@ def build_nodes(top: ParsedSection) -> dict[str, NodeSpec]:
             tuple(str(found.value) for found in spec.value("addresses")),
             min(default_votes, spec.value("votes", default_votes)),
             amounts(spec.record("capacity")),
+            str(spec.value("site", "")),
         )
         for name, spec in top.record("nodes").records()
     }

@@ -8,7 +8,17 @@ from sundog.config.fields import Word
 from sundog.config.schema_shapes import LocatedValue, Named, ParsedSection, ProblemCollector, Section
 
 SINGLE = "single"
-CLUSTER_ONLY_KEYS = ("nodes", "links", "quorum", "ledger", "zookeeper", "fence", "on_double_owner", "unfenced_vms")
+CLUSTER_ONLY_KEYS = (
+    "nodes",
+    "links",
+    "quorum",
+    "ledger",
+    "zookeeper",
+    "fence",
+    "on_double_owner",
+    "unfenced_vms",
+    "site_failover",
+)
 
 
 class Mode(Word):

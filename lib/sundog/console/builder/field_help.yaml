@@ -40,6 +40,15 @@ nodes.votes:
   meaning: with 0, the node runs groups but does not count for the quorum
   default: "`1`"
   manual: choose-votes.html
+nodes.site:
+  title: Site
+  meaning: where the node is; either all nodes have a site, or none
+  default: none
+site_failover:
+  title: Failover between sites
+  meaning: "`automatic` needs a vote at a third place"
+  default: "`manual`"
+  manual: reference/configuration.html#cluster-and-nodes
 nodes.capacity:
   title: Capacity
   manual: reference/placement.html#capacity-and-priority
@@ -70,6 +79,10 @@ link.devices: &devices
   title: Device of each node
   meaning: the device's path on each node, if the paths differ
   default: "`device` is required"
+link.site: &site
+  title: Site
+  meaning: where the device is
+  default: none
 link.speed:
   title: Line speed
   meaning: bits per second
@@ -93,6 +106,7 @@ holder<witness>:
   manual: reference/witness.html#witness
 holder.device: *device
 holder.devices: *devices
+holder.site: *site
 holder.address:
   title: Address
   meaning: the third host on which the witness runs

@@ -28,6 +28,7 @@ class NodeSoftware(TypedDict):
 class NodeStatus(NodeLiveness, NodeSoftware):
     """A node in the status."""
 
+    site: NotRequired[Annotated[str, "Only in a cluster with sites: the node's site."]]
     kind: NotRequired[Annotated[str, "Only for a node that has no vote: `remote` or `guest`."]]
     condition: NotRequired[
         Annotated[str, "Only under another cluster manager: `unclean`, `pending` or `shutdown`, if one applies."]

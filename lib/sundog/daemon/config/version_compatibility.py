@@ -73,6 +73,8 @@ def _format_3_keys(cluster: Cluster) -> Iterator[str]:
 def _format_4_keys(cluster: Cluster) -> Iterator[str]:
     if cluster.unfenced_vms is not None:
         yield "unfenced_vms"
+    if cluster.sites:
+        yield "site"
     for node, levels in cluster.fence.items():
         for level in levels:
             if FENCES.trait(level.type, "HYPERVISOR"):

@@ -96,9 +96,14 @@ def build_status(
         else round(lease_until - now, 3),
         "nodes": {
             name: cast(
-                NodeStatus, {**_node_status(daemon, name, now), **maintenance.node_software(ledger, name, daemon.name)}
+                NodeStatus,
+                {
+                    **_node_status(daemon, name, now),
+                    **maintenance.node_software(ledger, name, daemon.name),
+                    **({"site": spec.site} if spec.site else {}),
+                },
             )
-            for name in daemon.cluster.nodes
+            for name, spec in daemon.cluster.nodes.items()
         },
         "groups": {
             name: _group_status(
