@@ -4,7 +4,7 @@ import { translate, t } from "./language.js";
 import { filter, setFilter } from "./route.js";
 
 const TONES = {
-  good: ["up", "online", "good", "answers", "chosen", "serves", "healthy", "over", "ready", "active", "done"],
+  good: ["up", "online", "good", "answers", "chosen", "serves", "healthy", "ready", "active", "done"],
   bad: ["down", "out", "lost", "bad", "stop-failed", "maintenance", "error", "silent", "ill", "unhealthy",
     "critical", "nowhere", "blocked", "open", "unfit", "failed", "unclean", "active twice"],
   warn: ["warning", "risk", "degraded", "unheard", "waits", "pending", "shutdown"],
