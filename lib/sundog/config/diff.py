@@ -88,7 +88,7 @@ def diff(old: Cluster, new: Cluster) -> ConfigDiff:
         "protection": old.protection != new.protection,
         "cluster_links": old.cluster_links != new.cluster_links,
         "alerts": old.alerts != new.alerts,
-        "networks": old.networks != new.networks,
+        "networks": (old.networks, old.routed_networks) != (new.networks, new.routed_networks),
         "fence": old.fence != new.fence,
         "unfenced_vms": old.unfenced_vms != new.unfenced_vms,
         "scripts": _script_texts(old) != _script_texts(new),

@@ -15,6 +15,7 @@ from sundog.config.schema_shapes import (
     Named,
     OnOff,
     Scalar,
+    ScalarOrList,
     Section,
     Shape,
     Switch,
@@ -52,6 +53,9 @@ def with_mode_condition(root: Plain) -> Plain:
 
 def shape_schema(shape: Shape) -> Plain:
     """Return the schema of one shape."""
+    if isinstance(shape, ScalarOrList):
+        item = scalar_schema(shape.kind)
+        return {**item, "type": ["string", "array"], "items": item, "minItems": 1}
     if isinstance(shape, Scalar):
         return scalar_schema(shape.kind)
     if isinstance(shape, Integer):

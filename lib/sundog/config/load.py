@@ -260,6 +260,7 @@ def build_cluster(top: ParsedSection, types: Mapping[str, type], text: str, file
     section = top.record("recovery")
     steps = recovery.build_recovery_policy(section, Steps())
     timing = read_timing(top)
+    networks = {name: model_value(found.value) for name, found in top.record("networks").items()}
     return Cluster(
         name=model_value(top.value("cluster")),
         key_file=model_value(top.value("key_file", DEFAULT_KEY_FILE)),
@@ -281,7 +282,8 @@ def build_cluster(top: ParsedSection, types: Mapping[str, type], text: str, file
         on_double_owner=model_value(top.value("on_double_owner", Cluster.on_double_owner)),
         protection=host_protection.build(top.record("protection"), timing.timeout_s),
         fence=fencing.build_levels(top),
-        networks={name: model_value(found.value) for name, found in top.record("networks").items()},
+        networks={name: subnets[0] for name, subnets in networks.items()},
+        routed_networks={name: subnets[1:] for name, subnets in networks.items() if subnets[1:]},
         cluster_links=cluster_links.build(top.record("cluster_links")),
         alerts=alerts.build(top.record("alerts")),
         monitors=monitors.build(top.record("monitors")),

@@ -69,6 +69,11 @@ class LanLink:
     name: str
     network: str  # "10.0.0.0/24" or IPv6; each node uses its address in this network
     port: int = 3121  # UDP
+    routed: tuple[str, ...] = ()  # further subnets of the link, which routers connect with `network`
+
+    @property
+    def networks(self) -> tuple[str, ...]:
+        return (self.network, *self.routed)
 
 
 @dataclass(frozen=True)
@@ -457,6 +462,15 @@ class Cluster:
     unfenced_vms: Optional[str] = None  # "warn", "notice" or "accept", as configured; None acts as "notice"
     site_failover: str = "manual"  # or "automatic"
     device_sites: Mapping[str, str] = field(default_factory=dict)  # quorum device or disk link -> its configured site
+    routed_networks: Mapping[str, tuple[str, ...]] = field(default_factory=dict)  # the further subnets of `networks`
+
+    @cached_property
+    def subnets(self) -> Mapping[str, tuple[str, ...]]:
+        """The subnets of each LAN link, and of each network without a link."""
+        return {
+            **{name: link.networks for name, link in self.links.items() if isinstance(link, LanLink)},
+            **{name: (first, *self.routed_networks.get(name, ())) for name, first in self.networks.items()},
+        }
 
     @cached_property
     def sites(self) -> Mapping[str, tuple[str, ...]]:

@@ -185,7 +185,7 @@ def _check_link(top: ParsedSection, topology: Topology, replica: ConfiguredRepli
     if "link" not in replica.keys or not topology.is_complete:
         return
     link, mark, _ = replica.keys["link"]
-    networks = [net.name for net in topology.nets]
+    networks = list(dict.fromkeys(net.name for net in topology.nets))
     choices = f"choose one of {', '.join(networks)}, or remove the key"
     if link in networks:
         for node in _group_nodes(top, replica):

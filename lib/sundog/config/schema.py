@@ -10,7 +10,19 @@ import typing
 from typing import Annotated, Any, Callable, ClassVar, Mapping, Union
 
 from sundog.config.fields import AbsPath, Address, Assignment, Duration, Field, Name, Network, Word
-from sundog.config.schema_shapes import Assignments, Integer, Key, ListOf, Named, Scalar, Section, Shape, Switch, Typed
+from sundog.config.schema_shapes import (
+    Assignments,
+    Integer,
+    Key,
+    ListOf,
+    Named,
+    Scalar,
+    ScalarOrList,
+    Section,
+    Shape,
+    Switch,
+    Typed,
+)
 from sundog.config.sections import (
     alerts,
     cluster_links,
@@ -106,7 +118,7 @@ def cluster_shape(types: Mapping[str, type]) -> Section:
             "timing": Key(TIMING),
             "nodes": Key(Named(NODE, least=1), required=True),
             "links": Key(Named(heartbeat_links.LINK, least=1), required=True),
-            "networks": Key(Named(Scalar(Network))),
+            "networks": Key(Named(ScalarOrList(Network))),
             "quorum": Key(QUORUM),
             "recovery": Key(RECOVERY),
             "protection": Key(host_protection.SECTION),

@@ -194,6 +194,17 @@ class ListOrWord(ListOf):
 
 
 @dataclass(frozen=True)
+class ScalarOrList(Scalar):
+    """A single value, or a non-empty list of them. Both are read as a list, which one invalid item makes invalid."""
+
+    def read(self, node: Node, report: ProblemCollector, path: str) -> Any:
+        if not isinstance(node, SequenceNode):
+            node = SequenceNode("", [node], node.start_mark, node.end_mark)
+        items = ListOf(Scalar(self.kind), least=1).read(node, report, path)
+        return items if items and len(items) == len(node.value) else None
+
+
+@dataclass(frozen=True)
 class Key:
     """One key of a section. `what` is its description, and `without` describes its default."""
 

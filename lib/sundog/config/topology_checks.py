@@ -16,6 +16,8 @@ Net = Union[ipaddress.IPv4Network, ipaddress.IPv6Network]
 
 
 class NamedNet(NamedTuple):
+    """One subnet of a link or network. The subnets of a routed one have the same name."""
+
     name: str
     net: Net
     mark: SourcePosition
@@ -29,11 +31,11 @@ class Topology:
         self.top = top
         self.nets: list[NamedNet] = []
         for name, link in top.record("links").records():
-            if "network" in link:
-                network, mark, _ = link["network"]
+            for network, mark, _ in link.value("network", ()):
                 self.nets.append(NamedNet(name, ipaddress.ip_network(network), mark, True))
         for name, found in top.record("networks").items():
-            self.nets.append(NamedNet(name, ipaddress.ip_network(found.value), found.mark, False))
+            for network, mark, _ in found.value:
+                self.nets.append(NamedNet(name, ipaddress.ip_network(network), mark, False))
         #: False if a network was invalid. An address that matches no network may then belong to the invalid one.
         self.is_complete = all(
             "network" in link for _, link in top.record("links").records() if link.value("type") == "lan"
@@ -62,7 +64,9 @@ class Topology:
                     mark, f"networks.{name} has the same name as a link", "remove it: a link already defines a network"
                 )
         for one, other in combinations(self.nets, 2):
-            if one.net.overlaps(other.net):
+            if one.name == other.name and one.net.version != other.net.version:
+                report.say(other.mark, f"{one.name} mixes IPv4 and IPv6", "give each its own link or network")
+            elif one.net.overlaps(other.net):
                 report.say(
                     other.mark,
                     f"network {other.net} of {other.name} overlaps {one.net} of {one.name}, line {one.mark.line}",
@@ -107,7 +111,7 @@ class Topology:
 
     def check_connectivity(self, report: ProblemCollector) -> None:
         """Check that every two nodes share a link, and that there is more than one link."""
-        links = [net.name for net in self.nets if net.has_link]
+        links = {net.name for net in self.nets if net.has_link}
         nodes = {name: spec for name, spec in self.top.record("nodes").records() if "addresses" in spec}
         node_links = {node: {link for link in links if (node, link) in self.node_addresses} for node in nodes}
         for one, other in combinations(nodes, 2):
@@ -115,7 +119,8 @@ class Topology:
                 report.say(
                     nodes[other]["addresses"].mark,
                     f"nodes {one} and {other} have no link in common",
-                    "give both an address in one link's network",
+                    "give both an address in one link's network; "
+                    "a link may list routed subnets, as in 'network: [A, B]'",
                 )
         if "links" in self.top:
             heartbeat_links.check_redundancy(self.top, report, len(links))

@@ -6,7 +6,6 @@ seconds.
 
 import heapq
 from functools import lru_cache
-from ipaddress import ip_address, ip_network
 from itertools import count
 from random import Random
 from typing import Any, Callable, Mapping, Optional, Sequence
@@ -36,7 +35,7 @@ class SimulatedEnvironment:
         self.failed: set[tuple[str, str]] = set()
         self.blocks: dict[str, dict[str, Block]] = {}  # by quorum device and writing node
         self.links = {node: frame_links_of(cluster, node) for node in cluster.nodes}
-        self.networks = networks_of(cluster)
+        self.networks = cluster.subnets
         self._due: list[tuple[float, int, Callable[..., None], tuple[Any, ...]]] = []
         self._order = count()
 
@@ -133,8 +132,8 @@ def networks_of(cluster: Cluster) -> dict[str, str]:
 
 
 @lru_cache(maxsize=None)
-def _inside(address: str, network: str) -> bool:
+def _inside(address: str, subnets: tuple[str, ...]) -> bool:
     try:
-        return ip_address(address) in ip_network(network)
+        return heartbeat_links.is_in_subnets(address, subnets)
     except ValueError:  # a host name, or no address
         return False

@@ -1,7 +1,7 @@
 """The section `links`: validates and builds the heartbeat links, and finds the links that connect two nodes."""
 
 import ipaddress
-from typing import Any, ClassVar, Mapping, Optional, Union
+from typing import Any, ClassVar, Mapping, Optional, Sequence, Union
 
 from sundog.config.fields import AbsPath, Name, Network
 from sundog.config.model import Cluster, DiskHolder, DiskLink, LanLink, NodeSpec, SerialLink
@@ -13,6 +13,7 @@ from sundog.config.schema_shapes import (
     ParsedSection,
     ProblemCollector,
     Scalar,
+    ScalarOrList,
     Section,
     Typed,
 )
@@ -44,7 +45,7 @@ LINK = Typed(
         "lan": Section(
             {
                 "type": Key(Scalar(Name), required=True),
-                "network": Key(Scalar(Network), required=True),
+                "network": Key(ScalarOrList(Network), required=True),
                 "port": Key(Integer(1, 65535)),
             }
         ),
@@ -225,13 +226,17 @@ def _build_link(name: str, link: ParsedSection) -> Link:
             {node: devices.get(node) or str(link.value("device")) for node in ends},
             link.value("speed", SerialLink.speed),
         )
-    return LanLink(name, str(link.value("network")), link.value("port", LanLink.port))
+    first, *routed = (str(found.value) for found in link.value("network"))
+    return LanLink(name, first, link.value("port", LanLink.port), tuple(routed))
+
+
+def is_in_subnets(address: str, subnets: Sequence[str]) -> bool:
+    return any(ipaddress.ip_address(address) in ipaddress.ip_network(subnet) for subnet in subnets)
 
 
 def address_on(node: NodeSpec, link: LanLink) -> Optional[str]:
     """Return the node's address in the link's network, or None if it has none."""
-    network = ipaddress.ip_network(link.network)
-    return next((address for address in node.addresses if ipaddress.ip_address(address) in network), None)
+    return next((address for address in node.addresses if is_in_subnets(address, link.networks)), None)
 
 
 def lan_endpoints(cluster: Cluster, node: str) -> Mapping[str, tuple[str, int]]:

@@ -28,7 +28,7 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
     """Check that all nodes have a site if anything refers to sites."""
     nodes = top.record("nodes")
     specs = [*(spec for _, spec in nodes.records()), *_devices(top).values()]
-    if "site_failover" not in top and not any("site" in spec for spec in specs):
+    if top.value("site_failover") != "automatic" and not any("site" in spec for spec in specs):
         return
     without_site = [name for name, spec in nodes.records() if "site" not in spec.names]
     for name in without_site:

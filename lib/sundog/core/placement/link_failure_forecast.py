@@ -46,9 +46,8 @@ def find_lost_addresses(cluster: Cluster, failed: Collection[str]) -> LostAddres
         affected = [node for node in cluster.nodes if link.name in failed or f"{node}:{link.name}" in failed]
         if not affected or not isinstance(link, LanLink):
             continue
-        network = ip_network(link.network)
         for name, resource, address in configured:
-            if ip_address(address) in network:
+            if any(ip_address(address) in ip_network(subnet) for subnet in link.networks):
                 lost = LostAddress(
                     f"its address {address} is on link {link.name}, which has failed",
                     resource.watch.on and resource.steps.moves > 0,

@@ -75,6 +75,8 @@ def _format_4_keys(cluster: Cluster) -> Iterator[str]:
         yield "unfenced_vms"
     if cluster.sites:
         yield "site"
+    if any(subnets[1:] for subnets in cluster.subnets.values()):
+        yield "network: [...]"
     for node, levels in cluster.fence.items():
         for level in levels:
             if FENCES.trait(level.type, "HYPERVISOR"):

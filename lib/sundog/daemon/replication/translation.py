@@ -1,10 +1,9 @@
 """Translates the core's orders into the service's duties, and the service's reports into the core's. Pure."""
 
-import ipaddress
 from typing import Mapping, Optional
 
 from sundog.config.model import Cluster, LanLink, ReplicaSpec
-from sundog.config.sections.heartbeat_links import lan_endpoints
+from sundog.config.sections.heartbeat_links import is_in_subnets, lan_endpoints
 from sundog.core.messages import replicas
 from sundog.replication.duties import (
     CopyReport,
@@ -69,8 +68,9 @@ def service_port(cluster: Cluster, spec: ReplicaSpec) -> int:
 def _addresses_by_network(cluster: Cluster, spec: ReplicaSpec, node: str) -> dict[str, str]:
     """Return the node's address on the replica's `link`, or without that key on each LAN link, in the file's order."""
     if spec.link in cluster.networks:
-        network = ipaddress.ip_network(cluster.networks[spec.link])
-        inside = [address for address in cluster.nodes[node].addresses if ipaddress.ip_address(address) in network]
+        inside = [
+            address for address in cluster.nodes[node].addresses if is_in_subnets(address, cluster.subnets[spec.link])
+        ]
         return {spec.link: inside[0]} if inside else {}
     return {name: address for name, (address, _) in lan_endpoints(cluster, node).items() if spec.link in ("", name)}
 

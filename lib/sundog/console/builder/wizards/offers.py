@@ -117,7 +117,7 @@ def build_offers(
         groups=list(cluster.groups),
         pools=_offer_pools(inventories, owners),
         zones=_offer_zones(inventories, owners),
-        networks=_offer_networks(inventories, cluster, values),
+        networks=_offer_networks(inventories, cluster),
         services=_offer_services(inventories, owners),
         reported={
             part: [node for node, found in inventories.items() if part not in found["errors"]]
@@ -187,10 +187,9 @@ def _offer_zones(inventories: Inventories, owners: Mapping[str, str]) -> dict[st
     return offers
 
 
-def _offer_networks(inventories: Inventories, cluster: Cluster, values: Mapping[str, Any]) -> dict[str, NetworkOffer]:
-    named = {name: link["network"] for name, link in (values.get("links") or {}).items() if "network" in link}
+def _offer_networks(inventories: Inventories, cluster: Cluster) -> dict[str, NetworkOffer]:
     offers: dict[str, NetworkOffer] = {}
-    for name, cidr in {**named, **(values.get("networks") or {})}.items():
+    for name, cidr in ((name, cidr) for name, subnets in cluster.subnets.items() for cidr in subnets):
         network = ipaddress.ip_network(cidr)
         addresses = {
             node.name: str(address)

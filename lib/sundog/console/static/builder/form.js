@@ -31,9 +31,9 @@ function problemNotes(problems) {
 function field(draft, schema, path, value, required, tools) {
   const long = longForm(schema);
   const id = inputId(path);
-  const help = helpOf(schema, long.items ?? long, `help:${id}`);
+  const help = helpOf(schema, long.type === "array" ? long.items : long, `help:${id}`);
   const described = { "aria-describedby": help ? `title:${id} help:${id}` : null };
-  const controls = long.items
+  const controls = long.items && (long.type === "array" || Array.isArray(value))
     ? [items(draft, long, path, value, described), shortForm(draft, schema, path, value)]
     : input(draft, long, path, value, { ...described, "aria-required": Boolean(required) });
   return h("div.entry", { key: path.at(-1) },
@@ -78,7 +78,7 @@ function section(draft, schema, path, value) {
 }
 
 function emptyValue(item) {
-  if (item.items) return [];
+  if (item.type === "array") return [];
   return isNested(item) ? {} : "";
 }
 
