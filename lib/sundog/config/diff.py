@@ -101,9 +101,7 @@ def diff(old: Cluster, new: Cluster) -> ConfigDiff:
         extended=tuple(name for name, count in stopping.items() if not count),
         partial=tuple(name for name, count in stopping.items() if 0 < count < len(old.groups[name].resources)),
         preference=tuple(
-            name
-            for name in common
-            if name in same_work and placement_settings(old.groups[name]) != placement_settings(new.groups[name])
+            name for name in common if name in same_work and _has_placement_changed(old.groups[name], new.groups[name])
         ),
         live=tuple(section for section, differs in {**heartbeats, **live}.items() if differs),
         fixed=tuple(section for section, differs in fixed.items() if differs),
@@ -166,6 +164,10 @@ def group_workload(cluster: Cluster, group: Group) -> tuple[Group, Mapping[str, 
     resources = tuple(sorted(group.resources, key=lambda resource: resource.name))
     files = {name: cluster.files[name] for resource in resources for name in _files_read_at_start(cluster, resource)}
     return replace(group, nodes=(), failback="", resources=resources), files
+
+
+def _has_placement_changed(old: Group, new: Group) -> bool:
+    return placement_settings(old) != placement_settings(new) or old.manual_nodes != new.manual_nodes
 
 
 def placement_settings(group: Group) -> tuple[tuple[str, ...], str, Rules]:

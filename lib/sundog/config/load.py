@@ -261,7 +261,7 @@ def build_cluster(top: ParsedSection, types: Mapping[str, type], text: str, file
     steps = recovery.build_recovery_policy(section, Steps())
     timing = read_timing(top)
     networks = {name: model_value(found.value) for name, found in top.record("networks").items()}
-    return Cluster(
+    cluster = Cluster(
         name=model_value(top.value("cluster")),
         key_file=model_value(top.value("key_file", DEFAULT_KEY_FILE)),
         nodes=quorum_devices.build_nodes(top),
@@ -296,6 +296,7 @@ def build_cluster(top: ParsedSection, types: Mapping[str, type], text: str, file
         site_failover=model_value(top.value("site_failover", Cluster.site_failover)),
         device_sites=sites.device_sites(top),
     )
+    return placement.with_node_sites(cluster)
 
 
 def build_group(name: str, spec: ParsedSection, types: Mapping[str, type], inherited: Steps, timing: Timing) -> Group:
@@ -312,6 +313,7 @@ def build_group(name: str, spec: ParsedSection, types: Mapping[str, type], inher
         placement.build(spec),
         replicas.build(name, spec, timing),
         drills.build(spec),
+        model_value(spec.value("manual_nodes", ())),
     )
 
 

@@ -349,6 +349,13 @@ class Group:
     rules: Rules = field(default_factory=Rules, compare=False)
     replica: Optional[ReplicaSpec] = field(default=None, compare=False, repr=False)  # derived from `resources`
     drill: Optional[DrillSettings] = field(default=None, compare=False, repr=False)
+    manual_nodes: tuple[str, ...] = field(default=(), compare=False, repr=False)  # they take over only on request
+    # The site of every node of the cluster, if the group has several sites and changes between them only on request.
+    node_sites: Mapping[str, str] = field(default_factory=dict, compare=False, repr=False)
+
+    @cached_property
+    def has_manual_standbys(self) -> bool:
+        return bool(self.manual_nodes or self.node_sites)
 
     @property
     def unit(self) -> Unit:

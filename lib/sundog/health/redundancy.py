@@ -4,6 +4,7 @@ from typing import Any, Iterator, Mapping
 
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
+from sundog.core.placement.group_placement import expected_standbys
 from sundog.core.vote import voters
 from sundog.health import group_problems, replica_problems
 from sundog.health.evidence import (
@@ -179,7 +180,7 @@ def _standby_problems(evidence: Evidence, view: ClusterView) -> Iterator[Problem
         entry = evidence.ledger.groups.get(name, NEW_ENTRY)
         if group is None or entry.state != ONLINE or entry.strays or group_problems.is_owner_down(entry, evidence):
             continue
-        standbys = [node for node in group.nodes if node != entry.owner]
+        standbys = expected_standbys(group, entry)
         yield Problem(
             "no-standby",
             name,

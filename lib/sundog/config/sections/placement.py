@@ -107,6 +107,7 @@ KEYS = {
     "nodes": Key(
         ListOrWord(Scalar(Name), 1, "any"), True, "the nodes that may run the group, in order of preference; or any"
     ),
+    "manual_nodes": Key(ListOf(Scalar(Name)), False, "those of its nodes that take the group over only on request"),
     "place": Key(Scalar(PlacementPolicy), False, "how the group's node is chosen", "order; spread with nodes: any"),
     "uses": Key(AMOUNTS, False, "how much of a node's capacity the group uses", "nothing"),
     "priority": Key(Integer(0, 1000), False, "groups with a higher priority run first when not all groups fit", "0"),
@@ -133,6 +134,7 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
     for name, spec in groups.records():
         for key in _RELATIONS:
             _check_names(name, key, spec.value(key, ()), groups, report)
+        _check_manual_nodes(name, spec, report)
         if spec.value("failback", "manual") != "manual" and spec.value("place", "order") != "order":
             report.say(
                 spec["failback"].mark,
@@ -153,6 +155,20 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
         _affinity_sets({name: _related_groups(name, "together", groups) for name in groups}).values()
     ):
         _check_affinity_set(bundle, top, report)
+
+
+def _check_manual_nodes(group: str, spec: ParsedSection, report: ProblemCollector) -> None:
+    nodes = {item.value for item in spec.value("nodes", ())}
+    manual = spec.value("manual_nodes", ()) if nodes else ()
+    for node, mark, _ in manual:
+        if node not in nodes:
+            report.say(mark, f"{node} is not among the nodes of group {group}", "list it under 'nodes' as well")
+    if manual and nodes <= {item.value for item in manual}:
+        report.say(
+            spec["manual_nodes"].mark,
+            f"every node of group {group} is in manual_nodes",
+            "leave out the node on which it normally runs",
+        )
 
 
 def _related_groups(group: str, key: str, groups: ParsedSection) -> list[str]:
@@ -256,6 +272,18 @@ def build(spec: ParsedSection) -> Rules:
         after,
         str(spec.value("start", Rules.start)),
     )
+
+
+def with_node_sites(cluster: Cluster) -> Cluster:
+    """Return the cluster with `Group.node_sites` set for each group that changes its site only on request."""
+    if not cluster.sites or cluster.site_failover != "manual":
+        return cluster
+    sites = {name: node.site for name, node in cluster.nodes.items()}
+    groups = {
+        name: replace(group, node_sites=sites) if len({sites[node] for node in group.nodes}) > 1 else group
+        for name, group in cluster.groups.items()
+    }
+    return replace(cluster, groups=groups)
 
 
 def uses_placement_rules(cluster: Cluster) -> bool:

@@ -298,6 +298,7 @@ groups:
   meaning: sets of resources that run on one node and fail over together
   manual: reference/placement.html#keys-of-a-group
 groups.nodes: Nodes
+groups.manual_nodes: {title: Manual standbys, manual: reference/placement.html#manual-standbys}
 groups.place: {title: Node selection, manual: reference/placement.html#node-selection}
 groups.uses: {title: Capacity needed, manual: reference/placement.html#capacity-and-priority}
 groups.priority: {title: Priority, default: "`0`", manual: reference/placement.html#capacity-and-priority}

@@ -13,7 +13,7 @@ from sundog.core.cause.codes import Cause
 from sundog.core.lead.operator_requests import RequestOutcome
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, Ledger
 from sundog.core.messages.requests import AcceptDataLoss
-from sundog.core.placement import group_placement
+from sundog.core.placement import group_placement, manual_standbys
 from sundog.core.recovery import failure_records
 
 
@@ -38,6 +38,7 @@ def accept_data_loss(
     wanted = replace(
         failure_records.clear_failures(entry, request.node), devices=records, wanted=ONLINE, target=request.node
     )
+    wanted = manual_standbys.with_request(group, wanted, request.node)
     accepted = ledger.with_group(request.group, wanted.with_causes(Cause(codes.ONLINE_REQUESTED)))
     objection = group_placement.objection(group, request.node, without_preflight(nodes, accepted), accepted)
     if objection is not None:

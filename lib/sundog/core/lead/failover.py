@@ -25,7 +25,7 @@ from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
 from sundog.core.ledger.maintenance import find_suspension
 from sundog.core.messages.frames import GroupReport
 from sundog.core.messages.replicas import COMPLETE
-from sundog.core.placement import constraints, group_placement, state_transitions
+from sundog.core.placement import constraints, group_placement, manual_standbys, state_transitions
 from sundog.core.recovery import failure_records
 from sundog.kinds import MOVE, RESET, RecoveryAction
 
@@ -59,6 +59,8 @@ def plan_consented_failover(
     if ledger.is_detached(owner, entry.boot_id):
         return None, f"{owner} is detached"
     consented = replace(entry, replica=replace(entry.replica, accepted=node), target=node)
+    consented = manual_standbys.with_request(group, consented, node)
+    nodes = constraints.assume_request(group, node, nodes, ledger)
     reason = group_placement.objection(group, node, nodes, ledger.with_group(group.name, consented))
     copy = replica_records.reported_copies(view, ledger, group.name).get(node)
     if not reason and (copy is None or copy.state != COMPLETE):
@@ -151,7 +153,8 @@ def _lacks_only_consent(
 ) -> bool:
     """Return whether no node can take the replicated group over, and one could if an operator accepted the loss."""
     objection = constraints.takeover_objection if action == RESET else constraints.objection
-    others = group_placement.other_nodes(group, nodes, draft.ledger)
+    entry = draft.entry(group.name)
+    others = [node for node in manual_standbys.automatic_nodes(group, entry) if node != entry.owner]
     return all(objection(group, node, nodes, draft.ledger) for node in others) and any(
         plan_consented_failover(view, draft, group, nodes, node)[0] is not None for node in others
     )
@@ -176,6 +179,7 @@ def _choose_failover_target(
         if host_fault
         else failure_records.counted_failures(entry)
     )
+    similar = [failure for failure in similar if not manual_standbys.is_manual_standby(group, entry, failure.node)]
     also_failed = [failure.node for failure in similar if failure.node in others and failure.resource == resource]
     if resource and also_failed:
         return None, f"{resource} has failed on {also_failed[-1]} as well, so a failover would not help"

@@ -80,6 +80,7 @@ class Leadership:
         self._operator_placed: dict[str, tuple[int, float]] = {}
         self._evidence = Stopwatch()
         self._repaired = Stopwatch()
+        self._takeover_requests: set[str] = set()
         self._retimed_at = now
         self._cold_start = ColdStart()
         self._departures: dict[str, Departure] = {}
@@ -119,6 +120,7 @@ class Leadership:
             departures=self._departures,
             evidence=self._evidence,
             repaired=self._repaired,
+            takeover_requests=self._takeover_requests,
         )
 
     def record_fence_result(self, now: float, event: FenceDone, timeout_s: float) -> None:

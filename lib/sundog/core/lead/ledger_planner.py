@@ -33,6 +33,7 @@ from sundog.core.lead import (
     split_brain,
     start_and_retry_groups,
     strays,
+    takeover_requests,
     timeout_change,
     vote_handover,
 )
@@ -48,6 +49,7 @@ from sundog.core.messages.requests import RequestEnvelope
 from sundog.core.placement import (
     dependent_stops,
     group_placement,
+    manual_standbys,
     manual_start,
     pending_restart_marks,
     state_transitions,
@@ -96,6 +98,8 @@ def make_plan(
     _record_releases(view, draft)
     strays.update_strays(view, draft, ledger)
     replica_records.update_records(view, draft)
+    draft.ledger = manual_standbys.record_arrivals(view.cluster.groups, draft.ledger)
+    takeover_requests.withdraw_lapsed(view, draft)
     draft.ledger = manual_start.hold_manual_groups(view.cluster, draft.ledger, set())
     nodes = node_availability(view, draft.ledger)
     before = draft.ledger
@@ -107,6 +111,8 @@ def make_plan(
         draft.ledger = dependent_stops.propagate_stops(view.cluster.groups, draft.ledger, outcome.ledger)
         reply = Told(envelope.id, outcome.ok, outcome.text, outcome.remedy, outcome.findings, outcome.code)
         draft.replies.append((origin, reply if ledger.format >= formats.THIRD else replace(reply, code="")))
+    if asks:
+        takeover_requests.note_accepted(view, draft.ledger)
     if draft.ledger.config_version != before.config_version:
         draft.ledger = failback.mark_reconfigured(view.cluster, draft.ledger)
         view.operator_placed.clear()
@@ -353,6 +359,9 @@ def _raise_format(view: LeaderView, draft: PlanDraft) -> None:
     """
     if draft.ledger.format < formats.NEWEST and view.cluster.digest == draft.ledger.config_digest:
         known = view.formats_by_node()
+        if view.cluster.sites or any(group.manual_nodes for group in view.cluster.groups.values()):
+            # No earlier version reads this configuration, so a new cluster need not wait for a remote node.
+            known = {node: max(newest, formats.FOURTH) for node, newest in known.items()}
         draft.ledger = replace(draft.ledger, format=formats.agreed_format(draft.ledger.format, known.values()))
         if view.now >= view.elected_at + _FORMAT_WAIT_TIMEOUTS * view.cluster.timing.timeout_s:
             draft.outdated_nodes = ", ".join(sorted(node for node, newest in known.items() if newest < formats.NEWEST))

@@ -73,12 +73,19 @@ def handle_group_request(
     """Carry out a request for one group. The outcome has the same ledger if it is refused or changes nothing."""
     entry = ledger.groups.get(request.group, GroupEntry())
     if group is not None:
+        if isinstance(request, (OnlineGroup, MoveGroup)) and _is_node_named_by_operator(request):
+            nodes = constraints.assume_request(group, request.node, nodes, ledger)
         return _GROUP_HANDLERS[type(request)](request, ledger, group, entry, nodes)
     if isinstance(request, OfflineGroup) and request.group in ledger.groups:
         return _take_offline(request, ledger, None, entry, nodes)  # it was removed from the configuration while it ran
     return RequestOutcome(
         ledger, False, f"there is no group {request.group}", "sundog status lists the groups", code=codes.UNKNOWN_GROUP
     )
+
+
+def _is_node_named_by_operator(request: Union[OnlineGroup, MoveGroup]) -> bool:
+    """A coordinator that restarts a group for a new configuration names the node by itself."""
+    return bool(request.node) and not (isinstance(request, OnlineGroup) and request.restarter)
 
 
 def handle_batch(
@@ -319,15 +326,16 @@ def _bring_online(
         return _switch_over(MoveGroup(request.group, request.node), ledger, group, entry, nodes)
     if request.node and request.node != entry.owner or entry.state == OFFLINE and request.node:
         reason = group_placement.objection(group, request.node, nodes, ledger)
-        if reason is not None and not only_awaits_reports(group, request.node, nodes, ledger):
+        if reason is not None and (nodes.named or not only_awaits_reports(group, request.node, nodes, ledger)):
             return _refuse_placement(request, ledger, reason)
     new = replace(
         entry,
         wanted=ONLINE,
         target=request.node or entry.target,
+        requested_node=nodes.named or entry.requested_node,
         reconfigured=entry.reconfigured and entry.state != OFFLINE,
     )
-    if entry.wanted != ONLINE and entry.state == OFFLINE:
+    if entry.state == OFFLINE and (entry.wanted != ONLINE or new.requested_node != entry.requested_node):
         new = new.with_causes(Cause(codes.ONLINE_REQUESTED))
     if entry.state == STOP_FAILED:
         return RequestOutcome(
@@ -387,6 +395,7 @@ def _switch_over(
     is_shutdown = isinstance(request, HandOverGroup)
     cause = Cause(codes.SHUTDOWN, entry.owner or "") if is_shutdown else Cause(codes.MOVE_REQUESTED, target)
     new = replace(state_transitions.begin_stop(entry, cause, target, graceful), wanted=ONLINE)
+    new = replace(new, requested_node=nodes.named or entry.requested_node)
     if not graceful:
         new = replace(new, graceful=False)
     text = f"group {request.group} moves from {entry.owner} to {target}"

@@ -64,6 +64,8 @@ class LeaderView:
     evidence: Stopwatch = field(default_factory=Stopwatch)  # times the evidence that the cause of a failure is gone
     # time since the failure of (group, node) was cleared by such evidence
     repaired: Stopwatch = field(default_factory=Stopwatch)
+    # the groups for which this leader has accepted a request that names a manual standby
+    takeover_requests: set[str] = field(default_factory=set)
 
     def formats_by_node(self) -> dict[str, int]:
         """Return the newest ledger format that each node has announced in its heartbeats."""

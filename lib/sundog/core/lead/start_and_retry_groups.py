@@ -10,7 +10,7 @@ from sundog.core.lead import fencing
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger.ledger import STARTING, GroupEntry
 from sundog.core.ledger.maintenance import find_failover_block
-from sundog.core.placement import group_placement, scheduler, state_transitions
+from sundog.core.placement import group_placement, manual_standbys, scheduler, state_transitions
 
 
 def start_due_groups(view: LeaderView, draft: PlanDraft, nodes: group_placement.NodeConditions) -> None:
@@ -103,7 +103,8 @@ def _retry_failed_group(
         return
     draft.failed.add(group.name)
     if view.retry_backoff.has_just_ended(view.now, group.name):
+        entry = manual_standbys.with_origin(group, draft.entry(group.name))
         entry = state_transitions.begin_start(
-            draft.entry(group.name), node, draft.ledger.members[node].boot_id, (Cause(codes.RETRIED),), group.holds
+            entry, node, draft.ledger.members[node].boot_id, (Cause(codes.RETRIED),), group.holds
         )
         draft.put(group.name, _force_import_if_alone(view, draft, entry))

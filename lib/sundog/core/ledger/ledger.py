@@ -162,6 +162,10 @@ class GroupEntry:
     removed_replica: Optional[RemovedReplica] = field(default=None, metadata=formats.IN_FOURTH)
     # While online, if other groups depend on it: a resource is stopped, or has started and is not verified yet.
     is_interrupted: bool = field(default=False, metadata=formats.IN_FOURTH)
+    # The `target`, if it is a manual standby that an operator has named (core/placement/manual_standbys.py).
+    requested_node: str = field(default="", metadata=formats.IN_FOURTH)
+    # Until a start has succeeded, if the group has manual standbys: the node where it was last online.
+    origin: str = field(default="", metadata=formats.IN_FOURTH)
 
     @property
     def causes(self) -> Causes:
@@ -320,6 +324,8 @@ class Ledger:
                 entry = replace(entry, devices=without_accepted(entry.devices))
             if entry.replica is not None and entry.replica.accepted not in ("", entry.target):
                 entry = replace(entry, replica=entry.replica.without_consent())
+            if entry.requested_node and entry.requested_node != entry.target:
+                entry = replace(entry, requested_node="")
             groups[name] = entry
         return replace(self, groups=groups)
 

@@ -1,10 +1,11 @@
 """Placement constraints. Each check returns the reason why a node cannot run a group, or None.
 
 The checks run in this order: the node is among the group's nodes; the group has not failed there; the node is up and
-ready, and has the group's replicated data; ordering, affinity and anti-affinity allow it; the node has enough capacity.
+ready, and has the group's replicated data; it is no manual standby, or a request names it; ordering, affinity and
+anti-affinity allow it; the node has enough capacity.
 """
 
-from dataclasses import field
+from dataclasses import field, replace
 from typing import Mapping, Optional, Sequence
 
 from sundog.config.model import Group
@@ -12,6 +13,7 @@ from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, STOPPING, GroupEntry, Ledger
 from sundog.core.ledger.maintenance import find_suspension
+from sundog.core.placement import manual_standbys
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.recovery import failure_records
 from sundog.core.replica import data_placement
@@ -37,6 +39,13 @@ class NodeConditions:
     copies: Mapping[str, Copies] = field(default_factory=dict)  # of each offline replicated group, as reported
     drained: tuple[str, ...] = ()  # the nodes in `down` that are up, and only being emptied
     newcomers: tuple[str, ...] = ()  # the nodes that have just come up, so that their reports on copies may be due
+    named: str = ""  # the manual standby that the request under consideration names
+
+
+def assume_request(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> NodeConditions:
+    """Return the conditions under which a request that names this node is judged."""
+    is_manual = manual_standbys.is_manual_standby(group, ledger.groups.get(group.name, NEW_ENTRY), node)
+    return replace(nodes, named=node) if is_manual else nodes
 
 
 def objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
@@ -47,7 +56,18 @@ def objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) ->
 def node_objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
     """Return a reason why the node cannot run the group that does not depend on where other groups run, or None."""
     entry = ledger.groups.get(group.name, NEW_ENTRY)
-    return _host_objection(group, node, nodes, entry) or replica_objection(group, node, nodes, entry)
+    return (
+        _host_objection(group, node, nodes, entry)
+        or replica_objection(group, node, nodes, entry)
+        or manual_objection(group, node, nodes, entry)
+    )
+
+
+def manual_objection(group: Group, node: str, nodes: NodeConditions, entry: GroupEntry) -> Optional[str]:
+    """Return the command that takes over, if the node is a manual standby that no request names. Otherwise None."""
+    if not group.has_manual_standbys or node == nodes.named:
+        return None
+    return manual_standbys.request_objection(group, entry, node) or None
 
 
 def only_awaits_reports(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> bool:
@@ -80,6 +100,7 @@ def replica_objection(group: Group, node: str, nodes: NodeConditions, entry: Gro
         and source not in nodes.down
         and group.name not in nodes.not_ready.get(source, _NONE)
         and all(failure.node != source for failure in entry.failures)
+        and not manual_objection(group, source, nodes, entry)
     )
     return data_placement.data_objection(
         group, entry, node, is_source_able, nodes.copies.get(group.name, {}), nodes.down
@@ -94,11 +115,11 @@ def takeover_objection(group: Group, node: str, nodes: NodeConditions, ledger: L
 
 
 def standby_objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
-    """Return why the node is not a ready standby of the group, or None."""
+    """Return why the node is not a ready standby of the group, or None. A manual standby can be ready too."""
     replica = ledger.groups.get(group.name, NEW_ENTRY).replica
     # With `max_loss: 0s` no failover is automatic, so a standby only has to be ready for a switchover.
     check = objection if replica is None or not replica.max_loss_s else takeover_objection
-    return check(group, node, nodes, ledger)
+    return check(group, node, assume_request(group, node, nodes, ledger), ledger)
 
 
 def stray_objection(entry: GroupEntry, node: str) -> Optional[str]:

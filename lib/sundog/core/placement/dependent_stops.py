@@ -35,6 +35,7 @@ def propagate_stops(groups: Mapping[str, Group], before: Ledger, ledger: Ledger)
             if other in rules.together and entry.target not in (None, old.owner):
                 cause = entry.cause if entry.cause.code in codes.PLANNED else Cause(codes.FOLLOWS_PARTNER, group=name)
                 new = state_transitions.begin_stop(old, cause, entry.target, entry.graceful)
+                new = replace(new, requested_node=entry.requested_node)
             elif other in rules.before and entry.restarter:
                 applied_on = entry.cause.node if entry.cause.code == codes.RESTART_REQUESTED else ""
                 new = pending_restart_marks.begin_restart(old, pending_restart_marks.LEADER, applied_on)

@@ -7,7 +7,7 @@ from typing import Mapping, Optional
 
 from sundog.config.model import Cluster
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, STOPPING, GroupState, Ledger, Member
-from sundog.core.placement import manual_start, scheduler
+from sundog.core.placement import manual_standbys, manual_start, scheduler
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.replica import data_placement
 
@@ -49,6 +49,7 @@ def run_forecast_with_stops(
                 if entry.state in _COMPLETED_STATE
             }
         )
+        ledger = manual_standbys.record_arrivals(cluster.groups, ledger)
         ledger = _with_rounds_completed(cluster, nodes, ledger)
         decisions = scheduler.place_groups(cluster, nodes, ledger, {})
         for name, decision in decisions.items():

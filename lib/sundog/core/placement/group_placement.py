@@ -10,7 +10,7 @@ from sundog.config.model import Cluster, Group
 from sundog.core.cause.truncation import join_reasons
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, GroupEntry, Ledger
 from sundog.core.ledger.maintenance import find_failover_block
-from sundog.core.placement import constraints, ranking
+from sundog.core.placement import constraints, manual_standbys, ranking
 from sundog.core.placement.constraints import NodeConditions as NodeConditions
 from sundog.core.placement.constraints import objection as objection
 from sundog.core.placement.node_load import LoadIndex
@@ -51,6 +51,11 @@ class Placement:
         for candidate in self.candidates:
             nodes.setdefault(candidate.verdict, []).append(candidate.node)
         return join_reasons([describe_verdict(names, verdict) for verdict, names in nodes.items()])
+
+
+def is_ready_verdict(verdict: str) -> bool:
+    """Return whether a node with this verdict could run the group, at least on request."""
+    return verdict in ELIGIBLE_VERDICTS or verdict.startswith(manual_standbys.ON_REQUEST)
 
 
 def describe_verdict(nodes: Iterable[str], verdict: str) -> str:
@@ -120,6 +125,14 @@ def other_nodes(group: Group, nodes: NodeConditions, ledger: Ledger) -> list[str
     return [node for node in ranking.rank_nodes(group, nodes, ledger) if node != ledger.groups[group.name].owner]
 
 
+def expected_standbys(group: Group, entry: GroupEntry) -> list[str]:
+    """Return the standbys of which one should be ready. Manual standbys count only if the group has no others."""
+    standbys = [node for node in group.nodes if node != entry.owner]
+    if not group.has_manual_standbys:
+        return standbys
+    return [node for node in standbys if not manual_standbys.is_manual_standby(group, entry, node)] or standbys
+
+
 def groups_without_standby(groups: Iterable[Group], nodes: NodeConditions, ledger: Ledger) -> dict[str, str]:
     """Return the running groups that no standby could take over now, each with the reasons."""
     reasons = {}
@@ -128,11 +141,9 @@ def groups_without_standby(groups: Iterable[Group], nodes: NodeConditions, ledge
         if ledger.maintenance and find_failover_block(ledger.maintenance, group.name) is not None:
             continue  # an operator has suspended failover, which the status already shows
         check = constraints.standby_objection
-        if entry.state not in (STARTING, ONLINE) or not all(
-            node == entry.owner or check(group, node, nodes, ledger) for node in group.nodes
-        ):
+        standbys = expected_standbys(group, entry)
+        if entry.state not in (STARTING, ONLINE) or not all(check(group, node, nodes, ledger) for node in standbys):
             continue
-        standbys = [node for node in group.nodes if node != entry.owner]
         if standbys and not (group.rules.priority and _would_displace(group, nodes, ledger)):
             verdicts = tuple(Candidate(node, check(group, node, nodes, ledger) or "") for node in standbys)
             reasons[group.name] = " ".join(Placement(None, verdicts).reasons.split())

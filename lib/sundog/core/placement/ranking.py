@@ -14,7 +14,7 @@ from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, Ledger
 from sundog.core.ledger.maintenance import find_suspension
-from sundog.core.placement import constraints
+from sundog.core.placement import constraints, manual_standbys
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.recovery import failure_records
@@ -84,6 +84,7 @@ def choose_node(group: Group, nodes: NodeConditions, ledger: Ledger) -> Optional
                 NodeChoice(node, "the last node where it ran")
                 for node in failure_records.last_resort_nodes(group, entry)
                 if node not in nodes.down
+                and constraints.manual_objection(group, node, nodes, entry) is None
                 and constraints.stray_objection(entry, node) is None
                 and constraints.replica_objection(group, node, nodes, entry) is None
                 and constraints.constraint_objection(group, node, nodes, ledger) is None
@@ -98,7 +99,8 @@ def should_wait_for_node(group: Group, chosen: Optional[NodeChoice], nodes: Node
     if not nodes.awaited or ledger.groups.get(group.name, NEW_ENTRY).epoch or group.replica is not None:
         return False
     better = group.nodes[: group.nodes.index(chosen.node)] if chosen and group.rules.place == "order" else group.nodes
-    return any(node in nodes.down for node in better)
+    automatic = manual_standbys.automatic_nodes(group, ledger.groups.get(group.name, NEW_ENTRY))
+    return any(node in nodes.down and node in automatic for node in better)
 
 
 def _choose_with_constraints(

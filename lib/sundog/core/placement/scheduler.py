@@ -13,7 +13,7 @@ from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
 from sundog.core.ledger import state_change_causes
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Ledger
-from sundog.core.placement import constraints, group_placement, ranking, state_transitions
+from sundog.core.placement import constraints, group_placement, manual_standbys, ranking, state_transitions
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.replica import data_placement
@@ -75,9 +75,8 @@ class _Placer:
         if name in self._barred:
             self._mark_unplaced(name, self._barred[name])
         elif chosen is not None and not ranking.should_wait_for_node(group, chosen, nodes, ledger):
-            if not data_placement.awaits_standby_report(
-                entry, chosen.node, nodes.copies.get(name, {}), nodes.newcomers
-            ):
+            newcomers = (node for node in nodes.newcomers if not manual_standbys.is_manual_standby(group, entry, node))
+            if not data_placement.awaits_standby_report(entry, chosen.node, nodes.copies.get(name, {}), newcomers):
                 self._assign(group, chosen)
         elif entry.cause.code == codes.DEPENDENCY_OFFLINE and constraints.dependency_objection(group, ledger):
             self._put(
@@ -121,6 +120,7 @@ class _Placer:
             entry = replace(_reserve_node(entry, node), waits_for=waits_for)
         else:
             boot_id = self._ledger.members[node].boot_id
+            entry = manual_standbys.with_origin(group, entry)
             entry = state_transitions.begin_start(
                 entry, node, boot_id, state_change_causes.start_causes(entry, node), group.holds
             )

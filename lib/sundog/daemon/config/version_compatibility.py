@@ -83,5 +83,7 @@ def _format_4_keys(cluster: Cluster) -> Iterator[str]:
                 yield f"fence.{node}.type: {level.type}"
     for group in cluster.groups.values():
         yield from _new_resource_keys(group, "format_4_keys")
+        if group.manual_nodes:
+            yield f"groups.{group.name}.manual_nodes"
         if group.drill is not None:
             yield f"groups.{group.name}.drill"

@@ -15,7 +15,7 @@ from sundog.core.ledger.maintenance import find_suspension
 from sundog.core.messages.requests import GroupRequest, MoveGroup, OfflineGroup, OnlineGroup
 from sundog.core.placement.dependent_stops import propagate_stops
 from sundog.core.placement.forecast import run_forecast
-from sundog.core.placement.group_placement import ELIGIBLE_VERDICTS, NodeConditions, conditions_from_ledger, place_group
+from sundog.core.placement.group_placement import NodeConditions, conditions_from_ledger, is_ready_verdict, place_group
 from sundog.core.placement.node_load import LoadIndex
 from sundog.daemon.config_changes import past_versions_and_durations
 from sundog.daemon.config_changes.impact import owner
@@ -58,7 +58,7 @@ async def preview_request(daemon: PreviewContext, group: Group, request: str, no
     nodes = conditions_from_ledger(
         cluster,
         ledger,
-        {name: {group.name: verdict} for name, verdict in verdicts.items() if verdict not in ELIGIBLE_VERDICTS},
+        {name: {group.name: verdict} for name, verdict in verdicts.items() if not is_ready_verdict(verdict)},
     )
     entry = ledger.groups.get(group.name, NEW_ENTRY)
     if entry.state == OFFLINE and entry.replica is not None and entry.replica.in_step:

@@ -186,7 +186,8 @@ def _describe_differences(old: Cluster, new: Cluster, before: Group, after: Grou
     yield from (f"{name} is removed" for name in old_resources if name not in new_resources)
     # `before` and `depth` are derived from the ordering of other groups, so they are not a change of this one.
     rules = replace(before.rules, before=after.rules.before, depth=after.rules.depth)
-    if (before.nodes, before.failback, rules) != (after.nodes, after.failback, after.rules):
+    have_nodes_changed = (before.nodes, before.manual_nodes) != (after.nodes, after.manual_nodes)
+    if have_nodes_changed or (before.failback, rules) != (after.failback, after.rules):
         yield "its placement changes"
     if has_monitoring_changed(before, after):
         yield "its monitoring or recovery changes"
