@@ -249,7 +249,7 @@ def build_parser() -> argparse.ArgumentParser:
     }
     for name, text in texts.items():
         command(name, node_command(name), text, f"sunlab {name} n1").add_argument("node")
-    sub = command("cut", cut, "drop a node's network traffic", "sunlab cut n1 --network private --from n2")
+    sub = command("cut", cut, "drop the traffic of a node or router", "sunlab cut n1 --network private --from n2")
     sub.add_argument("node")
     sub.add_argument("--network", help="drop traffic on this network only")
     sub.add_argument("--from", dest="peer", help="drop traffic to and from this node only")

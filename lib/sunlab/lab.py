@@ -16,7 +16,7 @@ from typing import Any, Mapping, Optional, Sequence, Union
 
 import yaml
 
-from sunlab import bmc, cgroups, image, init, linux, network, power, serial
+from sunlab import bmc, cgroups, image, init, linux, network, power, router, serial
 from sunlab.bmc import driver as bmc_driver
 from sunlab.commands import smbios
 from sunlab.disks import array, driver_control
@@ -25,6 +25,7 @@ from sunlab.fileserver import installation as file_server_installation
 from sunlab.linux_node import boot as linux_boot
 from sunlab.linux_node import layers as linux_layers
 from sunlab.linux_node import product as linux_product
+from sunlab.net.interfaces import ROUTES
 from sunlab.nfs import nas
 from sunlab.paths import BASE, LabPaths
 from sunlab.smf.client import call
@@ -116,7 +117,7 @@ class Lab:
 
     def argv(self, where: str, argv: Sequence[str]) -> list[str]:
         """Return the host command that runs `argv` on a node or client. Killing the host command also kills `argv`."""
-        if where in self.spec.clients or where in self.spec.nas:
+        if where in self.spec.clients or where in self.spec.nas or where in self.spec.routers:
             procs = self.places.client_cgroup(where) / "cgroup.procs"
             return [*ENTER, str(procs), f"--net=/run/netns/{self.places.client_netns(where)}", "--", *argv]
         pid = self.pid(where)
@@ -283,7 +284,13 @@ class Lab:
     def cut(
         self, node: str, network_name: Optional[str] = None, peer: Optional[str] = None, one_way: bool = False
     ) -> None:
-        """Drop the node's network traffic. See `network.cut` for the arguments."""
+        """Drop the traffic of a node or router. See `network.cut` and `router.cut` for the arguments."""
+        if node in self.spec.routers:
+            networks = self.spec.routers[node].addresses
+            if peer is not None or network_name not in (None, *networks):
+                raise LabError(f"router {node} can cut off only its networks: {', '.join(networks)}")
+            router.cut(self.places, self.spec.routers[node], network_name, one_way)
+            return
         for name in (node, *([peer] if peer else [])):
             if name not in self.spec.nodes and name not in self.spec.nas:
                 raise LabError(f"lab {self.spec.lab} has no node {name!r}")
@@ -294,6 +301,8 @@ class Lab:
     def heal(self) -> None:
         """Undo all network cuts."""
         network.heal(self.places)
+        for router_spec in self.spec.routers.values():
+            router.heal(self.places, router_spec)
 
     def disk(self, node: str, disk: str, fault: str) -> None:
         """Set the fault that a disk shows on one node: `slow MS`, `hang`, `fail` or `ok`. The fault persists across
@@ -423,6 +432,8 @@ def _build(spec: Spec, places: LabPaths) -> None:
     for client in spec.clients:
         cgroups.create(places.client_cgroup(client))
     network.build(spec, places)
+    for router_spec in spec.routers.values():
+        router.build(spec, places, router_spec)
     for server in spec.nas.values():
         cgroups.create(places.client_cgroup(server.name))
         nas.build(spec, places, server)
@@ -457,13 +468,17 @@ def _build_images(spec: Spec, places: LabPaths) -> None:
 
 
 def _add_solaris_identity(spec: Spec, node: NodeSpec, layer: Path) -> None:
-    """Write the node's name, hostid, addresses and platform to its own layer."""
+    """Write the node's name, hostid, addresses, routes and platform to its own layer."""
     (layer / "etc/hostid").write_bytes(init.encode_hostid(node.hostid))
     (layer / "etc/nodename").write_text(f"{node.name}\n")
     if spec.nas:
         (layer / "etc/hosts").write_text(hosts_file(spec))
     (layer / "etc/ipadm").mkdir()
     (layer / "etc/ipadm/ipadm.conf").write_text(init.initial_ipadm_conf(node.addresses))
+    if routes := spec.routes(node.addresses):
+        path = layer / ROUTES.lstrip("/")
+        path.parent.mkdir(exist_ok=True)
+        path.write_text("".join(f"{subnet.replace('/', ' ')} {gateway}\n" for subnet, gateway in routes.items()))
     (layer / smbios.FILE.lstrip("/")).write_text(node.hypervisor)
     image.add_platform(node.platform, layer)
     bmc_driver.install(node, layer)

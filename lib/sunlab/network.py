@@ -99,12 +99,14 @@ def raise_neighbour_limits(pairs: int, tables: Sequence[Path] = NEIGHBOUR_TABLES
 
 
 def build_host(spec: Spec, places: LabPaths, name: str, addresses: Mapping[str, str]) -> None:
-    """Create the namespace of a host that is not a node: a client, a BMC or a NAS."""
+    """Create the namespace of a host that is not a node: a client, a BMC, a NAS or a router."""
     run(["ip", "netns", "add", places.client_netns(name)])
     connect(spec, places, name, addresses, places.client_netns(name))
     lines = ["link set lo up"]
     for number, address in enumerate(addresses.values()):
         lines += [f"link set net{number} up", f"address add {address} dev net{number}"]
+    if name not in spec.routers:
+        lines += [f"route add {destination} via {gateway}" for destination, gateway in spec.routes(addresses).items()]
     run_ip_batch(places.client_netns(name), lines)
 
 

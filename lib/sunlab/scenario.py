@@ -118,7 +118,7 @@ def parse_step_params(reader: YamlReader, kind: str, node: Any, spec: Spec) -> d
 
 def check_param(reader: YamlReader, key: str, value: Any, spec: Spec) -> None:
     if key in ("node", "from"):
-        check_name(reader, value, [*spec.nodes, *spec.nas], "node")
+        check_name(reader, value, [*spec.nodes, *spec.nas, *(spec.routers if key == "node" else ())], "node")
     elif key == "on":
         check_name(reader, value, list(spec.hosts), "node or client")
     elif key == "network":

@@ -22,6 +22,7 @@ CONTROLLER = re.compile(r"^c\d+$")
 EXPORTED = re.compile(r"^(/[A-Za-z0-9][A-Za-z0-9._-]*)+$")
 PORT = re.compile(r"^[a-z]$")
 SIZE = re.compile(r"^(\d+)([KMG])$")
+MILLISECONDS = re.compile(r"^(\d+)ms$")
 LOGIN = re.compile(r"^[A-Za-z0-9._@%+=:,/-]{1,16}$")  # IPMI 1.5 stores 16 characters; none of these needs quoting
 SYSTEMS = ("solaris", "linux")
 UNITS = {"K": 1 << 10, "M": 1 << 20, "G": 1 << 30}
@@ -75,6 +76,14 @@ class NasSpec:
 
 
 @dataclass(frozen=True)
+class RouterSpec:
+    name: str
+    addresses: Mapping[str, str]
+    round_trip_ms: int = 0  # between any two of its networks
+    limit: int = 0  # bytes per second out of each network; 0 for no limit
+
+
+@dataclass(frozen=True)
 class FileSpec:
     source: str  # absolute
     target: str  # on each node
@@ -97,15 +106,35 @@ class Spec:
     preinstalled: bool = True  # the nodes have Sundog's package
     python_packages: tuple[str, ...] = ()  # distributions for the site-packages of the nodes' Python
     file_servers: bool = False  # the nodes serve their shares by NFS and SMB
+    routers: Mapping[str, RouterSpec] = field(default_factory=dict)
 
     @property
     def hosts(self) -> dict[str, Mapping[str, str]]:
-        """The addresses of every node, client and NAS, by name and in a stable order."""
+        """The addresses of every node, client, NAS and router, by name and in a stable order."""
         return {
             **{name: node.addresses for name, node in self.nodes.items()},
             **self.clients,
             **{name: nas.addresses for name, nas in self.nas.items()},
+            **{name: router.addresses for name, router in self.routers.items()},
         }
+
+    def routes(self, addresses: Mapping[str, str]) -> dict[str, str]:
+        """Return the gateway for each destination of a host that has these addresses.
+
+        The first router on the host's networks is its default router. Any other leads only to its own networks.
+        """
+        routes: dict[str, str] = {}
+        for router in self.routers.values():
+            ports = {network: ipaddress.ip_interface(address) for network, address in router.addresses.items()}
+            for gateway in (port.ip for network, port in ports.items() if network in addresses):
+                default = "0.0.0.0/0" if gateway.version == 4 else "::/0"
+                if default not in routes:
+                    routes[default] = str(gateway)
+                    continue
+                for network, port in ports.items():
+                    if network not in addresses and port.version == gateway.version:
+                        routes.setdefault(str(port.network), str(gateway))
+        return routes
 
     def dump(self) -> str:
         """Serialise the spec as JSON, so that a running lab can store it."""
@@ -130,6 +159,7 @@ class Spec:
                 "files": files,
                 "faulty": tuple(data["faulty"]),
                 "nas": nas,
+                "routers": {name: RouterSpec(**router) for name, router in data.get("routers", {}).items()},
                 "serial": tuple(data["serial"]),
                 "python_packages": tuple(data.get("python_packages", ())),
             }
@@ -245,6 +275,7 @@ def _parse_spec(reader: YamlReader, tree: Any, folder: Path) -> Spec:
             "nodes",
             "clients",
             "nas",
+            "routers",
             "serial",
             "files",
             "preinstalled",
@@ -277,6 +308,10 @@ def _parse_spec(reader: YamlReader, tree: Any, folder: Path) -> Spec:
         key: _parse_nas(reader, key, value, networks, {**nodes, **clients})
         for key, value in _section(reader, top, "nas").items()
     }
+    routers = {
+        key: _parse_router(reader, key, value, networks, {**nodes, **clients, **nas})
+        for key, value in _section(reader, top, "routers").items()
+    }
     files = tuple(_parse_file(reader, key, value, folder) for key, value in _section(reader, top, "files").items())
     serial = _parse_serial(reader, top["serial"], nodes) if "serial" in top else ()
     preinstalled = reader.text(top["preinstalled"]) if "preinstalled" in top else "true"
@@ -301,6 +336,7 @@ def _parse_spec(reader: YamlReader, tree: Any, folder: Path) -> Spec:
         preinstalled == "true",
         python_packages,
         file_servers == "true",
+        routers,
     )
 
 
@@ -480,6 +516,24 @@ def _parse_nas(
     return NasSpec(
         name, _parse_addresses(reader, fields.get("addresses"), networks), tuple(path for _, path in exports)
     )
+
+
+def _parse_router(
+    reader: YamlReader, name: str, node: Any, networks: Mapping[str, str], others: Mapping[str, Any]
+) -> RouterSpec:
+    if not NAME.match(name) or name in others:
+        reader.add_error(
+            node, f"a router name must be unique and have at most 11 characters from a-z, 0-9 and -, not {name!r}"
+        )
+    fields = reader.mapping(node, ("addresses", "round-trip", "limit"))
+    addresses = _parse_addresses(reader, fields.get("addresses"), networks)
+    if len(addresses) < 2:
+        reader.add_error(fields.get("addresses", node), "a router needs addresses on at least two networks")
+    round_trip = MILLISECONDS.match(reader.text(fields["round-trip"]) if "round-trip" in fields else "0ms")
+    if not round_trip:
+        reader.add_error(fields["round-trip"], "round-trip must be in milliseconds, such as 80ms")
+    limit = reader.size(fields["limit"]) if "limit" in fields else 0
+    return RouterSpec(name, addresses, int(round_trip[1]) if round_trip else 0, limit)
 
 
 def _parse_addresses(reader: YamlReader, node: Any, networks: Mapping[str, str]) -> dict[str, str]:

@@ -25,6 +25,9 @@ def draw(spec: Spec, status: Mapping[str, Any], zones: Mapping[str, list[str]]) 
         for name, nas in spec.nas.items():
             if network in nas.addresses:
                 lines.append(f"  |-- {name:<12}      {nas.addresses[network]}  (NAS)")
+        for name, router in spec.routers.items():
+            if network in router.addresses:
+                lines.append(f"  |-- {name:<12}      {router.addresses[network]}  (router)")
     lines.append("")
     for name, nas in spec.nas.items():
         lines.append(f"[{name}]  {status['nas'][name]['power']}, NAS, exports {' '.join(nas.exports)}")

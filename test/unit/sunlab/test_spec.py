@@ -157,3 +157,26 @@ def test_a_linux_node_has_no_shared_disks_and_survives_storing() -> None:
 def test_what_a_linux_node_lacks_is_refused(text: str, said: str) -> None:
     with pytest.raises(SpecError, match=said):
         parse(text, "lab.yaml", Path())
+
+
+ROUTED = """\
+lab: demo
+networks: {a: {subnet: 10.0.1.0/24}, b: {subnet: 10.0.2.0/24}, c: {subnet: 10.0.3.0/24}}
+nodes: {n1: {addresses: {a: 10.0.1.1/24}}}
+routers:
+  wan: {addresses: {a: 10.0.1.254/24, b: 10.0.2.254/24}, round-trip: 80ms, limit: 2M}
+  spare: {addresses: {a: 10.0.1.253/24, c: 10.0.3.253/24}}
+"""
+
+
+def test_first_router_is_the_default_and_another_leads_to_its_own_networks(folder: Path) -> None:
+    spec = parse(ROUTED, "lab.yaml", folder)
+    assert Spec.load(spec.dump()) == spec
+    assert [(router.round_trip_ms, router.limit) for router in spec.routers.values()] == [(80, 2 << 20), (0, 0)]
+    assert spec.routes(spec.hosts["n1"]) == {"0.0.0.0/0": "10.0.1.254", "10.0.3.0/24": "10.0.1.253"}
+
+
+@pytest.mark.parametrize("old, new", [("80ms", "80"), ("2M", "fast"), (", b: 10.0.2.254/24", ""), ("wan", "n1")])
+def test_invalid_router_is_reported_with_its_line(folder: Path, old: str, new: str) -> None:
+    (problem,) = problems(ROUTED.replace(old, new), folder)
+    assert problem.startswith("lab.yaml:5:")
