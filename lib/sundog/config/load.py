@@ -267,7 +267,10 @@ def build_cluster(top: ParsedSection, types: Mapping[str, type], text: str, file
         nodes=quorum_devices.build_nodes(top),
         links=heartbeat_links.build(top.record("links")),
         groups=placement.resolve_rules(
-            {name: build_group(name, spec, types, steps, timing) for name, spec in top.record("groups").records()}
+            {
+                name: replicas.with_routes(build_group(name, spec, types, steps, timing), top, timing)
+                for name, spec in top.record("groups").records()
+            }
         ),
         timing=timing,
         holders=quorum_devices.build_quorum_devices(top),

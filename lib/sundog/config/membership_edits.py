@@ -58,6 +58,7 @@ def without_node(text: str, name: str) -> str:
         else:
             paths.append(("links", link, "devices", name))
     paths += [(*_HOLDERS, device, "devices", name) for device in _section(values, *_HOLDERS)]
+    paths += _standby_entries(values, name)
     removals: list[Change] = [(path, None) for path in paths if path[-1] in _section(values, *path[:-1])]
     return with_values(text, [*removals, *_removals_from_groups(values, name)], keep_flow=True)
 
@@ -101,6 +102,19 @@ def _node_list(section: dict[str, Any]) -> list[str]:
 
 def _is_serial_link_of(link: dict[str, Any], name: str) -> bool:
     return link.get("type") == "serial" and name in _node_list(link)
+
+
+def _standby_entries(values: dict[str, Any], name: str) -> list[tuple[str, ...]]:
+    """Return the paths of the replicas' settings for the node, and for its site if no other node is there."""
+    sites = {node: _section(values, "nodes", node).get("site") for node in _section(values, "nodes")}
+    leaving = {name, sites.pop(name)} - {*sites, *sites.values()}
+    paths: list[tuple[str, ...]] = []
+    for group in _section(values, "groups"):
+        for resource in _section(values, "groups", group, "resources"):
+            path = ("groups", group, "resources", resource, "standbys")
+            entries = _section(values, *path)
+            paths += [path] if entries.keys() <= leaving else [(*path, key) for key in entries if key in leaving]
+    return paths
 
 
 def _removals_from_groups(values: dict[str, Any], name: str) -> list[Change]:

@@ -317,6 +317,18 @@ class Rules:
 
 
 @dataclass(frozen=True)
+class ReplicaRoute:
+    """How a replica is copied from one source to one standby. The first four fields are as in `ReplicaSpec`."""
+
+    every_s: float
+    max_loss_s: float
+    link: str = ""
+    limit: int = 0
+    limit_entry: str = ""  # the entry of `standbys` that sets `limit`; routes with the same entry share the limit
+    is_distant: bool = False  # the standby is remote, manual or slowed down, so the others do not wait for it
+
+
+@dataclass(frozen=True)
 class ReplicaSpec:
     """A group's replicated dataset, and how it is copied."""
 
@@ -326,6 +338,17 @@ class ReplicaSpec:
     max_loss_s: float  # 0: only an operator may accept a loss
     link: str = ""  # the LAN link or network that carries the data; empty for any LAN link
     limit: int = 0  # bytes a second; 0 for no limit
+    standbys: tuple[str, ...] = ()  # the names of the entries of that key
+    # By source and standby: the routes that differ from the settings above.
+    routes: Mapping[tuple[str, str], ReplicaRoute] = field(default_factory=dict, hash=False)
+
+    @cached_property
+    def default_route(self) -> ReplicaRoute:
+        return ReplicaRoute(self.every_s, self.max_loss_s, self.link, self.limit)
+
+    def route(self, source: str, standby: str) -> ReplicaRoute:
+        """`source` is empty if it is not known."""
+        return self.routes.get((source, standby), self.default_route)
 
 
 @dataclass(frozen=True)

@@ -44,6 +44,8 @@ REFERENCES = (
     Reference("monitors.*.of.*", ("monitors",)),
     Reference("clusterpro.monitors.*.checks.*", ("monitors",)),
     Reference("groups.*.resources.*.link", ("links", "networks")),
+    Reference("groups.*.resources.*.standbys.*", _NODES, is_key=True),
+    Reference("groups.*.resources.*.standbys.*.link", ("links", "networks")),
     Reference("clusterpro.heartbeats.*.link", ("links", "quorum.holders")),
 )
 #: The places that hold GROUP.RESOURCE or GROUP.MONITOR.

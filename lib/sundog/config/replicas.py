@@ -4,6 +4,7 @@ The keys in `SETTINGS` say how the dataset is copied, not what runs. Like `watch
 resource's parameters, so that they can change while the group is online.
 """
 
+from dataclasses import replace
 from typing import Iterator, NamedTuple, Optional
 
 from sundog.config.fields import quoted
@@ -12,18 +13,21 @@ from sundog.config.model import (
     MAX_REPLICA_NODES,
     MAX_REPLICATED_GROUPS,
     REPLICATED_GROUP_WEIGHT,
+    Group,
     ReplicaSpec,
     Timing,
 )
 from sundog.config.nested_share_warnings import shared_paths
 from sundog.config.replica_fields import ReplicatedDataset
-from sundog.config.schema_shapes import ParsedSection, ProblemCollector, closest_match
-from sundog.config.sections import ping_tie_breaker, single_mode
+from sundog.config.replica_routes import DEFAULT_EVERY_S as DEFAULT_EVERY_S
+from sundog.config.replica_routes import RouteResolver
+from sundog.config.replica_routes import default_max_loss_s as default_max_loss_s
+from sundog.config.schema_shapes import LocatedValue, ParsedSection, ProblemCollector, closest_match
+from sundog.config.sections import ping_tie_breaker, single_mode, sites
 from sundog.config.topology_checks import Topology
-from sundog.config.validation_errors import WARNING, SourcePosition
+from sundog.config.validation_errors import ERROR, WARNING, SourcePosition
 
-SETTINGS = ("every", "max_loss", "link", "limit")
-DEFAULT_EVERY_S = 1.0
+SETTINGS = ("every", "max_loss", "link", "limit", "standbys")
 
 
 class ConfiguredReplica(NamedTuple):
@@ -58,11 +62,6 @@ def _replicas_of(group: str, spec: ParsedSection) -> Iterator[ConfiguredReplica]
             yield ConfiguredReplica(group, resource, keys)
 
 
-def default_max_loss_s(every_s: float, timing: Timing) -> float:
-    """Return a `max_loss` that allows a round to be late by one interval."""
-    return timing.smallest_max_loss_s(every_s) + every_s
-
-
 def build(group: str, spec: ParsedSection, timing: Timing) -> Optional[ReplicaSpec]:
     replica = next(_replicas_of(group, spec), None)
     if replica is None:
@@ -76,6 +75,19 @@ def build(group: str, spec: ParsedSection, timing: Timing) -> Optional[ReplicaSp
         str(keys.value("link", "")),
         keys.value("limit").bytes if "limit" in keys else 0,
     )
+
+
+def with_routes(group: Group, top: ParsedSection, timing: Timing) -> Group:
+    """Return the group with the settings of single standbys. A node that has left the group may still be its source."""
+    spec = group.replica
+    if spec is None:
+        return group
+    section = top.record("groups").record(group.name)
+    keys = section.record("resources").record(spec.resource)
+    resolver = RouteResolver(top, section, keys, timing)
+    pairs = [(source, node) for source in ("", *top.record("nodes")) for node in group.nodes if node != source]
+    routes = {pair: route for pair in pairs if (route := resolver.resolve(*pair)) != spec.default_route}
+    return replace(group, replica=replace(spec, standbys=tuple(keys.record("standbys")), routes=routes))
 
 
 def check(top: ParsedSection, topology: Topology, timing: Timing, report: ProblemCollector) -> None:
@@ -114,8 +126,10 @@ def check(top: ParsedSection, topology: Topology, timing: Timing, report: Proble
         _check_against_earlier(replica, replicas[:position], report)
         _check_other_storage(top, replica, report)
         _check_nodes(top, replica, report)
-        _check_link(top, topology, replica, report)
-        _check_max_loss(top, timing, replica, report)
+        _check_standby_names(top, replica, report)
+        resolver = RouteResolver(top, top.record("groups").record(replica.group), replica.keys, timing)
+        _check_links(top, topology, replica, resolver, report)
+        _check_max_loss(top, timing, replica, resolver, report)
         _warn_of_nfs_shares(top, replica, report)
 
 
@@ -181,19 +195,61 @@ def _check_nodes(top: ParsedSection, replica: ConfiguredReplica, report: Problem
         )
 
 
-def _check_link(top: ParsedSection, topology: Topology, replica: ConfiguredReplica, report: ProblemCollector) -> None:
-    if "link" not in replica.keys or not topology.is_complete:
+def _check_standby_names(top: ParsedSection, replica: ConfiguredReplica, report: ProblemCollector) -> None:
+    site_of = sites.node_sites(top)
+    nodes = _group_nodes(top, replica)
+    choices = list(dict.fromkeys(filter(None, (*nodes, *map(site_of.get, nodes)))))
+    for name, mark in replica.keys.record("standbys").names.items():
+        if name not in choices:
+            report.say(
+                mark,
+                f"standbys of {replica.name} names {name}, which is neither a node nor a site of the group",
+                f"choose one of {', '.join(choices)}, or remove the key",
+                WARNING if name in (*top.record("nodes").names, *site_of.values()) else ERROR,
+            )
+
+
+def _list_pairs(top: ParsedSection, replica: ConfiguredReplica) -> list[tuple[str, str]]:
+    """Return each source with each of its standbys. A group's only node is paired with itself."""
+    nodes = _group_nodes(top, replica)
+    return [(source, node) for source in nodes for node in nodes if node != source or len(nodes) == 1]
+
+
+def _check_links(
+    top: ParsedSection,
+    topology: Topology,
+    replica: ConfiguredReplica,
+    resolver: RouteResolver,
+    report: ProblemCollector,
+) -> None:
+    if not topology.is_complete:
         return
-    link, mark, _ = replica.keys["link"]
+    sections = [replica.keys, *(entry for _, entry in replica.keys.record("standbys").records())]
+    for found in (section["link"] for section in sections if "link" in section):
+        users = (node for pair in _list_pairs(top, replica) if resolver.find("link", *pair) is found for node in pair)
+        _check_link(top, topology, replica, found, list(dict.fromkeys(users)), report)
+
+
+def _check_link(
+    top: ParsedSection,
+    topology: Topology,
+    replica: ConfiguredReplica,
+    found: LocatedValue,
+    nodes: list[str],
+    report: ProblemCollector,
+) -> None:
+    link, mark, _ = found
     networks = list(dict.fromkeys(net.name for net in topology.nets))
     choices = f"choose one of {', '.join(networks)}, or remove the key"
     if link in networks:
-        for node in _group_nodes(top, replica):
+        for node in nodes:
             if (node, link) not in topology.node_addresses:
                 report.say(
                     mark,
                     f"node {node} has no address in network {link}, so {replica.name} cannot be copied to it",
-                    f"give {node} an address there, or choose another link",
+                    f"give {node} an address there, or choose another link"
+                    if len(nodes) < 3
+                    else f"give {node} an address there, or a link of its own under 'standbys'",
                 )
     elif link in top.record("links").names:
         report.say(mark, f"link {link} is not a network, so it cannot carry the data of {replica.name}", choices)
@@ -206,20 +262,30 @@ def _check_link(top: ParsedSection, topology: Topology, replica: ConfiguredRepli
         )
 
 
-def _check_max_loss(top: ParsedSection, timing: Timing, replica: ConfiguredReplica, report: ProblemCollector) -> None:
-    max_loss = replica.keys.value("max_loss")
-    if max_loss is not None and max_loss.seconds == 0:
-        return
-    least_s = timing.smallest_max_loss_s(replica.every_s)
-    if max_loss is not None and max_loss.seconds < least_s:
-        report.say(
-            replica.keys["max_loss"].mark,
-            f"{replica.name} cannot meet max_loss {max_loss}: a write waits up to {replica.every_s:g} s for its round, "
-            f"and an owner that is cut off can write for {timing.timeout_s:g} s more (timing.timeout)",
+def _check_max_loss(
+    top: ParsedSection, timing: Timing, replica: ConfiguredReplica, resolver: RouteResolver, report: ProblemCollector
+) -> None:
+    routes = {pair: resolver.resolve(*pair) for pair in (("", ""), *_list_pairs(top, replica))}
+    reported = []
+    for pair, route in routes.items():
+        max_loss = resolver.find("max_loss", *pair)
+        least_s = timing.smallest_max_loss_s(route.every_s)
+        if max_loss is None or max_loss in reported or not 0 < route.max_loss_s < least_s:
+            continue
+        reported.append(max_loss)
+        remedy = (
             f"write at least {least_s:g}s, or shorten every or timing.timeout; with 0s, only an operator may accept a "
-            "loss",
+            "loss"
         )
-    if ping_tie_breaker.is_configured(top.record("quorum")):
+        if route.every_s > replica.every_s and max_loss is replica.keys.get("max_loss"):
+            remedy = f"add a max_loss of at least {least_s:g}s beside that 'every' under 'standbys'"
+        report.say(
+            max_loss.mark,
+            f"{replica.name} cannot meet max_loss {max_loss.value}: a write waits up to {route.every_s:g} s for its "
+            f"round, and an owner that is cut off can write for {timing.timeout_s:g} s more (timing.timeout)",
+            remedy,
+        )
+    if any(route.max_loss_s for route in routes.values()) and ping_tie_breaker.is_configured(top.record("quorum")):
         report.say(
             replica.mark,
             f"max_loss of {replica.name} is not guaranteed with 'arbiter: ping': in a split brain both nodes write to "

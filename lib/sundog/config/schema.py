@@ -3,7 +3,7 @@
 The keys of a resource type come from its parameter class, which is a typing.NamedTuple or a frozen dataclass. Each
 field is annotated with str, int, a value type from config/fields.py, a tuple of one of these, or an Optional of one of
 these. A field with a default is optional. `Annotated[type, "description", "default"]` adds text for the reference and
-the console.
+the console. A static method `nested_keys` may add keys of any shape, which are not passed to the class.
 """
 
 import typing
@@ -160,6 +160,7 @@ def params_section(params: type, own: Mapping[str, Key]) -> Section:
             name not in defaults,
             *getattr(hint, "__metadata__", ()),
         )
+    keys.update(params.nested_keys() if hasattr(params, "nested_keys") else {})
     return Section(keys, one_of=params.one_of() if hasattr(params, "one_of") else ())
 
 

@@ -384,7 +384,7 @@ def _describe_lost_writes(before: GroupEntry, entry: GroupEntry) -> dict[str, An
     replica = entry.replica
     if replica is None or entry.epoch == before.epoch or replica.basis not in (ON_IN_STEP, ON_CONSENT):
         return {}
-    return {"lost_writes": {"max_s": replica.max_loss_s if replica.basis == ON_IN_STEP else None}}
+    return {"lost_writes": {"max_s": replica.max_loss_of(replica.source) if replica.basis == ON_IN_STEP else None}}
 
 
 def _holder(entry: GroupEntry) -> Optional[str]:

@@ -35,7 +35,8 @@ class RehearsedReplication:
         if orders is not self._orders or not self._has_coordinator(self._name):
             return
         specs = (self._site.cluster.groups[order.group].replica for order in orders)
-        self._site.later(min((spec.every_s for spec in specs if spec), default=1.0), self._run_rounds, orders)
+        routes = (route for spec in specs if spec for route in (spec.default_route, *spec.routes.values()))
+        self._site.later(min((route.every_s for route in routes), default=1.0), self._run_rounds, orders)
         self._report(events.ReplicasReported(tuple(self._run_round(order) for order in orders)))
 
     def _run_round(self, order: ReplicaOrder) -> ReplicaStatus:
@@ -44,7 +45,7 @@ class RehearsedReplication:
         group = site.cluster.groups[order.group]
         assert group.replica is not None
         standbys = self._standbys.setdefault(order.group, {})
-        reached = tuple(node for node in order.peers if self._reaches(node, group.replica.link))
+        reached = tuple(node for node in order.peers if self._reaches(node, group.replica.route(name, node).link))
         if order.role == replicas.SOURCE:
             standbys.update(dict.fromkeys(reached, AcknowledgedRound(site.now, order.epoch)))
         copy = LocalCopy(replicas.COMPLETE, _ROUND, was_source=name == (order.source or group.nodes[0]))

@@ -63,9 +63,8 @@ class ReplicaWorker:
             duty = self._wanted
             if duty is None or not duty.active or duty.paused:
                 return None
-            return max(
-                (each.taken_at + duty.every_s for each in self._standbys if each.taken_at is not None), default=None
-            )
+            every_s = min((duty.pace_of(peer.node).every_s for peer in duty.peers), default=duty.every_s)
+            return max((each.taken_at + every_s for each in self._standbys if each.taken_at is not None), default=None)
 
     @property
     def _standbys(self) -> Sequence[StandbyReport]:

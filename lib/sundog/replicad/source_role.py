@@ -35,14 +35,15 @@ class SourceRole:
         self._request_upkeep = request_upkeep
         self._stopped = threading.Event()
         self.rounds = SourceRounds(context, copy, duty, self._stopped)
-        self._limiter = StreamRateLimiter(duty.limit)
+        self._limiters = {peer.node: StreamRateLimiter() for peer in duty.peers}
+        self._set_limits(duty)
         reports = {each.node: each for each in known}
         self._senders = {
             peer.node: StandbySender(
                 context,
                 self.rounds,
                 peer,
-                self._limiter,
+                self._limiters[peer.node],
                 reports.get(peer.node, StandbyReport(peer.node)),
                 self._on_round,
             )
@@ -57,9 +58,17 @@ class SourceRole:
         if duty.paused != self.rounds.duty.paused:
             self.rounds.read_at = float("-inf")  # the holds change
         self.rounds.duty = duty
-        self._limiter.limit = duty.limit
+        self._set_limits(duty)
         for sender in self._senders.values():
             sender.wake()
+
+    def _set_limits(self, duty: Duty) -> None:
+        """A change also reaches the streams that are running."""
+        first_users: dict[str, StreamRateLimiter] = {}
+        for node, limiter in self._limiters.items():
+            pace = duty.pace_of(node)
+            limiter.limit = pace.limit
+            limiter.shares_with = first_users.setdefault(pace.limit_entry, limiter)
 
     def stop(self) -> None:
         self._stopped.set()

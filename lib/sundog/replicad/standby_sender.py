@@ -197,13 +197,13 @@ class StandbySender:
             return _NEVER
         if self.failures or self._acknowledged is None:
             return self._retry_at
-        return self._acknowledged.taken_at + duty.every_s
+        return self._acknowledged.taken_at + duty.pace_of(self.node).every_s
 
     def _oldest_useful_time(self) -> float:
         """Accept a round that was just taken for another standby, so that all standbys come to share their rounds."""
         if self.failures or self._acknowledged is None:
             return now()
-        return max(now() - self._rounds.duty.every_s / 2, self._acknowledged.taken_at + 1e-6)
+        return max(now() - self._rounds.duty.pace_of(self.node).every_s / 2, self._acknowledged.taken_at + 1e-6)
 
     def _run_round(self, not_before: float) -> TaskOutcome:
         final = self._rounds.duty.final

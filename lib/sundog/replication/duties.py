@@ -39,6 +39,16 @@ class ReplicaPeer:
 
 
 @dataclass(frozen=True)
+class StandbyPace:
+    """The interval and the limit for one standby. Standbys with the same `limit_entry` share their limit."""
+
+    node: str
+    every_s: float
+    limit: int = 0
+    limit_entry: str = ""
+
+
+@dataclass(frozen=True)
 class FinalRequest:
     """The group has stopped here: take a last round now, and send it to `nodes`. Each stop has its own `token`."""
 
@@ -70,6 +80,10 @@ class Duty:
     active: bool = False  # the dataset is in use here, so rounds follow the schedule
     final: Optional[FinalRequest] = None
     paused: bool = False  # no scheduled rounds; a final round and a SYNC task are still carried out
+    paces: tuple[StandbyPace, ...] = ()  # of the standbys to which `every_s` and `limit` do not apply
+
+    def pace_of(self, node: str) -> StandbyPace:
+        return next((pace for pace in self.paces if pace.node == node), StandbyPace(node, self.every_s, self.limit))
 
 
 class TaskKind(str, Enum):

@@ -51,6 +51,12 @@ class Params(NamedTuple):
     ] = None
     limit: Annotated[Optional[TransferLimit], "the most bytes sent in a second", "no limit"] = None
 
+    @staticmethod
+    def nested_keys() -> Mapping[str, Any]:
+        from sundog.config.replica_routes import STANDBYS
+
+        return {"standbys": STANDBYS}
+
     def review_replica(self, spec: Any, timing: Any) -> list[Any]:
         from sundog.resource.parts.replica_size import review_size
 

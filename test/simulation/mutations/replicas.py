@@ -27,7 +27,7 @@ MUTATIONS: tuple[Mutation, ...] = (
     *of(
         "lead/replica_records",
         ("record = replace(record, in_step=())", "pass"),
-        ("record.in_step if max_loss_s > record.max_loss_s else ()", "record.in_step"),
+        ("new.max_loss_of(node) < record.max_loss_of(node)", "False"),
     ),
     *of(
         "replica/local_replica",

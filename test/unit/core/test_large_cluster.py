@@ -52,6 +52,7 @@ def with_replicas(ledger):
             listed,
             final,
             fallback=listed,
+            bounds_s=dict.fromkeys(listed, 300.0),
         )
         entries[name] = replace(entry, replica=record)
     room = LEDGER_ROOM_GROUPS - (REPLICATED_GROUP_WEIGHT - 1) * len(entries)

@@ -427,6 +427,11 @@ resource.server: Name server
 resource.sid: Instance name
 resource.socket: Unix socket
 resource.source: NFS export
+resource.standbys: Settings for single standbys
+resource.standbys.every: Interval
+resource.standbys.limit: Bandwidth limit
+resource.standbys.link: Replication network
+resource.standbys.max_loss: Acceptable data loss
 resource.start: Start command
 resource.stop: Stop command
 resource.stop_timeout: Stop timeout

@@ -69,6 +69,8 @@ class ReplicaCopyStatus(TypedDict):
     ]
     kept: Annotated[list[KeptDatasetInfo], "The datasets that this node keeps until an operator discards them."]
     age_s: Annotated[Optional[float], "The age of the node's own report (`state`, `kept`); null without one."]
+    every_s: NotRequired[Annotated[float, "For a standby: the interval between its rounds."]]
+    max_loss_s: NotRequired[Annotated[float, "For a standby: the most that it may lack while it is in step."]]
     history: NotRequired[
         Annotated[CopyHistoryInfo, "Only while the source is unknown or lost, and several copies are complete."]
     ]

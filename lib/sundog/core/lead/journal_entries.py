@@ -109,7 +109,7 @@ def _replica_entries(name: str, before: GroupEntry, entry: GroupEntry) -> list[J
     if old.paused and not new.paused:
         entries.append(_group_entry("REPLICA-RESUMED", "notice", f"replication of group {name} goes on", name, entry))
     if entry.epoch != before.epoch and new.basis in (replicas.ON_IN_STEP, replicas.ON_CONSENT):
-        loss = f"at most its last {new.max_loss_s:g} s of writes are lost"
+        loss = f"at most its last {new.max_loss_of(new.source):g} s of writes are lost"
         if new.basis == replicas.ON_CONSENT:
             loss = "an operator has accepted the loss of its newer writes"
         text = f"group {name} starts on the replica on {new.source}, and {loss}"

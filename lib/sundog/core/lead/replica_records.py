@@ -5,7 +5,7 @@ each final round. core/lead/replica_standbys.py keeps it up to date while the gr
 """
 
 from dataclasses import replace
-from typing import Optional
+from typing import Container, Optional
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
@@ -114,7 +114,7 @@ def _follow_configuration(view: LeaderView, draft: PlanDraft) -> None:
                 spec.dataset, spec.max_loss_s, former_source=former_sources.get(spec.dataset, "")
             )
             _forget_removal(draft, spec.dataset)
-        put_record(draft, name, _with_settings(record, group, spec.max_loss_s))
+        put_record(draft, name, _with_settings(record, group))
 
 
 def _remove_record(draft: PlanDraft, name: str) -> None:
@@ -134,12 +134,30 @@ def _forget_removal(draft: PlanDraft, dataset: str) -> None:
             draft.put(name, replace(entry, removed_replica=None))
 
 
-def _with_settings(record: ReplicaRecord, group: Group, max_loss_s: float) -> ReplicaRecord:
-    if max_loss_s != record.max_loss_s:
-        # The standbys were only known to be within the old bound.
-        in_step = record.in_step if max_loss_s > record.max_loss_s else ()
-        fallback = tuple(node for node in record.fallback if node in (*in_step, *record.carried))
-        record = replace(record, max_loss_s=max_loss_s, in_step=in_step, fallback=fallback)
+def with_bounds(record: ReplicaRecord, group: Group, complete: Container[str] = ()) -> ReplicaRecord:
+    """Return the record with the configured `max_loss` of each standby, which depends on the source.
+
+    A standby was only known to be within its old bound. So a lower one drops it, unless its copy is `complete`.
+    """
+    spec = group.replica
+    assert spec is not None
+    bounds = {node: spec.route(record.source, node).max_loss_s for node in group.nodes}
+    if record.source in record.bounds_s:
+        bounds[record.source] = record.bounds_s[record.source]
+    bounds = {node: bound_s for node, bound_s in bounds.items() if bound_s != spec.max_loss_s}
+    if (spec.max_loss_s, bounds) == (record.max_loss_s, record.bounds_s):
+        return record
+    new = replace(record, max_loss_s=spec.max_loss_s, bounds_s=bounds)
+    lowered = [node for node in record.in_step if new.max_loss_of(node) < record.max_loss_of(node)]
+    in_step = tuple(
+        node for node in record.in_step if node not in lowered or (node in complete and new.max_loss_of(node))
+    )
+    fallback = tuple(node for node in record.fallback if node in (*in_step, *record.carried))
+    return replace(new, in_step=in_step, fallback=fallback)
+
+
+def _with_settings(record: ReplicaRecord, group: Group) -> ReplicaRecord:
+    record = with_bounds(record, group)
     for node in sorted({*record.following, *record.in_step, *record.final, *record.fallback} - set(group.nodes)):
         record = record.without_standby(node)
     return record

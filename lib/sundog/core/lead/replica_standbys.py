@@ -28,6 +28,11 @@ def update_standbys(view: LeaderView, draft: PlanDraft, chosen: Ledger) -> None:
         record = entry.replica
         if record is None or entry.state == OFFLINE or record.source != entry.owner:
             continue
+        before = chosen.groups.get(name)
+        group = view.cluster.groups.get(name)
+        is_new_start = before is None or before.epoch != entry.epoch
+        if is_new_start and group and group.replica and view.cluster.digest == draft.ledger.config_digest:
+            record = replica_records.with_bounds(record, group, complete=record.carried)
         peer = view.peers.peers.get(record.source)
         beat = peer.beat if peer is not None and peer.beat is not None and peer.beat.boot_id == entry.boot_id else None
         if beat is not None:
@@ -35,8 +40,7 @@ def update_standbys(view: LeaderView, draft: PlanDraft, chosen: Ledger) -> None:
         if draft.ledger.is_detached(record.source, entry.boot_id):
             record = replace(record, in_step=())  # no lease limits how long the owner writes
         replica_records.put_record(draft, name, record)
-        before = chosen.groups.get(name)
-        if before is not None and before.epoch == entry.epoch and before.replica is not None:
+        if not is_new_start and before is not None and before.replica is not None:
             draft.effects += _describe_changes(view, draft.ledger, name, before.replica, beat)
 
 
@@ -46,15 +50,15 @@ def _judge_standbys(
     entry = ledger.groups[name]
     timing = view.cluster.timing
     group = view.cluster.groups.get(name)
-    every_s = group.replica.every_s if group is not None and group.replica is not None else 0.0
-    following_s = max(record.max_loss_s, 2 * every_s + _FOLLOWING_TIMEOUTS * timing.timeout_s)
     in_step = []
     following = []
     for node in sorted({*record.following, *record.in_step, *(group.nodes if group else ())} - {record.source}):
+        every_s = group.replica.route(record.source, node).every_s if group and group.replica else 0.0
+        following_s = max(record.max_loss_of(node), 2 * every_s + _FOLLOWING_TIMEOUTS * timing.timeout_s)
         lag_s = lag_bound.current_lag_s(entry, node, beat.replicas.get(name), beat.groups.get(name))
         joining_s = _lag_for_joining_s(view, ledger, name, entry, node, beat)
         judged_s = lag_s if node in record.in_step else joining_s
-        if lag_bound.is_safely_within(record.max_loss_s, judged_s, ledger.wait_s(timing), timing.timeout_s):
+        if lag_bound.is_safely_within(record.max_loss_of(node), judged_s, ledger.wait_s(timing), timing.timeout_s):
             in_step.append(node)
         if node in in_step or (lag_s if node in record.following else joining_s) <= following_s:
             following.append(node)
@@ -108,29 +112,29 @@ def _describe_changes(
     messages = []
     copies = replica_records.reported_copies(view, ledger, name)
     for node in sorted(set(old.in_step).intersection(group.nodes) - set(new.in_step)):
-        if new.max_loss_s < old.max_loss_s:
-            reason = f"max_loss was lowered to {new.max_loss_s:g} s"
+        if new.max_loss_of(node) < old.max_loss_of(node):
+            reason = f"max_loss was lowered to {new.max_loss_of(node):g} s"
         elif ledger.is_detached(new.source, entry.boot_id):
             reason = f"{new.source} is detached"
         elif data_placement.has_lost_data(new, copies.get(node)):
             reason = f"it has no complete replica of {new.dataset}"
         else:
-            reason = _describe_lag(new, lags.get(node))
+            reason = _describe_lag(new, node, lags.get(node))
         text = f"group {name} cannot fail over to {node}: {reason}"
         messages.append(JournalMessage("REPLICA-BEHIND", "warning", text, name, node))
     for node in sorted(set(new.in_step) - set(old.in_step)):
-        text = f"the replica of group {name} on {node} is in step: a failover loses at most {new.max_loss_s:g} s"
+        bound_s = new.max_loss_of(node)
+        text = f"the replica of group {name} on {node} is in step: a failover loses at most {bound_s:g} s"
         messages.append(JournalMessage("REPLICA-IN-STEP", "notice", text, name, node))
     return messages
 
 
-def _describe_lag(record: ReplicaRecord, lag: Optional[StandbyLag]) -> str:
+def _describe_lag(record: ReplicaRecord, node: str, lag: Optional[StandbyLag]) -> str:
     if record.paused:
         return "replication is paused"
     if lag is not None and lag.fault:
         return f"replication fails ({lag.fault})"
     if lag is None or lag.lag_s is None:
         return "the lag of its replica is not known"
-    return (
-        f"its replica is {lag.lag_s:.1f} s behind, and could lack more than {record.max_loss_s:g} s when the lease ends"
-    )
+    bound_s = record.max_loss_of(node)
+    return f"its replica is {lag.lag_s:.1f} s behind, and could lack more than {bound_s:g} s when the lease ends"

@@ -55,6 +55,11 @@ class ReplicaRecord:
     former_source: str = field(default="", metadata=formats.IN_FOURTH)
     # Until the group is online: each timeline with the highest txg that a standby has reported while it was offline.
     received: tuple[tuple[int, int], ...] = field(default=(), metadata=formats.IN_FOURTH)
+    # The standbys with another bound than `max_loss_s`. The source keeps the bound under which it took over.
+    bounds_s: Mapping[str, float] = field(default_factory=dict, metadata=formats.IN_FOURTH)
+
+    def max_loss_of(self, node: str) -> float:
+        return self.bounds_s.get(node, self.max_loss_s)
 
     def has_every_write(self, node: str) -> bool:
         """Return whether the node can start the offline group without any loss."""
@@ -86,7 +91,7 @@ class ReplicaRecord:
             base=self.base if node == self.source else self.final.get(node, 0),
             basis=self._basis_for(node),
             is_original=self.is_original and node in (self.source, self.accepted),
-            in_step=able if self.max_loss_s else (),
+            in_step=tuple(filter(self.max_loss_of, able)),
             following=able,
             carried=tuple(sorted(complete)) if self.has_every_write(node) else (),
             final={},
@@ -106,7 +111,7 @@ class ReplicaRecord:
         """
         return replace(
             self,
-            in_step=tuple(sorted({*self.in_step, *self.fallback})) if self.max_loss_s else (),
+            in_step=tuple(filter(self.max_loss_of, sorted({*self.in_step, *self.fallback}))),
             final={**{node: 0 for node in self.fallback if node in self.carried}, **self.final},
             is_final_over=True,
             fallback=(),

@@ -43,6 +43,7 @@ class ReplicaOrder:
     is_catching_up: bool = False  # a switchover waits, so each round follows the last at once
     final_token: str = ""  # if set, the group has stopped: take a last round now, and send it to `final_nodes`
     final_nodes: tuple[str, ...] = ()
+    target: str = ""  # the standby that is catching up
 
     def accepts_stream(self, sender: str, epoch: int) -> bool:
         """Return whether this node may receive a round that `sender` has taken at `epoch` (rule 20)."""

@@ -118,7 +118,7 @@ def standby_objection(group: Group, node: str, nodes: NodeConditions, ledger: Le
     """Return why the node is not a ready standby of the group, or None. A manual standby can be ready too."""
     replica = ledger.groups.get(group.name, NEW_ENTRY).replica
     # With `max_loss: 0s` no failover is automatic, so a standby only has to be ready for a switchover.
-    check = objection if replica is None or not replica.max_loss_s else takeover_objection
+    check = objection if replica is None or not replica.max_loss_of(node) else takeover_objection
     return check(group, node, assume_request(group, node, nodes, ledger), ledger)
 
 

@@ -68,8 +68,9 @@ def find_cut_standbys(
         entry = ledger.groups.get(name, NEW_ENTRY)
         if group.replica is None or entry.state not in (STARTING, ONLINE) or entry.owner in down:
             continue
-        links = [group.replica.link] if group.replica.link else lans
         for node in group.nodes:
+            route = group.replica.route(entry.owner or "", node)
+            links = [route.link] if route.link else lans
             paths = [(link, f"{entry.owner}:{link}", f"{node}:{link}") for link in links]
             if node != entry.owner and node not in down and all(any(part in failed for part in path) for path in paths):
                 cut.setdefault(name, []).append(node)

@@ -129,7 +129,7 @@ def failover_objection(entry: GroupEntry, node: str) -> Optional[str]:
     record = entry.replica
     if record is None or node == record.source or node in record.in_step:
         return None
-    return f"its replica is not within max_loss ({record.max_loss_s:g} s)"
+    return f"its replica is not within max_loss ({record.max_loss_of(node):g} s)"
 
 
 def after_loss_of_source(entry: GroupEntry) -> GroupEntry:

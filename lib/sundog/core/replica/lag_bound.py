@@ -64,7 +64,7 @@ def allows_lease(
     report_of = {report.group: report for report in reports}
     return all(
         worst_loss_s(current_lag_s(entry, standby, beat_of.get(name), report_of.get(name)), lease_s)
-        <= entry.replica.max_loss_s
+        <= entry.replica.max_loss_of(standby)
         for name, entry in groups.items()
         if entry.replica is not None
         for standby in entry.replica.in_step

@@ -9,7 +9,7 @@ import math
 from dataclasses import replace
 from typing import Optional, Sequence
 
-from sundog.config.model import ReplicaSpec
+from sundog.config.model import ReplicaRoute, ReplicaSpec
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import OFFLINE, STOPPING, GroupEntry, Ledger
 from sundog.core.ledger.replicas import ReplicaRecord
@@ -71,7 +71,7 @@ class LocalReplica:
             taken_at = acknowledged.taken_at
             if taken_at is not None and taken_at != before.get(node, _NO_ROUND).taken_at:
                 took_s = now - taken_at
-                self._peaks[node] = max(self.spec.every_s, took_s) + took_s
+                self._peaks[node] = max(self._route(node).every_s, took_s) + took_s
 
     def follow(
         self, now: float, ledger: Ledger, nodes: Sequence[str], state: str, has_stopped: bool, timeout_s: float
@@ -134,9 +134,13 @@ class LocalReplica:
             is_active=self._is_active,
             is_paused=record.paused and not is_catching_up,
             is_catching_up=is_catching_up,
+            target=(self._entry.target or "") if is_catching_up else "",
             final_token=final.token if final is not None else "",
             final_nodes=final.nodes if final is not None and final.token else (),
         )
+
+    def _route(self, node: str) -> ReplicaRoute:
+        return self.spec.route(self._node, node)
 
     def _acknowledged(self, node: str) -> AcknowledgedRound:
         """Return the standby's last round. One of an earlier epoch says nothing about the writes since."""
@@ -146,7 +150,8 @@ class LocalReplica:
     # ---- a switchover
 
     def _patience_s(self, timeout_s: float, longest_s: float) -> float:
-        return max(_PATIENCE_TIMEOUTS * timeout_s, min(max(self.spec.max_loss_s, self.spec.every_s), longest_s))
+        route = self._route(self._entry.target or "")
+        return max(_PATIENCE_TIMEOUTS * timeout_s, min(max(route.max_loss_s, route.every_s), longest_s))
 
     def is_stop_held(self, now: float, timeout_s: float) -> bool:
         """Return whether the stop for a switchover waits until its target has a recent round (rule 19)."""

@@ -85,5 +85,7 @@ def _format_4_keys(cluster: Cluster) -> Iterator[str]:
         yield from _new_resource_keys(group, "format_4_keys")
         if group.manual_nodes:
             yield f"groups.{group.name}.manual_nodes"
+        if group.replica is not None and group.replica.standbys:
+            yield f"groups.{group.name}.resources.{group.replica.resource}.standbys"
         if group.drill is not None:
             yield f"groups.{group.name}.drill"

@@ -4,7 +4,7 @@ import time
 from dataclasses import replace
 from typing import Callable, Collection, NamedTuple, Optional
 
-from sundog.config.model import Group, ReplicaSpec
+from sundog.config.model import Group, ReplicaRoute, ReplicaSpec
 from sundog.control.replies.replicas import KeptDatasetInfo, ReplicaCopyStatus, ReplicaFaultInfo, ReplicaInfo
 from sundog.core.ledger.ledger import OFFLINE, GroupEntry
 from sundog.core.ledger.replicas import ReplicaRecord
@@ -121,11 +121,15 @@ def _copy_status(
     if own.is_damaged and own.report and own.copy.state is CopyState.COMPLETE and node != record.source:
         status["in_step"] = False
         status["cause"] = status["cause"] or _damage_fault(own.report.group, node)
-    status["condition"] = _condition(status, spec, is_source_known=source is not None)
+    route = spec.route(record.source, node)
+    if node != record.source:
+        status["every_s"] = route.every_s
+        status["max_loss_s"] = route.max_loss_s
+    status["condition"] = _condition(status, route, is_source_known=source is not None)
     return status
 
 
-def _condition(copy: ReplicaCopyStatus, spec: ReplicaSpec, is_source_known: bool) -> str:
+def _condition(copy: ReplicaCopyStatus, route: ReplicaRoute, is_source_known: bool) -> str:
     if copy["cause"] is not None:
         return "failing"
     if copy["role"] == "source":
@@ -138,7 +142,7 @@ def _condition(copy: ReplicaCopyStatus, spec: ReplicaSpec, is_source_known: bool
         return "no-copy"
     if copy["lag_s"] is None:
         return "unknown"
-    return "following" if not spec.max_loss_s and copy["lag_s"] <= spec.every_s + FOLLOWING_MARGIN_S else "behind"
+    return "following" if not route.max_loss_s and copy["lag_s"] <= route.every_s + FOLLOWING_MARGIN_S else "behind"
 
 
 def _role(node: str, record: ReplicaRecord) -> str:

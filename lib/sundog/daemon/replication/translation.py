@@ -13,6 +13,7 @@ from sundog.replication.duties import (
     ReplicaReport,
     ReplicaRole,
     ReplicationFault,
+    StandbyPace,
 )
 
 #: The service listens on the port of the heartbeat link plus this offset, so 3126 by default.
@@ -28,17 +29,15 @@ def build_duty(cluster: Cluster, node: str, order: replicas.ReplicaOrder) -> Opt
     if group is None or group.replica is None or node not in cluster.nodes:
         return None
     spec = group.replica
-    own = _addresses_by_network(cluster, spec, node)
     port = service_port(cluster, spec)
-    peers = tuple(
-        ReplicaPeer(
-            peer,
-            tuple(address for name, address in _addresses_by_network(cluster, spec, peer).items() if name in own),
-            port,
-        )
-        for peer in order.peers
-        if peer in cluster.nodes
-    )
+    peers = []
+    addresses: list[str] = []
+    for peer in (peer for peer in order.peers if peer in cluster.nodes):
+        link = (spec.route(peer, node) if peer == order.source else spec.route(node, peer)).link
+        own = _addresses_by_network(cluster, link, node)
+        theirs = _addresses_by_network(cluster, link, peer)
+        peers.append(ReplicaPeer(peer, tuple(address for name, address in theirs.items() if name in own), port))
+        addresses += own.values()
     return Duty(
         order.group,
         spec.resource,
@@ -46,8 +45,8 @@ def build_duty(cluster: Cluster, node: str, order: replicas.ReplicaOrder) -> Opt
         ReplicaRole(order.role),
         order.source,
         order.epoch,
-        peers=peers,
-        addresses=tuple(own.values()),
+        peers=tuple(peers),
+        addresses=tuple(dict.fromkeys(addresses or _addresses_by_network(cluster, spec.link, node).values())),
         port=port,
         base=order.base,
         every_s=_CATCH_UP_EVERY_S if order.is_catching_up else spec.every_s,
@@ -56,6 +55,7 @@ def build_duty(cluster: Cluster, node: str, order: replicas.ReplicaOrder) -> Opt
         active=order.is_active,
         final=FinalRequest(order.final_token, order.final_nodes) if order.final_token else None,
         paused=order.is_paused and not order.is_catching_up,
+        paces=_list_paces(spec, node, order),
     )
 
 
@@ -65,14 +65,22 @@ def service_port(cluster: Cluster, spec: ReplicaSpec) -> int:
     return port + PORT_OFFSET if port + PORT_OFFSET <= _MAX_PORT else port - PORT_OFFSET
 
 
-def _addresses_by_network(cluster: Cluster, spec: ReplicaSpec, node: str) -> dict[str, str]:
-    """Return the node's address on the replica's `link`, or without that key on each LAN link, in the file's order."""
-    if spec.link in cluster.networks:
-        inside = [
-            address for address in cluster.nodes[node].addresses if is_in_subnets(address, cluster.subnets[spec.link])
-        ]
-        return {spec.link: inside[0]} if inside else {}
-    return {name: address for name, (address, _) in lan_endpoints(cluster, node).items() if spec.link in ("", name)}
+def _list_paces(spec: ReplicaSpec, node: str, order: replicas.ReplicaOrder) -> tuple[StandbyPace, ...]:
+    """Only the target of a switchover is hurried, so that a local switchover adds no traffic to a WAN."""
+    paces = []
+    for peer in order.peers if spec.routes else ():
+        route = spec.route(node, peer)
+        every_s = _CATCH_UP_EVERY_S if peer == order.target else route.every_s
+        paces.append(StandbyPace(peer, every_s, route.limit, route.limit_entry))
+    return tuple(paces)
+
+
+def _addresses_by_network(cluster: Cluster, link: str, node: str) -> dict[str, str]:
+    """Return the node's address on `link`, or if that is empty on each LAN link, in the file's order."""
+    if link in cluster.networks:
+        inside = [address for address in cluster.nodes[node].addresses if is_in_subnets(address, cluster.subnets[link])]
+        return {link: inside[0]} if inside else {}
+    return {name: address for name, (address, _) in lan_endpoints(cluster, node).items() if link in ("", name)}
 
 
 def report_for_core(report: ReplicaReport) -> replicas.ReplicaStatus:

@@ -2,7 +2,7 @@
 
 import threading
 import time
-from typing import Callable
+from typing import Callable, Optional
 
 #: Time without traffic is credited up to this length, so that a small round is not slowed down.
 BURST_S = 0.1
@@ -16,6 +16,7 @@ class StreamRateLimiter:
 
     def __init__(self, limit: int = 0, clock: Callable[[], float] = time.monotonic) -> None:
         self.limit = limit
+        self.shares_with: Optional[StreamRateLimiter] = None  # the limiter whose bucket is used instead
         self._clock = clock
         self._lock = threading.Lock()
         self._paid_until = float("-inf")
@@ -30,7 +31,8 @@ class StreamRateLimiter:
         limit = self.limit
         if not limit:
             return 0.0
-        with self._lock:
+        bucket = self.shares_with or self
+        with bucket._lock:
             now = self._clock()
-            self._paid_until = max(self._paid_until, now - BURST_S) + size / limit
-            return max(self._paid_until - now, 0.0)
+            bucket._paid_until = max(bucket._paid_until, now - BURST_S) + size / limit
+            return max(bucket._paid_until - now, 0.0)
