@@ -74,7 +74,6 @@ def open_socket(lab, client):
 @pytest.mark.parametrize("address", FAR)
 def test_round_trip_takes_the_configured_time(lab, address):
     round_trips = ping(lab, address, 10)
-    print(f"round trips in ms: {round_trips}")
     assert 80 <= min(round_trips) < 120
 
 
@@ -88,7 +87,6 @@ def test_stream_is_no_faster_than_the_limit(lab):
         with listener.accept()[0] as receiver, receiver.makefile("rb") as stream:
             assert len(stream.read(4 * MIB)) == 4 * MIB
         took_s = time.monotonic() - began_at
-    print(f"4 MiB took {took_s:.2f} s")
     assert took_s >= 4
 
 
