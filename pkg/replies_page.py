@@ -28,6 +28,7 @@ HEADINGS = {
     "nodes": "Drains and silent nodes",
     "replicas": "Replicated datasets",
     "drills": "Drills",
+    "sites": "Sites",
     "quorum": "Quorum, heartbeat links and fencing",
     "forecasts": "Forecasts and previews",
     "configuration": "Configuration",

@@ -34,7 +34,7 @@ SUBCOMMANDS: Mapping[str, str] = {
 #: The sections of `sundog --help`, and their commands. Any other command is listed under OTHER_SECTION.
 HELP_SECTIONS: Mapping[str, str] = {
     "Status and diagnosis": "status health explain log incident timeline link alert collect",
-    "Groups and resources": "group resource replica monitor balance cluster event",
+    "Groups and resources": "group resource replica monitor balance cluster site event",
     "Maintenance": "suspend resume timeouts upgrade",
     "Configuration": "builder check diff apply rollback export schema secret key allow",
     "Nodes, quorum and fencing": "node quorum fence",

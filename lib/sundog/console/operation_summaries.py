@@ -52,6 +52,8 @@ SUMMARIES = {
     "note": "Write a note into the journal",
     "request": "Start, stop, move, restart or clear a group; stop or start the cluster",
     "accept-loss": "Start a group on stale devices or an outdated replica",
+    "site-plan": "Preview the switchover or takeover of a site",
+    "site-switchover": "Move all groups to a site",
     "replicas": "List the replicated datasets",
     "replica-sync": "Send a replica's latest writes to its standbys now",
     "replica-verify": "Compare the standbys' copies with the source",

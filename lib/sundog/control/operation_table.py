@@ -85,6 +85,7 @@ _REPLICA_TASK = {
     "here": RequestField("flag", False),
     "by": OPTIONAL_TEXT,
 }
+_SITE_REQUEST = RequestField(default="switchover", allowed=("switchover", "takeover"))
 _DRILL_REQUEST = {"group": TEXT, "node": OPTIONAL_TEXT, "by": OPTIONAL_TEXT}
 OPERATIONS: dict[str, Operation] = {
     "permit": Operation(
@@ -461,6 +462,22 @@ OPERATIONS: dict[str, Operation] = {
         CONFIGURE,
         {"group": TEXT, "node": OPTIONAL_TEXT, "dry_run": RequestField("flag", False), "by": OPTIONAL_TEXT},
         "Starts a group on stale devices or on a replica that is not in step, and accepts the loss of newer data",
+    ),
+    "site-plan": Operation(
+        COMMAND,
+        READ,
+        {"site": TEXT, "request": _SITE_REQUEST},
+        "Shows what a switchover to a site, or a takeover by it, would do to each group",
+    ),
+    "site-switchover": Operation(
+        COMMAND,
+        MANAGE,
+        {"site": TEXT, "nodes": TEXT_MAPPING, "by": OPTIONAL_TEXT},
+        "Begins to move all groups to a site. `nodes` has the target of each group that `site-plan` moves or starts; "
+        "the request is refused if that plan has changed",
+    ),
+    "site-report": Operation(
+        COMMAND, ROOT, {"request": _SITE_REQUEST}, "Between nodes: reports readiness and copies, for `site-plan`"
     ),
     "stale-devices": Operation(
         COMMAND, ROOT, {"group": TEXT}, "Between nodes: lists a group's stale devices, for `accept-loss`"

@@ -166,6 +166,11 @@ class Node:
         )
         return group_placement.place_group(self.cluster.groups[group], nodes, self.ledger)
 
+    @property
+    def not_ready(self) -> Mapping[str, str]:
+        """The groups that this node cannot start, each with the reason."""
+        return self._heartbeats.unfit
+
     def count_restarts(self, now: float) -> dict[str, dict[str, int]]:
         """Return, by group and resource, the restarts on this node that still count against the restart limit."""
         return self._agent.count_restarts(now)

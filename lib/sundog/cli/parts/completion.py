@@ -31,6 +31,11 @@ def complete_nodes(context: click.Context, parameter: click.Parameter, prefix: s
     return _with_prefix(_fetch_status(context).get("nodes", ()), prefix)
 
 
+def complete_sites(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
+    nodes = _fetch_status(context).get("nodes", {}).values()
+    return _with_prefix(sorted({node["site"] for node in nodes if node.get("site")}), prefix)
+
+
 def complete_resources(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
     return _with_prefix(_qualified_names(_fetch_status(context), "resources"), prefix)
 

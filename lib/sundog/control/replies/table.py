@@ -18,6 +18,7 @@ from sundog.control.replies import (
     peers,
     quorum,
     replicas,
+    sites,
     status,
     support,
 )
@@ -77,6 +78,9 @@ REPLY_TYPES: dict[str, type] = {
     "note": common.TextReply,
     "request": groups.GroupRequestReply,
     "accept-loss": groups.AcceptLossReply,
+    "site-plan": sites.SitePlanReply,
+    "site-switchover": sites.SiteSwitchoverReply,
+    "site-report": sites.SiteReportReply,
     "stale-devices": peers.StaleDevicesReply,
     "replicas": replicas.ReplicasReply,
     "replica-sync": replicas.ReplicaTaskReply,

@@ -77,7 +77,7 @@ async def preview_request(daemon: PreviewContext, group: Group, request: str, no
     others = [name for name in cluster.groups if name != group.name and owner(before, name) != owner(after, name)]
     stopping = [group.name, *others] if target != source else others
     times = await past_versions_and_durations.group_durations(daemon, [group.name, *others])
-    blockers = await _blockers_by_group(daemon, cluster, ledger, stopping)
+    blockers = await blockers_by_group(daemon, cluster, ledger, stopping)
     return {
         **_describe_move(group, source, target, times[group.name], blockers),
         "request": request,
@@ -105,7 +105,7 @@ async def preview_drain(daemon: PreviewContext, node: str, nodes: NodeConditions
     async with daemon.forecast_lock:
         targets, stays = await in_thread(daemon.loop, lambda: simulate_drain(cluster, nodes, ledger, node))
     times = await past_versions_and_durations.group_durations(daemon, targets)
-    blockers = await _blockers_by_group(daemon, cluster, ledger, targets)
+    blockers = await blockers_by_group(daemon, cluster, ledger, targets)
     return [
         _describe_move(cluster.groups[name], node, target, times[name], blockers) for name, target in targets.items()
     ] + [
@@ -159,7 +159,7 @@ def _describe_move(
     }
 
 
-async def _blockers_by_group(
+async def blockers_by_group(
     daemon: PreviewContext, cluster: Cluster, ledger: Ledger, names: Collection[str]
 ) -> dict[str, list[str]]:
     semaphore = asyncio.Semaphore(_MAX_CONCURRENT)

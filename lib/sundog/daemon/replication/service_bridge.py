@@ -13,7 +13,7 @@ from typing import Callable, Iterator, Optional
 from sundog import runtime
 from sundog.control.operation_table import BadRequest
 from sundog.core.messages import effects, events
-from sundog.core.messages.replicas import ReplicaOrder
+from sundog.core.messages.replicas import NO_ROLE, ReplicaOrder
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.replication import translation
 from sundog.daemon.replication.datasets_file import RemovalTimesFile, ReplicatedDatasetsFile
@@ -21,6 +21,7 @@ from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.replication.duties import (
     RETENTION_S,
+    CopyReport,
     DutyList,
     ReleaseStage,
     ReplicaTask,
@@ -34,6 +35,7 @@ from sundog.replication.duties import (
 #: A service that has not reported for this long counts as not running. It reports every second.
 SILENT_AFTER_S = 10.0
 _RETRY_S = 30.0
+_POLL_S = 0.1
 #: How often the service checks whether the retained snapshots of a removed replica endanger their pool.
 _WATCH_INTERVAL_S = 15.0
 
@@ -49,6 +51,7 @@ class ReplicationBridge:
         self._recently_watched: set[str] = set()
         self._failing_since: dict[str, int] = {}  # the removed datasets whose BEGIN has failed, as in `_removals`
         self._orders: Optional[tuple[ReplicaOrder, ...]] = None
+        self._reading_orders: tuple[ReplicaOrder, ...] = ()  # until the first orders; see `read_copies`
         self._tasks: dict[ReplicaTask, "asyncio.Future[TaskResult]"] = {}
         self._task_count = 0
         self._subscribers: set[asyncio.Event] = set()
@@ -67,10 +70,15 @@ class ReplicationBridge:
         self._needs_upkeep.set()
         self._notify_service()
 
+    @property
+    def _awaits_orders(self) -> bool:
+        return self._orders is None and bool(self.configured_datasets())
+
     def duty_list(self) -> DutyList:
         daemon = self._daemon
-        duties = (translation.build_duty(daemon.cluster, daemon.name, order) for order in self._orders or ())
-        is_waiting = self._orders is None and bool(self.configured_datasets())
+        orders = self._reading_orders if self._orders is None else self._orders
+        duties = (translation.build_duty(daemon.cluster, daemon.name, order) for order in orders)
+        is_waiting = self._awaits_orders and not orders
         return DutyList(daemon.cluster.name, daemon.name, tuple(filter(None, duties)), tuple(self._tasks), is_waiting)
 
     @contextlib.contextmanager
@@ -104,6 +112,24 @@ class ReplicationBridge:
     @property
     def is_reporting(self) -> bool:
         return self.reported_at is not None and self._daemon.loop.time() < self.reported_at + SILENT_AFTER_S
+
+    async def read_copies(self, within_s: float) -> dict[str, CopyReport]:
+        """Return this node's copies by group, as far as the service reports them in time.
+
+        A node that has booted without quorum has no orders (rule 20), so its service reads nothing. An idle service
+        then gets orders without a role, under which it neither sends nor receives.
+        """
+        daemon = self._daemon
+        names = [name for name, group in daemon.cluster.groups.items() if group.replica and daemon.name in group.nodes]
+        deadline = daemon.loop.time() + within_s
+        while True:
+            copies = {report.group: report.copy for report in self.report.replicas if self.is_reporting}
+            if copies.keys() >= set(names) or daemon.loop.time() >= deadline:
+                return copies
+            if self._orders is None and self.is_reporting and not copies and not self._reading_orders:
+                self._reading_orders = tuple(ReplicaOrder(name, NO_ROLE, "", 0) for name in names)
+                self._notify_service()
+            await asyncio.sleep(_POLL_S)
 
     # ---- tasks
 
@@ -171,7 +197,7 @@ class ReplicationBridge:
             return
         # The configuration that a node finds at its start may be outdated.
         is_outdated = daemon.node.leader is None or daemon.node.ledger.config_digest != daemon.cluster.digest
-        if is_outdated or self.duty_list().is_waiting:
+        if is_outdated or self._awaits_orders:
             daemon.loop.call_later(1.0, self._needs_upkeep.set)
             return
         for dataset in sorted(removed - {task.dataset for task in releases} - self._recently_watched):

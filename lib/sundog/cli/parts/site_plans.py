@@ -1,0 +1,97 @@
+"""Fetches, shows and confirms the plan of `sundog site switchover` or `sundog site takeover`."""
+
+import sys
+from typing import Any, Sequence
+
+import click
+
+from sundog.cli.parts.command_context import Failed, Session
+from sundog.control.client import Control
+from sundog.language import localise
+from sundog.terminal import formatting
+
+Plan = dict[str, Any]  # a SitePlan of control/replies/sites.py
+PlanRow = dict[str, Any]
+
+#: A plan waits for the preflight of every node at the site, or for the eviction of lost nodes.
+PLAN_TIMEOUT_S = 600.0
+SITE_BLOCKED = "site-blocked"
+_ACTIONS = {
+    "move": "switches over",
+    "start": "is started",
+    "runs": "is there already",
+    "offline": "stays offline",
+    "stays": "is left alone",
+    "blocked": "is blocked",
+}
+
+
+def ask_with_progress(session: Session, step: str, **request: Any) -> dict[str, Any]:
+    return Control(session.path, PLAN_TIMEOUT_S, lambda: session.step(localise(step))).ask(**request)
+
+
+def fetch_plan(session: Session, site: str, request: str) -> Plan:
+    reply = ask_with_progress(session, "checking the nodes and groups", op="site-plan", site=site, request=request)
+    return dict(reply["plan"])
+
+
+def rows_with(plan: Plan, *actions: str) -> list[PlanRow]:
+    return [row for row in plan["groups"] if row["action"] in actions]
+
+
+def print_line(session: Session, text: str) -> None:
+    if not session.json:
+        session.print_result(text, None)
+
+
+def announce(session: Session, plan: Plan, risks: Sequence[str] = ()) -> None:
+    """Print the plan, or add it to the JSON output."""
+    session.facts.update(plan, risks=list(risks))
+    rows = [
+        (
+            row["group"],
+            row["source"] or "-",
+            row["target"] or "-",
+            localise(_ACTIONS[row["action"]]),
+            localise(describe_loss(row)) if row["action"] in ("move", "start") else "-",
+        )
+        for row in plan["groups"]
+    ]
+    notes = [f"{row['group']}: {localise(row['reason'])}" for row in plan["groups"] if row["reason"]]
+    notes += [f"{localise('risk')}: {localise(risk)}" for risk in risks]
+    print_line(session, formatting.table(("GROUP", "FROM", "TO", "THEN", "LOSS"), rows) + "\n")
+    if notes:
+        print_line(session, "\n".join([*notes, ""]))
+
+
+def describe_loss(row: PlanRow) -> str:
+    loss = row["loss"]
+    if loss is None:
+        return "none" if row["replicated"] else "not replicated"
+    if loss["last_round"] is None:
+        return "any amount of writes"
+    if loss["at_most_s"] is None:
+        return f"the writes after the round of {loss['last_round']}"
+    return f"at most {loss['at_most_s']:.0f} s of writes, after the round of {loss['last_round']}"
+
+
+def require_no_blocked_group(plan: Plan) -> None:
+    blocked = [row["group"] for row in rows_with(plan, "blocked")]
+    if blocked:
+        raise Failed(
+            f"site {plan['site']} cannot take {', '.join(blocked)}; nothing was changed",
+            "remove the cause, or take these groups offline",
+            code=SITE_BLOCKED,
+        )
+
+
+def end_dry_run(session: Session) -> None:
+    session.print_result("nothing was changed", {"ok": True, **session.facts})
+
+
+def confirm(session: Session, question: str) -> None:
+    """Raise Failed unless the operator agrees."""
+    if session.json or not sys.stdin.isatty():
+        raise Failed("confirmation needs a terminal", "read the plan with --dry-run, then use --yes")
+    if not click.confirm(localise(question), err=True):
+        raise Failed("nothing was changed")

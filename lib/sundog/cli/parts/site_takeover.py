@@ -1,0 +1,129 @@
+"""The steps of `sundog site takeover`.
+
+Each step is an ordinary request, and is derived from the cluster's present state. A repeated command therefore
+continues where an interrupted one has ended.
+"""
+
+from typing import Optional
+
+from sundog import runtime
+from sundog.cli.parts import accept_loss_option, cause_codes, forced_quorum
+from sundog.cli.parts.command_context import Session, TimedOut
+from sundog.cli.parts.forced_quorum import ForcedQuorumPlan
+from sundog.cli.parts.group_request_outcome import Entry
+from sundog.cli.parts.site_plans import Plan, PlanRow, fetch_plan, rows_with
+from sundog.control.client import Refused
+from sundog.language import localise
+
+_POLL_S = 0.5
+#: How long a refused start is tried again. A new leader needs the nodes' reports first.
+_RETRY_FOR_S = 20.0
+
+
+def prepare(session: Session, site: str) -> tuple[Plan, Optional[ForcedQuorumPlan]]:
+    """Return the plan for the groups, and the one for the quorum if that must be forced. Changes nothing."""
+    plan = fetch_plan(session, site, "takeover")
+    force = None
+    while plan["needs_force"] and force is None:
+        try:
+            force = forced_quorum.request_plan(session, dry_run=True)
+        except Refused:
+            if not session.control.status()["leader"]:
+                raise
+        # The survivors have listened for a while, in which nodes may have returned or elected a leader.
+        plan = fetch_plan(session, site, "takeover")
+    return plan, force if plan["needs_force"] else None
+
+
+def describe_risks(plan: Plan, force: Optional[ForcedQuorumPlan]) -> list[str]:
+    if force is not None:
+        return ["The cluster has no quorum, so the takeover forces it.", *forced_quorum.describe_risks(force)]
+    if not rows_with(plan, "start"):
+        return []
+    lost = ", ".join(plan["lost_nodes"])
+    return [f"The takeover counts {lost} as powered off. If one still runs, groups can run twice (split brain)."]
+
+
+def await_release(session: Session, plan: Plan, timeout_s: float) -> Entry:
+    """Wait until no lost node has a group that is to start, and return the groups' status. Raises TimedOut.
+
+    A lost site takes its fence devices with it, so the operator's confirmation stands in for them.
+    """
+    deadline = runtime.current().monotonic() + timeout_s
+    names = {row["group"] for row in rows_with(plan, "start")}
+    while True:
+        groups: Entry = session.control.status()["groups"]
+        held = {
+            name: group
+            for name, group in groups.items()
+            if name in names and group["state"] != "offline" and group["owner"] in plan["lost_nodes"]
+        }
+        if not held:
+            return groups
+        if runtime.current().monotonic() >= deadline:
+            raise TimedOut(f"lost nodes still hold {', '.join(held)}", "repeat the command")
+        unfenced = {group["owner"] for group in held.values() if group["cause"]["code"] == cause_codes.WAITS_FOR_FENCE}
+        for node in sorted(unfenced):
+            _confirm_fencing(session, node)
+        session.step(localise("waiting for the leases of the lost nodes to expire"))
+        runtime.current().sleep(_POLL_S)
+
+
+def _confirm_fencing(session: Session, node: str) -> None:
+    try:
+        session.control.fence("fence-confirm", node)
+        session.record_change()
+    except Refused as refused:
+        # The leader refuses for as long as the node may hold a lease.
+        if refused.code == "denied":
+            raise
+
+
+def request_starts(session: Session, plan: Plan) -> None:
+    """Request the announced starts in their order. The row of a group that is refused gets `ok` and `text`."""
+    pending = {row["group"]: row for row in rows_with(plan, "start")}
+    refusals = {name: f"group {name} is not in the configuration any more" for name in pending}
+    wait_s = session.control.status()["timeouts"]["wait_s"]
+    deadline = runtime.current().monotonic() + wait_s + _RETRY_FOR_S
+    while pending:
+        is_last_try = runtime.current().monotonic() >= deadline
+        for current in fetch_plan(session, plan["site"], "takeover")["groups"]:
+            name = current["group"]
+            if name in pending:
+                refusals[name] = _request_start(session, pending[name], current)
+                if not refusals[name]:
+                    pending.pop(name)["target"] = current["target"]
+        if is_last_try or not pending:
+            break
+        runtime.current().sleep(2 * _POLL_S)
+    for name, row in pending.items():
+        row.update(ok=False, text=f"{name} was not started: {refusals[name]}")
+
+
+def _request_start(session: Session, announced: PlanRow, current: PlanRow) -> str:
+    """Start the group as now planned, if the operator's consent covers that. Return the refusal, or an empty string."""
+    name = current["group"]
+    if current["action"] == "runs":
+        return ""
+    if current["action"] != "start":
+        return str(current["reason"] or "it was taken offline")
+    if loses_more(current, announced):
+        return "it would now lose more than was announced"
+    session.step(localise(f"starting {name} on {current['target']}"))
+    if session.control.status()["groups"].get(name, {}).get("state") != "offline":
+        return "its last owner has not released it"
+    try:
+        if not current["loss"] or not accept_loss_option.accept(session, name, current["target"], False).replica:
+            session.control.request("online", name, current["target"])
+    except Refused as refused:
+        if refused.code == "denied":
+            raise
+        return refused.what
+    session.record_change()
+    return ""
+
+
+def loses_more(current: PlanRow, announced: PlanRow) -> bool:
+    if current["loss"] is None or announced["loss"] is None:
+        return current["loss"] is not None
+    return bool((current["loss"]["last_round"] or "") < (announced["loss"]["last_round"] or ""))

@@ -1,0 +1,55 @@
+"""Replies about the switchover and takeover of a site."""
+
+from typing import Annotated, Optional, TypedDict
+
+from sundog.control.replies.common import Reply
+
+
+class SiteLoss(TypedDict):
+    """The writes that a takeover may lose."""
+
+    dataset: Annotated[str, "The replicated dataset."]
+    last_round: Annotated[Optional[str], "The last round that is kept, in UTC by the source's clock; null if unknown."]
+    at_most_s: Annotated[Optional[float], "The seconds from that round until now; null if unknown."]
+
+
+class SiteGroupPlan(TypedDict):
+    """What happens to one group."""
+
+    group: Annotated[str, "The group."]
+    action: Annotated[
+        str, "`move`, `start`, `runs` (at the site, or on its way), `offline`, `stays` (elsewhere) or `blocked`."
+    ]
+    source: Annotated[Optional[str], "The present or last owner; null if there is none."]
+    target: Annotated[Optional[str], "Its node at the site; null if it gets none."]
+    reason: Annotated[str, "Why it stays or is blocked, or a warning; for people."]
+    replicated: Annotated[bool, "True if the group has a replica."]
+    loss: Annotated[Optional[SiteLoss], "Null if no replicated write is lost."]
+
+
+class SitePlan(TypedDict):
+    """The effects of a switchover or takeover."""
+
+    site: Annotated[str, "The site to which the groups go."]
+    lost_nodes: Annotated[list[str], "In a takeover: the nodes that do not answer."]
+    needs_force: Annotated[bool, "True if quorum must be forced first."]
+    groups: Annotated[list[SiteGroupPlan], "All groups, in the order of their starts."]
+
+
+class SitePlanReply(Reply):
+    """A plan for a site."""
+
+    plan: Annotated[SitePlan, "The plan."]
+
+
+class SiteSwitchoverReply(Reply):
+    """The leader has begun the moves."""
+
+    refused: Annotated[list[str], "The groups that it has refused, because the cluster has changed since the check."]
+
+
+class SiteReportReply(Reply):
+    """What one node could start."""
+
+    not_ready: Annotated[dict[str, str], "The groups that it cannot start, each with the reason."]
+    copies: Annotated[dict[str, str], "The encoded report on each copy, by group."]

@@ -1,0 +1,208 @@
+"""Operations behind `sundog site`: collect the nodes' reports for core/lead/site_plan.py, and begin a switchover."""
+
+import asyncio
+import json
+import math
+from dataclasses import replace
+from typing import Collection, Mapping, Optional, Sequence
+
+from sundog import runtime
+from sundog.config.fields import quoted
+from sundog.control.replies.sites import SiteGroupPlan, SiteLoss, SitePlan
+from sundog.core.lead import maintenance, site_plan
+from sundog.core.lead.site_plan import BLOCKED, LEFT_OFFLINE, MOVE, RUNS, START, STAYS, SiteStep
+from sundog.core.ledger.ledger import NEW_ENTRY
+from sundog.core.messages.requests import OnlineGroups, QueryFitness
+from sundog.core.placement.constraints import NodeConditions
+from sundog.daemon.components import Daemon
+from sundog.daemon.config_changes import group_request_preview, node_checks
+from sundog.daemon.operations import Answer, ClientCall
+from sundog.daemon.replication.translation import copies_for_core
+from sundog.daemon.status.cluster_status import format_utc
+from sundog.errors import NotPermitted, SundogError
+from sundog.replication.duties import CopyReport, decode_message, encode_message
+
+#: The time that a replication service gets to read its copies, for which it may have to import a pool.
+_READ_COPIES_S = 20.0
+_POLL_S = 0.1
+
+
+async def plan_for_site(call: ClientCall, site: str, request: str) -> Answer:
+    daemon = call.daemon
+    _require_site(daemon, site)
+    planning = _plan_takeover if request == "takeover" else _plan_switchover
+    return {"ok": True, "plan": await planning(daemon, site)}
+
+
+async def switch_site_over(call: ClientCall, site: str, nodes: Mapping[str, str], by: str) -> Answer:
+    """All moves are one change of the ledger. The leader therefore orders them, and needs no client to finish them."""
+    daemon = call.daemon
+    _require_site(daemon, site)
+    call.log_request(by, f"site switchover {site}")
+    rows = (await call.await_while_connected(_plan_switchover(daemon, site)))["groups"]
+    targets = {row["group"]: row["target"] for row in rows if row["action"] in (MOVE, START)}
+    if targets != nodes or any(row["action"] == BLOCKED for row in rows):
+        raise NotPermitted(
+            "the cluster has changed since the plan was made, so nothing was moved",
+            "repeat the command",
+            code="site-blocked",
+        )
+    return {"ok": True, "refused": sorted((await daemon.request(OnlineGroups(targets)))["verdicts"])}
+
+
+async def report_for_site(call: ClientCall, request: str) -> Answer:
+    return await _build_report(call.daemon, request)
+
+
+def _require_site(daemon: Daemon, site: str) -> None:
+    if site not in daemon.cluster.sites:
+        raise SundogError(f"there is no site {quoted(site)}", "see 'sundog site list'", code="unknown-site")
+
+
+# ---- the nodes' reports
+
+
+async def _build_report(daemon: Daemon, request: str) -> Answer:
+    """A switchover has time for a new preflight. A takeover uses the last one, and needs the copies."""
+    if request == "takeover":
+        copies = await daemon.replication.bridge.read_copies(_READ_COPIES_S)
+        encoded = {name: json.dumps(encode_message(copy)) for name, copy in copies.items()}
+        return {"ok": True, "not_ready": dict(daemon.node.not_ready), "copies": encoded}
+    cluster = daemon.rollout.cluster
+    active = daemon.execution.active()
+    groups = [group for group in cluster.groups.values() if daemon.name in group.nodes and group.name not in active]
+    problems = await node_checks.dry_start(daemon, cluster, groups)
+    return {"ok": True, "not_ready": {name: "; ".join(each) for name, each in problems.items() if each}, "copies": {}}
+
+
+async def _gather_conditions(daemon: Daemon, request: str, names: Collection[str], has_quorum: bool) -> NodeConditions:
+    """Return what these nodes and the leader know. All other nodes count as down."""
+    replies = await daemon.peers.ask_all(
+        {"op": "site-report", "request": request}, names, 2 * node_checks.CHECK_TIMEOUT_S
+    )
+    if daemon.name in names:
+        replies[daemon.name] = await _build_report(daemon, request)
+    fitness = await daemon.request(QueryFitness()) if has_quorum else {"verdicts": {}, "unfit": {}}
+    cluster = daemon.cluster
+    down = {name: "it is not in the cluster now" for name in cluster.nodes if name not in names}
+    down.update(maintenance.unavailable_nodes(daemon.node.ledger, cluster.nodes))
+    not_ready = {}
+    reports: dict[str, dict[str, CopyReport]] = {}
+    for node, reply in sorted(replies.items()):
+        if not reply.get("ok"):
+            down[node] = str(reply.get("error"))
+            continue
+        not_ready[node] = {**reply["not_ready"], **fitness["unfit"].get(node, {})}
+        for group, text in reply["copies"].items():
+            reports.setdefault(group, {})[node] = decode_message(CopyReport, json.loads(text))
+    return NodeConditions(
+        {**down, **fitness["verdicts"]},
+        not_ready,
+        blocked_groups=maintenance.held_groups(daemon.node.ledger, cluster.groups),
+        copies={group: copies_for_core(by_node) for group, by_node in reports.items()},
+    )
+
+
+# ---- switchover
+
+
+async def _plan_switchover(daemon: Daemon, site: str) -> SitePlan:
+    if daemon.node.leader is None:
+        raise NotPermitted(
+            "a switchover needs quorum",
+            f"if the other site is lost, run 'sundog site takeover {site}'",
+            code="no-leader",
+        )
+    members = daemon.cluster.sites[site]
+    ledger = daemon.node.ledger
+    leaving = [
+        name
+        for name, group in daemon.cluster.groups.items()
+        if ledger.groups.get(name, NEW_ENTRY).owner not in members and set(group.nodes) & set(members)
+    ]
+    blockers = await group_request_preview.blockers_by_group(daemon, daemon.cluster, ledger, leaving)
+    nodes = await _gather_conditions(daemon, "switchover", [name for name in daemon.members() if name in members], True)
+    _require_site(daemon, site)
+    steps = [
+        replace(step, action=BLOCKED, target=None, reason="; ".join(blockers[step.group]))
+        if step.action == MOVE and blockers.get(step.group)
+        else step
+        for step in await asyncio.to_thread(site_plan.plan_switchover, daemon.cluster, site, nodes, daemon.node.ledger)
+    ]
+    return {"site": site, "lost_nodes": [], "needs_force": False, "groups": _describe_steps(daemon, steps)}
+
+
+# ---- takeover
+
+
+async def _plan_takeover(daemon: Daemon, site: str) -> SitePlan:
+    cluster = daemon.cluster
+    answering = await _find_answering_nodes(daemon)
+    lost = [name for name in cluster.nodes if name not in answering]
+    lost_sites = [name for name, members in cluster.sites.items() if not answering.intersection(members)]
+    if site in lost_sites:
+        raise NotPermitted(f"no node of site {site} answers", "name the site that has survived", code="site-down")
+    has_quorum = daemon.node.leader is not None
+    nodes = await _gather_conditions(daemon, "takeover", sorted(answering), has_quorum)
+    steps = await asyncio.to_thread(site_plan.plan_takeover, cluster, site, nodes, daemon.node.ledger, lost, has_quorum)
+    members = set(cluster.sites[site])
+    actions = {step.action for step in steps if members.intersection(cluster.groups[step.group].nodes)} - {LEFT_OFFLINE}
+    is_done = has_quorum and actions <= {RUNS}
+    if actions == {STAYS} or not (lost_sites or is_done):
+        raise NotPermitted(
+            f"a takeover is only for a lost site, but these nodes answer: {', '.join(sorted(answering))}",
+            f"to move the groups without any loss, run 'sundog site switchover {site}'"
+            if has_quorum
+            else "to continue with these nodes, run 'sundog quorum force'",
+            code="site-answers",
+        )
+    return {"site": site, "lost_nodes": lost, "needs_force": not has_quorum, "groups": _describe_steps(daemon, steps)}
+
+
+async def _find_answering_nodes(daemon: Daemon) -> set[str]:
+    """Return the nodes that reply to this one, or that the leader hears.
+
+    Just after a loss, this waits until the leader has evicted the silent nodes, or is gone itself.
+    """
+    asked = daemon.peers.others() if daemon.node.leader is None else daemon.peers.up()
+    replies = await daemon.peers.ask_all({"op": "quorum-survivor"}, asked)
+    silent = {node for node, reply in replies.items() if reply.get("unreachable") and not reply.get("older")}
+    until = daemon.loop.time() + 3 * daemon.node.ledger.wait_s(daemon.cluster.timing)
+    while daemon.node.leader is not None and silent.intersection(daemon.members()) and daemon.loop.time() < until:
+        await asyncio.sleep(_POLL_S)
+    heard = () if daemon.node.leader is None else daemon.members()
+    return {daemon.name, *heard, *(replies.keys() - silent)}
+
+
+# ---- the reply
+
+
+def _describe_steps(daemon: Daemon, steps: Sequence[SiteStep]) -> list[SiteGroupPlan]:
+    return [
+        {
+            "group": step.group,
+            "action": step.action,
+            "source": daemon.node.ledger.groups.get(step.group, NEW_ENTRY).owner,
+            "target": step.target,
+            "reason": step.reason,
+            "replicated": daemon.node.ledger.groups.get(step.group, NEW_ENTRY).replica is not None,
+            "loss": _describe_loss(daemon, step),
+        }
+        for step in steps
+    ]
+
+
+def _describe_loss(daemon: Daemon, step: SiteStep) -> Optional[SiteLoss]:
+    """The source may have been writing until now. A round from the future shows that the clocks cannot be compared."""
+    record = daemon.node.ledger.groups.get(step.group, NEW_ENTRY).replica
+    if step.loses_after is None or record is None:
+        return None
+    age_s = runtime.current().time() - step.loses_after
+    return {
+        "dataset": record.dataset,
+        "last_round": format_utc(step.loses_after) if step.loses_after else None,
+        "at_most_s": float(math.ceil(age_s)) if step.loses_after and age_s > 0 else None,
+    }
+
+
+HANDLERS = {"site-plan": plan_for_site, "site-switchover": switch_site_over, "site-report": report_for_site}
