@@ -10,6 +10,7 @@ from sundog.core.messages.effects import Send, SendEmptyFrame
 from sundog.core.messages.frames import SHUTDOWN_MARK, Heartbeat, StrayReport
 from sundog.core.node_state import NodeState
 from sundog.core.replica_handlers import ReplicaHandlers
+from sundog.core.vote import leader_sites
 
 
 class HeartbeatSender:
@@ -17,6 +18,7 @@ class HeartbeatSender:
 
     def __init__(self, state: NodeState, replicas: ReplicaHandlers) -> None:
         self._state = state
+        self._handover = leader_sites.HandoverTimer()
         self.replicas = replicas
         self.name = state.name
         self.boot = state.boot
@@ -46,12 +48,14 @@ class HeartbeatSender:
         self._had_lease = has_lease
         leadership = self._state.leadership
         ledger = self._state.ledger
-        if (
+        # Only a leader with the active configuration can start the changed groups.
+        is_outdated = (
             leadership is not None
             and self._following.is_config_long_outdated(now, leadership.elected_at)
             and any(node in self._voting.electorate()[0] for node in join.members_with_config(ledger, self._peers))
-        ):
-            self._voting.step_aside(now)  # only a leader with the active configuration can start the changed groups
+        )
+        if is_outdated or (self._state.cluster.sites and self._should_hand_over(now)):
+            self._voting.step_aside(now)
         elif self._following.is_config_long_outdated(now):
             self._voting.defer_candidacy()  # otherwise two nodes with an outdated configuration would lead in turn
         self._voting.sends_disk_heartbeat = has_lease or (
@@ -70,6 +74,19 @@ class HeartbeatSender:
         peer = self._links.next_to_greet(self._state.leader)
         if peer is not None:
             self._out.append(SendEmptyFrame(peer))
+
+    def _should_hand_over(self, now: float) -> bool:
+        """Return whether it is time for a leader at another site (core/vote/leader_sites.py)."""
+        state = self._state
+        roll = self._voting.roll
+        is_wanted = (
+            state.leadership is not None
+            and self.name in roll.remote
+            and not state.leadership.leaving
+            and not roll.remote.issuperset(join.members_with_config(state.ledger, self._peers))
+            and leader_sites.is_at_rest(state.cluster, state.ledger, roll.responding_voters(now))
+        )
+        return self._handover.is_due(now, is_wanted, state.leader not in (None, self.name), state.timing.timeout_s)
 
     def send_heartbeat(self, now: float) -> None:
         """Send a heartbeat to the leader. Without a leader, send it to a few of the possible candidates."""

@@ -185,7 +185,17 @@ def _has_heard_all_survivors(view: LeaderView, ledger: Ledger) -> bool:
     return bool(view.proofs.ends) and all(
         peer.beat is not None
         or (node in ledger.members and view.proofs.end_of(node, ledger.members[node].boot_id) is not None)
+        or _is_remote_standby(view, ledger, node)
         for node, peer in view.peers.peers.items()
+    )
+
+
+def _is_remote_standby(view: LeaderView, ledger: Ledger, node: str) -> bool:
+    """Return whether the node is at another site than the leader, and gets no group without a request."""
+    cluster = view.cluster
+    return any(node in nodes and view.me not in nodes for nodes in cluster.sites.values()) and not any(
+        node in manual_standbys.automatic_nodes(group, ledger.groups.get(name, NEW_ENTRY))
+        for name, group in cluster.groups.items()
     )
 
 

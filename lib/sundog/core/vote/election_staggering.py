@@ -19,19 +19,26 @@ _MAX_BACKOFF_BEATS = 4  # longest wait after failed ballots, in heartbeat interv
 WATCHERS = 2  # the first candidates watch the quorum devices; one of them may be the leader that fails
 
 
-def candidate_order(nodes: Collection[str], voting: Collection[str]) -> list[str]:
-    """Return the nodes in the order in which they become candidates: voters first, then by name."""
-    return sorted(nodes, key=lambda node: (node not in voting, node))
+def candidate_order(nodes: Collection[str], voting: Collection[str], remote: Collection[str] = ()) -> list[str]:
+    """Return the nodes in the order in which they become candidates: voters first, `remote` ones last, then by name."""
+    return sorted(nodes, key=lambda node: (node not in voting, node in remote, node))
 
 
-def stagger_fraction(name: str, nodes: Collection[str], voting: Collection[str], needed: bool) -> float:
+def stagger_fraction(
+    name: str, nodes: Collection[str], voting: Collection[str], needed: bool, remote: Collection[str] = ()
+) -> float:
     """Return how long `name` waits for earlier candidates, as a fraction of the timeout.
 
     Voters go first, one after another. `needed` means that every majority includes a voting node, so one of them is up
     whenever a leader can be elected. The other nodes then wait a full timeout longer, by which time the voting nodes
     must be unable to reach each other. In a large cluster, simultaneous candidates would only obstruct each other.
+
+    Such a node never becomes a candidate if it is `remote` (core/vote/leader_sites.py). Whenever the WAN is slow it
+    misses the leader, and its ballots would obstruct the next election at the main site.
     """
-    place = candidate_order(nodes, voting).index(name)
+    if needed and name in remote and name not in voting:
+        return float("inf")
+    place = candidate_order(nodes, voting, remote).index(name)
     if place >= len(voting) and needed:
         return 1 + place * _STAGGER
     count = len(voting) if place < len(voting) else len(nodes)

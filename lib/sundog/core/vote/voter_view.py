@@ -7,7 +7,7 @@ from sundog.core.ledger.ledger import Ledger
 from sundog.core.member.membership import Membership
 from sundog.core.messages.effects import Effect, JournalMessage, VoteState
 from sundog.core.messages.events import Boot
-from sundog.core.vote import device_polling, election_staggering, ping_tie_breaker, voters
+from sundog.core.vote import device_polling, election_staggering, leader_sites, ping_tie_breaker, voters
 from sundog.core.vote.paxos import PaxosWriter
 from sundog.core.vote.quorum_devices import DeviceViews
 
@@ -53,15 +53,22 @@ class VoterView:
         self.disks.set_devices(sorted({*cluster.holders, *cluster.heartbeat_disks, *earlier}))
         # The nodes that have a vote in the ledger or in the configuration.
         self._voting_nodes = named.union(voters.configured_names(cluster)).intersection(nodes)
-        self.candidate_place = election_staggering.candidate_order(nodes, self._voting_nodes).index(self.name)
+        self.remote = leader_sites.remote_nodes(cluster, self.ledger)
+        self.candidate_place = election_staggering.candidate_order(nodes, self._voting_nodes, self.remote).index(
+            self.name
+        )
         watches = self.candidate_place < election_staggering.WATCHERS
         self.idle = {
             name: device_polling.WATCH if watches and device.idle == device_polling.WAIT else device.idle
             for name, device in {**cluster.retired, **cluster.holders}.items()
         }
         self.stagger_s = cluster.timing.timeout_s * election_staggering.stagger_fraction(
-            self.name, nodes, self._voting_nodes, voters.is_any_required(self.voter_sets(), nodes)
+            self.name, nodes, self._voting_nodes, voters.is_any_required(self.voter_sets(), nodes), self.remote
         )
+
+    def outranks(self, candidate: str) -> bool:
+        """Return whether this node is a voter at the site where the leader should be, and the candidate is not."""
+        return candidate in self.remote and self.name not in self.remote and self.has_vote
 
     def heartbeat_recipients(self, turn: int) -> list[str]:
         """Return the possible candidates that receive the heartbeat of this turn (see

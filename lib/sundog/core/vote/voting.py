@@ -120,8 +120,13 @@ class Voting:
         self.blocks = self._acceptor.blocks
         if answer is not None:
             if answer.accepted and body.block.mbal != body.block.bal:
-                self._turn.yield_to_candidate(now)  # the sender is a candidate, and now has our promise
+                self._yield_to(now, sender)
             self._out.append(Send(sender, answer))
+
+    def _yield_to(self, now: float, candidate: str) -> None:
+        """Wait for a candidate that has our promise, unless that would make the election wait for the WAN."""
+        if not self.roll.outranks(candidate):
+            self._turn.yield_to_candidate(now)
 
     def _write_locally(self, now: float, block: Block) -> Optional[Blocks]:
         """Write our own block to our own voter, under the same rules as for any other writer."""

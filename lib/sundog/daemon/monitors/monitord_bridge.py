@@ -13,7 +13,7 @@ from sundog.config import start_stop_timeouts
 from sundog.config.model import Cluster, Group, Monitor, Resource
 from sundog.core.cause.codes import RESOURCE_FAILED, Cause
 from sundog.core.ledger import formats, maintenance
-from sundog.core.ledger.ledger import Ledger
+from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.messages.check_result import BAD, GOOD, CheckResult, failed_check
 from sundog.core.messages.events import (
     Activated,
@@ -25,6 +25,7 @@ from sundog.core.messages.events import (
     ResourceUnhealthy,
     Restarted,
 )
+from sundog.core.placement.group_placement import expected_standbys
 from sundog.core.recovery.actionable_monitors import HOST, actionable_monitors, unchanged_monitors
 from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.state_machine import ACTIVE
@@ -425,7 +426,7 @@ class HealthTracker:
         if key in self._comparisons:
             self._comparisons.pop(key).cancel()
         monitor = next((one for one in online.group.monitors if one.name == resource and one.compared), None)
-        others = [node for node in online.group.nodes if node != self._node]
+        others = expected_standbys(online.group, GroupEntry(owner=self._node))
         if monitor is not None and result.state == BAD and others:
             self._comparisons[key] = self._tasks.start_task(
                 peer_comparison.compare_with_peers(self._try_on, group, monitor, self._node, others, result, take)

@@ -1,0 +1,68 @@
+"""Keeps the leader at the site where a slow or broken WAN does least harm.
+
+Every lease passes through the leader and a majority of the voters. If one site has a majority by itself, a leader there
+needs no WAN. Otherwise the leader's side keeps the quorum in a cut, so the leader belongs where most groups run.
+
+The nodes of that site become candidates first, and a leader elsewhere steps aside when the cluster is at rest. These
+rules only choose who tries to lead, so safety does not depend on them.
+"""
+
+from collections import Counter
+from typing import Collection
+
+from sundog.config.model import Cluster
+from sundog.core.ledger.ledger import OFFLINE, ONLINE, Ledger
+from sundog.core.vote import voters
+
+_REST_TIMEOUTS = 5  # timeouts for which the cluster must be at rest before a remote leader steps aside
+
+
+def remote_nodes(cluster: Cluster, ledger: Ledger) -> frozenset[str]:
+    """Return the nodes outside the sites at which the leader should be."""
+    if len(cluster.sites) < 2:
+        return frozenset()
+    site_of = {**cluster.device_sites, **{name: node.site for name, node in cluster.nodes.items()}}
+    configured = voters.configured_set(cluster)
+    electorate = ledger.voters or configured
+    votes = Counter(site_of.get(voter) for voter in configured)
+    groups = Counter(
+        site_of.get(entry.origin or entry.owner or "")
+        for name, entry in ledger.groups.items()
+        if entry.wanted == ONLINE and name in cluster.groups
+    )
+    ranks = {
+        site: (any(node in electorate for node in nodes), votes[site] >= voters.majority(configured), groups[site])
+        for site, nodes in cluster.sites.items()
+    }
+    best = max(ranks.values())
+    return frozenset(name for name, node in cluster.nodes.items() if ranks[node.site] < best)
+
+
+def is_at_rest(cluster: Cluster, ledger: Ledger, responding: Collection[str]) -> bool:
+    """Return whether an election would interrupt nothing, and every voting node could take part in it."""
+    return (
+        not (ledger.next_voters or ledger.detached or cluster.arbiter)
+        and all(voter in responding for voter in ledger.voters if voter in cluster.nodes)
+        and all(
+            entry.state in (ONLINE, OFFLINE) and not (entry.target or entry.restarter or entry.probation)
+            for entry in ledger.groups.values()
+        )
+    )
+
+
+class HandoverTimer:
+    """Times the rest after which a remote leader steps aside. The wait doubles whenever no other node takes over."""
+
+    def __init__(self) -> None:
+        self._disturbed_at = float("inf")
+        self._attempts = 0
+
+    def is_due(self, now: float, is_wanted: bool, has_other_leader: bool, timeout_s: float) -> bool:
+        """Return whether to step aside now. Call this once per heartbeat interval."""
+        if has_other_leader:
+            self._attempts = 0
+        self._disturbed_at = min(now, self._disturbed_at) if is_wanted else now
+        if now < self._disturbed_at + (_REST_TIMEOUTS << self._attempts) * timeout_s:
+            return False
+        self._attempts += 1
+        return True
