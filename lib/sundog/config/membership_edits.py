@@ -124,4 +124,9 @@ def _removals_from_groups(values: dict[str, Any], name: str) -> list[Change]:
         nodes = _node_list(_section(values, "groups", group))
         if name in nodes and len(nodes) > 1:
             changes.append((("groups", group, "nodes", nodes.index(name)), None))
+        manual = _section(values, "groups", group).get("manual_nodes")
+        if manual == [name]:
+            changes.append((("groups", group, "manual_nodes"), None))
+        elif isinstance(manual, list) and name in manual:
+            changes.append((("groups", group, "manual_nodes", manual.index(name)), None))
     return changes

@@ -54,12 +54,15 @@ def _cluster_problems(evidence: Evidence) -> Iterator[Problem]:
         )
     if not evidence.has_quorum:
         detail = evidence.waits or "no leader is elected"
+        remedy = "bring back the missing nodes or quorum devices; see 'sundog quorum status' on each node"
+        if len(evidence.cluster.sites) > 1:
+            remedy += "; if a site is lost, see 'sundog site takeover --help'"
         yield Problem(
             "no-quorum",
             name,
             None,
             f"no quorum: {detail}",
-            "bring back the missing nodes or quorum devices; see 'sundog quorum status' on each node",
+            remedy,
             planned=is_stopped,
         )
     elif evidence.leader is None:

@@ -7,6 +7,7 @@ from sundog.core.cause import codes
 from sundog.core.group import dependencies
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, GroupEntry, Ledger
+from sundog.core.placement import manual_standbys
 from sundog.core.placement.constraints import violated_constraint
 from sundog.core.placement.node_load import LoadIndex
 from sundog.health.evidence import Evidence
@@ -141,7 +142,10 @@ def _find_outage(name: str, entry: GroupEntry, evidence: Evidence) -> Optional[P
     if _is_planned(entry, evidence.ledger):
         return Problem("group-in-transition", name, None, message, f"if this lasts, {explain}", name, planned=True)
     if entry.state == OFFLINE:
-        return Problem("group-down", name, None, message, explain, name)
+        up = [node for node in evidence.cluster.nodes if evidence.is_up(node)]
+        takeover = manual_standbys.takeover_remedy(evidence.cluster.groups[name], entry, up)
+        remedy = f"{explain}; {takeover}" if takeover and entry.cause.code == codes.NO_NODE else explain
+        return Problem("group-down", name, None, message, remedy, name)
     return Problem("group-recovering", name, None, message, f"if this lasts, {explain}", name)
 
 

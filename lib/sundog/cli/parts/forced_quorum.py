@@ -20,6 +20,7 @@ _OUTCOMES = {
     "offline": "stays offline",
     "suspended": "stays down until it is resumed",
     "no-node": "stays down: its nodes are lost or drained",
+    "needs-request": "stays down until 'sundog group online --node' or 'sundog site takeover'",
     "needs-consent": "stays down until 'sundog group online --accept-loss'",
     "manual": "may wait for 'sundog group online'",
 }

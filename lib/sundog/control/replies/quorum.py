@@ -62,7 +62,9 @@ class ForcedGroup(TypedDict):
 
     owner: Annotated[Optional[str], "The owner before; null if the group was offline."]
     outcome: Annotated[
-        str, "`runs`, `starts`, `manual`, `offline`, `suspended`, `no-node`, or `needs-consent` for a replicated group."
+        str,
+        "`runs`, `starts`, `manual`, `offline`, `suspended`, `no-node`, `needs-request` if only manual standbys "
+        "survive, or `needs-consent` for a replicated group.",
     ]
 
 

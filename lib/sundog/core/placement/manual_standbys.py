@@ -9,7 +9,7 @@ core/lead/takeover_requests.py withdraws a request that cannot be carried out pr
 """
 
 from dataclasses import replace
-from typing import Mapping
+from typing import Container, Mapping
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
@@ -51,6 +51,25 @@ def request_objection(group: Group, entry: GroupEntry, node: str) -> str:
     if entry.state == OFFLINE:
         return f"{ON_REQUEST}; run 'sundog group online {group.name} --node {node}'"
     return f"{ON_REQUEST}; run 'sundog group move {group.name} --node {node}'"
+
+
+def is_home_site_lost(group: Group, entry: GroupEntry, up: Container[str]) -> bool:
+    home_site = group.node_sites.get(home_node(group, entry))
+    return bool(home_site) and not any(node in up for node, site in group.node_sites.items() if site == home_site)
+
+
+def takeover_remedy(group: Group, entry: GroupEntry, up: Container[str]) -> str:
+    """Name the command that starts a group that is down on a manual standby, or return "" if none is `up`."""
+    automatic = automatic_nodes(group, entry)
+    node = next((node for node in group.nodes if node in up and node not in automatic), None)
+    if node is None:
+        return ""
+    if is_home_site_lost(group, entry, up):
+        return f"to take over, run 'sundog site takeover {group.node_sites[node]}'"
+    record = entry.replica
+    if record is not None and not record.has_every_write(node) and node not in record.in_step:
+        return f"to take over, run 'sundog group online {group.name} --node {node} --accept-loss'"
+    return f"to take over, run 'sundog group online {group.name} --node {node}'"
 
 
 def with_request(group: Group, entry: GroupEntry, node: str) -> GroupEntry:

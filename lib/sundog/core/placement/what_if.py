@@ -3,11 +3,18 @@
 from dataclasses import replace
 from typing import Collection, Iterable, Mapping, Optional
 
-from sundog.config.model import Cluster, DiskHolder
+from sundog.config.model import Cluster, DiskHolder, Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Ledger
-from sundog.core.placement import balance, forecast, link_failure_forecast, state_transitions, survivor_forecast
+from sundog.core.placement import (
+    balance,
+    forecast,
+    link_failure_forecast,
+    manual_standbys,
+    state_transitions,
+    survivor_forecast,
+)
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.replica import data_placement
@@ -64,6 +71,8 @@ def simulate_failures(
         for name, entry in after.groups.items()
     }
     for name, outcome in groups.items():
+        if outcome["outcome"] == "homeless" and not has_quorum:
+            outcome["why"] += _site_takeover_hint(cluster.groups[name], after.groups[name], result.states)
         address = cut.get(outcome["to"], {}).get(name)
         if address is not None:
             outcome.update(
@@ -79,6 +88,13 @@ def simulate_failures(
         "homeless": [name for name, group in groups.items() if group["outcome"] == "homeless"],
         "notes": notes if has_quorum else [],
     }
+
+
+def _site_takeover_hint(group: Group, entry: GroupEntry, states: Mapping[str, str]) -> str:
+    """Return a clause with the command that takes over, if the group's whole site is lost."""
+    alive = [node for node, state in states.items() if state == survivor_forecast.NO_QUORUM]
+    remedy = manual_standbys.takeover_remedy(group, entry, alive)
+    return f"; {remedy}" if remedy and manual_standbys.is_home_site_lost(group, entry, alive) else ""
 
 
 def _active_node(entry: GroupEntry) -> Optional[str]:

@@ -8,6 +8,7 @@ from sundog.config.model import Group
 from sundog.core.group import pool_device_records, stale_pool_devices
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry
 from sundog.core.messages.requests import AcceptDataLoss
+from sundog.core.placement import manual_standbys
 from sundog.daemon.components import Daemon
 from sundog.daemon.operations import Answer, ClientCall, one_line
 from sundog.daemon.replication import accept_replica_loss
@@ -75,7 +76,8 @@ async def accept_loss(call: ClientCall, group: str, node: str, dry_run: bool, by
     stale: list[StalePoolInfo] = []
     chosen = ""
     if entry.devices and entry.state == OFFLINE:
-        chosen, stale = _choose_least_loss(await _ask_nodes(call, group, (node,) if node else nodes))
+        automatic = tuple(manual_standbys.automatic_nodes(_require_group(daemon, group), entry))
+        chosen, stale = _choose_least_loss(await _ask_nodes(call, group, (node,) if node else automatic))
     node = chosen if replica_loss is None else node
     if (stale or replica_loss) and not dry_run:
         tags = {f"pool {pool['pool']}": tuple(pool["tags"]) for pool in stale}

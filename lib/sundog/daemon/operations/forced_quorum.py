@@ -15,6 +15,7 @@ from sundog.core.lead.forced_quorum import ForceRefusal, Survivor
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, Ledger
 from sundog.core.messages import events
+from sundog.core.placement import manual_standbys
 from sundog.core.vote import voters
 from sundog.daemon.components import Daemon
 from sundog.daemon.operations import Answer, ClientCall
@@ -159,6 +160,8 @@ def _group_outcomes(daemon: Daemon, ledger: Ledger, lost: Sequence[str]) -> dict
             outcome = "suspended"
         elif all(node in lost or maintenance.find_drain(ledger.maintenance, node) for node in group.nodes):
             outcome = "no-node"
+        elif all(node in lost for node in manual_standbys.automatic_nodes(group, entry)):
+            outcome = "needs-request"
         elif group.replica is not None and any(node in lost for node in group.nodes):
             outcome = "needs-consent"  # a lost node may have the newest copy
         else:

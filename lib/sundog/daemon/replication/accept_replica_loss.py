@@ -9,6 +9,7 @@ from sundog.control.replies.groups import ReplicaLoss
 from sundog.core.cause.utc_times import format_utc
 from sundog.core.ledger.ledger import GroupEntry
 from sundog.core.ledger.replicas import ReplicaRecord
+from sundog.core.placement import manual_standbys
 from sundog.core.replica import copy_order
 from sundog.daemon.replication.component import ReplicationComponent
 from sundog.daemon.replication.copy_histories import compare_copies
@@ -31,6 +32,8 @@ async def find_loss(
     candidates = {name: copy for name, copy in copies.items() if node in ("", name)}
     if entry.is_unhealthy:
         candidates.pop(entry.owner or "", None)
+    if not node:
+        candidates = without_manual_standbys(group, entry, candidates)
     chosen = choose_copy(group.name, entry.replica, candidates, is_named=bool(node))
     if chosen is None:
         return node, None
@@ -47,6 +50,18 @@ async def find_loss(
     if histories:
         loss["copies"] = histories
     return chosen, loss
+
+
+def without_manual_standbys(group: Group, entry: GroupEntry, copies: Mapping[str, CopyReport]) -> dict[str, CopyReport]:
+    """Return the copies for a consent that names no node. Raises NotPermitted if a manual standby has the best."""
+    automatic = {node: copies[node] for node in manual_standbys.automatic_nodes(group, entry) if node in copies}
+    newest = copy_order.newest_nodes(copies_for_core(copies))
+    if newest and automatic.keys().isdisjoint(newest):
+        raise NotPermitted(
+            f"the newest available copy is on {newest[0]}, which takes over only on request",
+            f"to start it there, run 'sundog group online {group.name} --node {newest[0]} --accept-loss'",
+        )
+    return automatic
 
 
 def choose_copy(group: str, record: ReplicaRecord, copies: Mapping[str, CopyReport], is_named: bool) -> Optional[str]:

@@ -15,6 +15,7 @@ from sundog.core.ledger.maintenance import find_failover_block
 from sundog.core.member import lease_expiry
 from sundog.core.member.membership import NEVER
 from sundog.core.node import Node
+from sundog.core.placement import manual_standbys
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.group_placement import groups_without_standby
 from sundog.core.replica.data_placement import failover_objection
@@ -78,7 +79,7 @@ def _outlook(view: LeaderView, ledger: Ledger, nodes: NodeConditions, owner: str
     group = view.cluster.groups[name]
     entry = ledger.groups[name]
     boot_id = ledger.members[owner].boot_id
-    standbys = [node for node in group.nodes if node != owner]
+    standbys = [node for node in manual_standbys.automatic_nodes(group, entry) if node != owner]
     if fencing.runs_detached(owner, boot_id, ledger, view.proofs):
         return "detached"
     if entry.wanted != ONLINE:

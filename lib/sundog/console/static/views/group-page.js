@@ -44,7 +44,8 @@ function resourceStates({ resources, watch }) {
 }
 
 function placement(cluster, name, { explain }) {
-  const tone = (verdict) => verdict === "chosen" ? "good" : verdict === "fits" ? "idle" : "warn";
+  const fits = (verdict) => verdict === "fits" || verdict.startsWith("it takes over only on request");
+  const tone = (verdict) => verdict === "chosen" ? "good" : fits(verdict) ? "idle" : "warn";
   const mayMove = hasRight(cluster, "manage", name) && isSupported(cluster, "request:move", name);
   const movable = mayMove && explain.state === "online";
   return table(t("Placement"), [t("Node"), t("Reason"), t("Actions")], explain.candidates.map(({ node, verdict }) =>

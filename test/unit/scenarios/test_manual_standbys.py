@@ -1,0 +1,73 @@
+"""What an operator sees of a standby that takes over only on request."""
+
+import asyncio
+import json
+
+import pytest
+
+from sundog.config.membership_edits import without_node
+from virtual.cluster import run_cluster
+from virtual.shapes import SHAPES
+
+SOURCE = SHAPES["three nodes"].replace("nodes: [n1, n2, n3]", "nodes: [n1, n3]\n    manual_nodes: [n3]")
+MOVE = "sundog group move web --node n3"
+ONLINE = "sundog group online web --node n3"
+
+
+async def settle(cluster):
+    await cluster.until(lambda: cluster.is_online("web", "n1"))
+    await asyncio.sleep(15)
+
+
+async def say(cluster, line):
+    ran = await cluster["n2"].sundog(*line.split())
+    return " ".join((ran.out + ran.err).split())
+
+
+async def problems(cluster):
+    return {one["code"]: one for one in json.loads((await cluster["n2"].sundog("status", "--json")).out)["problems"]}
+
+
+def test_commands_leave_the_group_and_name_the_request(tmp_path):
+    async def scene(cluster):
+        await settle(cluster)
+        assert not await problems(cluster)
+        assert ONLINE in await say(cluster, "simulate --fail n1")
+        for line in ("explain web", "group move web", "node drain n1 --reason disk"):
+            assert MOVE in await say(cluster, line)
+        assert (await cluster["n2"].sundog(*MOVE.split()[1:], "--dry-run")).status == 0
+        assert cluster.is_online("web", "n1")
+        assert (await cluster["n2"].sundog(*MOVE.split()[1:])).status == 0
+        await say(cluster, "group restart web")
+        assert cluster.is_online("web", "n3")
+
+    run_cluster(tmp_path, SOURCE, scene)
+
+
+@pytest.mark.parametrize("end", ["power_off", "disable"])
+def test_the_problem_of_a_down_group_names_the_request(tmp_path, end):
+    async def scene(cluster):
+        await settle(cluster)
+        getattr(cluster["n1"], end)()
+        await asyncio.sleep(20)
+        assert ONLINE in (await problems(cluster))["group-down"]["remedy"]
+        assert ONLINE in await say(cluster, "group online web")
+        assert (await cluster["n2"].sundog(*ONLINE.split()[1:])).status == 0
+        assert cluster.is_online("web", "n3")
+
+    run_cluster(tmp_path, SOURCE, scene)
+
+
+def test_the_loss_of_a_manual_standby_is_an_unplanned_problem(tmp_path):
+    async def scene(cluster):
+        await settle(cluster)
+        cluster["n3"].power_off()
+        await asyncio.sleep(20)
+        found = await problems(cluster)
+        assert not found["node-down"]["planned"] and not found["no-standby"]["planned"]
+
+    run_cluster(tmp_path, SOURCE, scene)
+
+
+def test_a_removed_node_leaves_manual_nodes():
+    assert "manual_nodes" not in without_node(SOURCE, "n3")
