@@ -65,6 +65,7 @@ _TESTS = (
     "host_monitors",
     "replicas",
     "replica_recovery",
+    "sites",
 )
 _EXCLUDED = ("storms", "thirty_two")
 

@@ -26,6 +26,8 @@ from simulation.mutations.mutation import Mutation
 TOP = Path(__file__).resolve().parents[2]
 #: Core module -> the test file that is most likely to kill its mutants.
 _LIKELY = {
+    "placement/manual_standbys": "sites",
+    "lead/takeover_requests": "sites",
     "lead/fencing": "fencing",
     "lead/fence_requests": "fencing",
     "vote/voters": "voters",

@@ -7,6 +7,7 @@ from typing import Optional, Sequence
 
 from simulation.checks.invariants import InvariantViolation
 from simulation.checks.liveness import LivenessChecker
+from simulation.checks.placement_rules import automatic_nodes
 from simulation.checks.reported_health import HealthChecker
 from simulation.fault_script import Fault, Script
 from simulation.faults import profiles
@@ -14,6 +15,7 @@ from simulation.faults.profiles import random_world
 from simulation.faults.storm import Storm
 from simulation.world import World
 from sundog.config.model import DiskHolder
+from sundog.core.ledger.ledger import OFFLINE
 from sundog.core.messages.requests import EndMaintenance, PauseReplica, ResetTimeouts
 
 #: Time to recover after the last fault: reboots (23 s), an election, placement, and slow methods (20 x 0.3 s each).
@@ -180,6 +182,7 @@ def clear_all(world: World) -> None:
             ask = world.ask(op, group)
             world.await_reply(ask)
     choose_sources(world)
+    take_over_stranded_groups(world)
     world.run(
         until=lambda: not world.invariants.unmet_expectations() and all(map(world.online, world.cluster.groups)),
         within_s=CALM_S,
@@ -198,6 +201,22 @@ def choose_sources(world: World) -> None:
         any(world.await_reply(replication.accept_loss(group, node)).ok for node in world.cluster.groups[group].nodes)
 
 
+def take_over_stranded_groups(world: World) -> None:
+    """Request each group that is down on the manual standby that has its data or its partner."""
+    if not any(group.has_manual_standbys for group in world.cluster.groups.values()):
+        return
+    for name, group in world.cluster.groups.items():
+        world.run(2 * world.cluster.timing.timeout_s)
+        entry = world.entry(name)
+        node = next(filter(None, map(world.online, group.rules.together)), entry.replica and entry.replica.source)
+        if (
+            entry.state == OFFLINE
+            and node
+            and node not in automatic_nodes(world.cluster, world.invariants.latest, name)
+        ):
+            world.await_reply(world.ask("online", name, node))
+
+
 def await_replicas(world: World) -> None:
     """Resume replication, and wait until every standby is in step."""
     if not world.replication.histories:
@@ -212,6 +231,10 @@ def check_clean_failover(world: World) -> None:
     group = world.random.choice(sorted(world.cluster.groups))
     owner = world.online(group)
     if owner is None or not world.replication.can_fail_over(group):
+        return
+    if world.cluster.groups[group].has_manual_standbys and automatic_nodes(
+        world.cluster, world.invariants.latest, group
+    ) == [owner]:
         return
     if world.pings is not None:
         # A split brain may have lost the record of the pool's last importer, which would block the import.

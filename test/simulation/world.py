@@ -11,6 +11,7 @@ from typing import Callable, Optional
 from simulation.checks.host_repairs import RepairChecker
 from simulation.checks.invariants import InvariantViolation
 from simulation.checks.liveness import LivenessChecker
+from simulation.checks.manual_takeovers import TakeoverChecker
 from simulation.checks.recovery_limits import RecoveryChecker
 from simulation.event_trace import TraceLine, trace_line
 from simulation.hardware.health_checks import ActiveFaults
@@ -50,6 +51,7 @@ class World(WorldView):
         self.blocked_stops: set[tuple[str, str]] = set()  # (machine key, group) with a blocking process
         self.resource_faults, self.recovery_checker = ActiveFaults(self), RecoveryChecker(self)
         self.repair_checker = RepairChecker(self)
+        self.takeover_checker = TakeoverChecker(self)
         self.strays = Strays(self)
         self.mirrors = Mirrors(self)
         self.replication = Replication(self)
@@ -211,7 +213,9 @@ class World(WorldView):
         if isinstance(request, ClearFailures):
             self.recovery_checker.cleared_at[request.group] = self.now
         machine = self.machines[at or next(key for key in self.members if self.is_up(key))]
-        return machine.request(request)
+        key = machine.request(request)
+        self.takeover_checker.record_request(key, request)
+        return key
 
     def apply(self, cluster: Cluster, at: str) -> str:
         """Apply a configuration on node `at`, which stores it for the others to fetch."""
@@ -388,12 +392,14 @@ class World(WorldView):
     def record_online(self, machine: Machine, group: str) -> None:
         self._times["started", machine.key, group] = self.now
         self.note(machine.key, f"{group} is online")
+        self.takeover_checker.record_online(group, machine.name)
         dark_at = self._down_since.pop(group, None)
         if dark_at is not None:
             self.takeovers.append(self.now - dark_at)
 
     def on_ledger_chosen(self, before: Ledger, after: Ledger) -> None:
         self.cluster = self.configurations.get(after.config_digest, self.cluster)
+        self.takeover_checker.check_ledger(before, after)
         self.mirrors.chosen(after)
         self.replication.follow_ledger(before, after)
         for name, entry in after.groups.items():

@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 from random import Random
-from typing import Optional, TypeVar
+from typing import Mapping, Optional, Sequence, TypeVar
 from zlib import crc32
 
 from simulation.checks.invariants import Invariants
@@ -29,6 +29,7 @@ from sundog.config.model import (
     WitnessHolder,
     ZooKeeperHolder,
 )
+from sundog.config.sections.placement import with_node_sites
 from sundog.core.vote import voters
 from sundog.resource.dataset import DatasetName
 
@@ -135,6 +136,22 @@ class WorldBuilder:
         if on:
             order = (on, *(node for node in order if node != on))
         self.cluster = with_group(self.cluster, name, order, pool, failback, steps)
+        return self
+
+    def sites(
+        self: Builder, sites: Mapping[str, Sequence[str]], failover: str = "manual", wan_s: float = 0.04
+    ) -> Builder:
+        """Put the nodes and quorum devices at sites that are `wan_s` apart, one way. Add the groups first."""
+        site_of = {name: site for site, names in sites.items() for name in names}
+        nodes = {name: replace(node, site=site_of[name]) for name, node in self.cluster.nodes.items()}
+        devices = {name: site_of[name] for name in self.cluster.holders}
+        self.cluster = with_node_sites(replace(self.cluster, nodes=nodes, device_sites=devices, site_failover=failover))
+        self.wire.wan_s = {(one, other): wan_s for one in nodes for other in nodes if site_of[one] != site_of[other]}
+        return self
+
+    def manual_nodes(self: Builder, group: str, *nodes: str) -> Builder:
+        changed = replace(self.cluster.groups[group], manual_nodes=nodes)
+        self.cluster = replace(self.cluster, groups={**self.cluster.groups, group: changed})
         return self
 
     def recovery(

@@ -7,6 +7,7 @@
 
 from typing import TYPE_CHECKING
 
+from simulation.checks.placement_rules import automatic_nodes
 from sundog.config.model import Group
 from sundog.core.ledger import failure_causes
 from sundog.core.ledger.ledger import ONLINE, GroupEntry
@@ -60,10 +61,11 @@ class RepairChecker:
             or not self._has_lost_its_link(group, self.world.machines[entry.owner])
         ):
             return []
+        automatic = automatic_nodes(self.world.cluster, self.world.invariants.latest, group.name)
         repaired = [
             machine
             for machine in map(self.world.machines.__getitem__, sorted(stable))
-            if machine.name in group.nodes
+            if machine.name in automatic
             and group.name not in machine.unfit
             and not machine.is_disk_fenced
             and not self._resource_faults(group, machine)

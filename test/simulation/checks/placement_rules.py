@@ -43,7 +43,26 @@ def placement_violations(cluster: Cluster, before: Ledger, after: Ledger) -> lis
     return violations
 
 
+def needs_request(cluster: Cluster, name: str, home: str, node: str) -> bool:
+    """Return whether a group that last ran on `home` may start on the node only on request."""
+    if node == home:
+        return False
+    is_across = any((node in nodes) != (home in nodes) for nodes in cluster.sites.values())
+    return node in cluster.groups[name].manual_nodes or (is_across and cluster.site_failover == "manual")
+
+
+def automatic_nodes(cluster: Cluster, ledger: Ledger, name: str) -> list[str]:
+    """Return the nodes on which the group must start without a request, for the checks of liveness."""
+    nodes = cluster.groups[name].nodes
+    entry = ledger.groups.get(name, GroupEntry())
+    return [node for node in nodes if not needs_request(cluster, name, entry.origin or entry.owner or nodes[0], node)]
+
+
 def allowed_nodes(cluster: Cluster, ledger: Ledger, name: str) -> list[str]:
     """Return the nodes on which the rules allow the group to run now."""
     early = is_waiting_for_order(cluster, ledger, name)
-    return [node for node in cluster.groups[name].nodes if not early and not violated_rule(cluster, ledger, name, node)]
+    return [
+        node
+        for node in automatic_nodes(cluster, ledger, name)
+        if not early and not violated_rule(cluster, ledger, name, node)
+    ]

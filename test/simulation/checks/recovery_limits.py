@@ -16,6 +16,7 @@ L is `timing.timeout`. Stable hosts are defined in checks/liveness.py.
 
 from typing import TYPE_CHECKING, Union
 
+from simulation.checks.placement_rules import automatic_nodes
 from sundog.config.diff import resources_to_stop
 from sundog.config.model import Cluster, Resource, Steps
 from sundog.core.ledger import failure_causes
@@ -172,7 +173,7 @@ class RecoveryChecker:
         late_s = _NEWS_TIMEOUTS * self.world.cluster.timing.timeout_s
         return (
             group is not None
-            and machine.name in group.nodes
+            and machine.name in automatic_nodes(self.world.cluster, self.world.invariants.latest, group.name)
             and (
                 machine.disturbed_at > self.world.now - late_s
                 or (

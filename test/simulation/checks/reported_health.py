@@ -15,6 +15,7 @@ current.
 from dataclasses import replace
 from typing import TYPE_CHECKING, Iterator, NamedTuple, Optional
 
+from simulation.checks.placement_rules import automatic_nodes
 from simulation.hardware.health_checks import CHECK_INTERVAL_S
 from sundog.core.ledger.ledger import ONLINE, Ledger
 from sundog.core.ledger.maintenance import find_drain
@@ -278,7 +279,8 @@ def _surviving_groups(world: "World", hardware: Hardware, failure: str, groups: 
         for group in groups:
             owner = world.owner(group) or ""
             has_standby = any(
-                host in heard and (group, host) not in hardware.not_ready for host in world.cluster.groups[group].nodes
+                host in heard and (group, host) not in hardware.not_ready
+                for host in automatic_nodes(world.cluster, world.invariants.latest, group)
             )
             if owner in heard or (has_standby and (owner, leader) not in hardware.no_fence):
                 surviving.add(group)

@@ -4,7 +4,7 @@ from dataclasses import dataclass, field
 from random import Random
 from typing import Callable, Mapping, Optional
 
-from simulation import group_rules
+from simulation import group_rules, site_layouts
 from simulation.world import World
 
 HOSTS = (
@@ -159,6 +159,18 @@ REPLICATION = {
     "replication slow": 6,
     "replication stalls, then the owner dies": 6,
     "loss accepted": 2,
+}
+#: Faults of clusters with several sites, and every reason for which a group might leave its site.
+SITES = {
+    **PLACEMENT,
+    **dict.fromkeys(REPLICATION, 2),
+    "operator": 8,
+    "WAN cut": 10,
+    "WAN slow": 8,
+    "site power cut": 5,
+    "site lost": 3,
+    "takeover requested": 16,
+    "takeover disturbed": 10,
 }
 OPERATORS = (
     "svcadm",
@@ -354,6 +366,14 @@ PROFILES = {
             },
             replicated=True,
         ),
+        Profile(
+            "sites",
+            "two or three sites with manual standbys, a slow or broken WAN, lost sites and requested takeovers",
+            (3,),
+            (4.0, 8.0, 20.0),
+            links=(1,),
+            weights=SITES,
+        ),
         Profile("large", "8 to 32 nodes, of which 5 or 7 vote", (8, 12, 16, 32), (2.0,), links=(1,)),
     )
 }
@@ -384,6 +404,7 @@ NIGHTLY = (
     "replicas",
     "replicas-upkeep",
     "power",
+    "sites",
 )
 
 
@@ -402,6 +423,8 @@ def random_world(seed: int, timeout_s: float = 2.0, profile: str = "mixed") -> W
     draw = random_for_seed(seed)
     count = draw.choice(kind.nodes)
     world = World(seed, timeout_s, links=draw.choice(kind.links), drift=draw.choice(kind.drifts))
+    if kind.name == "sites":
+        return site_layouts.populate(world, draw)
     world.mirrors.are_used = random_for_seed(seed + 2).random() < kind.mirrored
     names = [f"n{number}" for number in range(1, count + 1)]
     if kind.honest is None:

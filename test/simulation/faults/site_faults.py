@@ -26,6 +26,12 @@ class SiteFaults(FaultMixin):
         survivors = self.random.sample(members, self.random.randint(1, (len(members) + 1) // 2))
         lost = [machine for key, machine in self.world.machines.items() if key not in survivors]
         devices = [name for name in sorted(self.world.partitions) if self.random.random() < 0.7]
+        cluster = self.world.cluster
+        if cluster.sites:
+            site = cluster.nodes[survivors[0]].site
+            survivors = list(cluster.sites[site])
+            lost = [machine for key, machine in self.world.machines.items() if key not in survivors]
+            devices = [name for name, place in cluster.device_sites.items() if place != site]
         cut_for_s = self.random.choice((0.0, 2 * self.random_duration()))
         ways = (
             {

@@ -20,6 +20,7 @@ from simulation.faults.site_faults import SiteFaults
 from simulation.faults.stray_faults import StrayFaults
 from simulation.faults.timing_faults import TimingFaults
 from simulation.faults.voter_faults import VoterFaults
+from simulation.faults.wan_faults import WanFaults
 from simulation.hardware.machine import Machine
 from simulation.world import World
 from sundog.core.messages.events import PreflightChecked
@@ -37,6 +38,7 @@ class Storm(
     MirrorFaults,
     SiteFaults,
     ReplicaFaults,
+    WanFaults,
 ):
     """Injects faults until `end()`: those of a script, or random ones every `every_s` seconds on average.
 
@@ -99,6 +101,7 @@ class Storm(
         self.kinds += self.mirror_kinds()
         self.kinds += self.site_kinds()
         self.kinds += self.replica_kinds()
+        self.kinds += self.wan_kinds()
         factor = (factors or {}).get
         self._names = [name for name, _, _ in self.kinds]
         self._weights = [

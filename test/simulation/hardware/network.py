@@ -46,6 +46,7 @@ class Network:
         self.cuts: set[tuple[str, str, str]] = set()  # link, from, to: machine keys
         self.ways: dict[tuple[str, str, str], LinkQuality] = {}  # overrides for one direction between two machines
         self.machines: dict[str, list["Machine"]] = {}  # by node name
+        self.wan_s: dict[tuple[str, str], float] = {}  # from, to -> the usual extra delay between their sites
         self.frames = 0
 
     def send(self, sender: "Machine", to: str, body: Optional[Body]) -> None:
@@ -68,6 +69,8 @@ class Network:
     def _carry(self, quality: LinkQuality, link: str, receiver: "Machine", frame: Frame) -> None:
         self.frames += 1
         delay = quality.shortest_s + quality.spread_s * self._random()
+        if self.wan_s:
+            delay += self.wan_s.get((frame.sender, receiver.name), 0.0)
         self.timeline.at(self.timeline.now + delay, receiver.receive, receiver.run, link, frame)
 
     def cut(self, one: str, other: str, links: tuple[str, ...] = (), one_way: bool = False) -> None:

@@ -257,5 +257,12 @@ MUTATIONS: tuple[Mutation, ...] = (
     ),
     *of("placement/scheduler", ("entry.state == OFFLINE and entry.wanted == ONLINE", "entry.wanted == ONLINE")),
     *of("lead/start_and_retry_groups", ("draft.ledger.chosen_alone_by == view.me and", "False and")),
+    *of(
+        "placement/manual_standbys",
+        ("node in group.manual_nodes or group", "group"),
+        ("or group.node_sites.get(node) != group.node_sites.get(home)", ""),
+        ("entry.origin or entry.owner", "entry.owner"),
+    ),
+    *of("lead/takeover_requests", ("entry.cause.code in codes.UNPLACED or", "")),
     *of("lead/failback", ("least_s * (1 << again)", "least_s")),
 )
