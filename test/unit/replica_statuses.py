@@ -1,9 +1,8 @@
 """Builds the status of a replica as a coordinator does, from a ledger record and the reports of two nodes."""
 
 from dataclasses import replace
-from types import SimpleNamespace
 
-from sundog.config.model import ReplicaSpec
+from sundog.config.model import Group, ReplicaSpec
 from sundog.core.ledger.ledger import GroupEntry
 from sundog.core.ledger.replicas import ReplicaRecord
 from sundog.daemon.replication.peer_reports import NodeReplicas
@@ -28,10 +27,18 @@ def replica(
     state="online",
     down=(),
     damaged=(),
+    route=None,
+    manual_nodes=(),
     **standby,
 ):
     """Return the status of tank/web with the source n1 and the standby n2, which `copy` and `silent_s` describe."""
-    spec = ReplicaSpec(resource="data", dataset="tank/web", every_s=1.0, max_loss_s=max_loss_s)
+    spec = ReplicaSpec(
+        resource="data",
+        dataset="tank/web",
+        every_s=1.0,
+        max_loss_s=max_loss_s,
+        routes={("n1", "n2"): route} if route else {},
+    )
     record = ReplicaRecord("tank/web", max_loss_s, "n1", in_step=("n2",) if in_step else (), paused=paused)
     report = duties.ReplicaReport("web", "tank/web", duties.ReplicaRole.SOURCE, "n1", 4, source_copy)
     sent = duties.StandbyReport("n2", 7, None if lag_s is None else -lag_s, 4, **{"bytes_behind": 4096, **standby})
@@ -39,5 +46,5 @@ def replica(
         "n1": (NodeReplicas((replace(report, standbys=(sent,)),)), report_age_s),
         "n2": (NodeReplicas((replace(report, role=duties.ReplicaRole.STANDBY, copy=copy),), silent_s, damaged), 0.0),
     }
-    group = SimpleNamespace(name="web", nodes=("n1", "n2"), replica=spec)
+    group = Group("web", ("n1", "n2"), (), replica=spec, manual_nodes=manual_nodes)
     return build_replica_status(group, GroupEntry(state=state, replica=record), messages.get, down)

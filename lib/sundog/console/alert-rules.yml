@@ -79,7 +79,10 @@ groups:
 
       # Also during planned work: a failure of the source would lose this much.
       - alert: SundogReplicaFarBehind
-        expr: min by (cluster, group, node) (sundog_replica_lag_seconds) > 3600 < +Inf
+        expr: >-
+          min by (cluster, group, node) (sundog_replica_lag_seconds) > 3600 < +Inf
+          unless min by (cluster, group, node) (sundog_replica_lag_seconds)
+          <= max by (cluster, group, node) (sundog_replica_standby_max_loss_seconds)
         for: 5m
         labels: {severity: warning}
         annotations:

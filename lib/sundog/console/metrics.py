@@ -59,6 +59,7 @@ METRICS = {
     "replica_lag_seconds": ("group node", "Age of the standby's newest data; +Inf if unknown"),
     "replica_lag_bytes": ("group node", "Amount of data that the standby lacks, if known"),
     "replica_max_loss_seconds": ("group", "The most that an automatic failover may lose"),
+    "replica_standby_max_loss_seconds": ("group node", "The most that this standby may lack while it is in step"),
     "replica_paused": ("group", "1 if an operator has paused replication"),
     "replica_full_copy_sent_bytes": ("group node", "Amount sent so far, during a full copy"),
     "replica_full_copy_size_bytes": ("group node", "Estimated size of the full copy in progress"),
@@ -292,6 +293,7 @@ def _replica_samples(replica: Answer) -> Samples:
             continue
         yield "replica_in_step", copy["in_step"], group, node
         yield "replica_lag_seconds", math.inf if copy["lag_s"] is None else copy["lag_s"], group, node
+        yield "replica_standby_max_loss_seconds", copy.get("max_loss_s", replica["max_loss_s"]), group, node
         yield "replica_lag_bytes", copy["lag_bytes"], group, node
         if copy["full_copy"]:
             yield "replica_full_copy_sent_bytes", copy["full_copy"]["sent_bytes"], group, node

@@ -14,7 +14,7 @@ from sundog.replicad.context import DatasetCopy, ServiceContext
 from sundog.replicad.faults import EXPECTED_ERRORS, FaultError, SourceFull, log_line
 from sundog.replicad.offline_changes import OfflineChanges
 from sundog.replicad.peer_protocol import ServiceReply
-from sundog.replication.duties import Duty, FaultCode, ReplicationFault
+from sundog.replication.duties import Duty, FaultCode, FinalRequest, ReplicationFault
 from sundog.replication.execution import new_token, run_cleanup, run_step
 from sundog.replication.local_pool import may_have_data_errors, pool_of
 from sundog.replication.model import BranchPoint, Dataset, Manifest, PlanStep, PoolView
@@ -82,7 +82,7 @@ class SourceRounds:
                     if final.token != self._final_token:
                         if self.offline_changes.is_watching:
                             self._read()
-                        self._take_final(final.token)
+                        self._take_final(final)
                         self.offline_changes.note_final_round(self._recall()[0])
                         self._included_changes = self.offline_changes.count
                 elif self._taken_at is None or self._taken_at < not_before or self._final_token:
@@ -161,20 +161,20 @@ class SourceRounds:
             may_use_all=lambda: self.duty.final is not None or self._read_held_bytes() >= WORTHWHILE_BYTES,
         )
 
-    def _take_final(self, request: str) -> None:
+    def _take_final(self, request: FinalRequest) -> None:
         """The snapshot is named after the request, so that a restarted service finds the round that it has sent."""
         view = self._recall()[0]
-        digest = hashlib.sha256(f"{self.duty.epoch} {request}".encode()).digest()
+        digest = hashlib.sha256(f"{self.duty.epoch} {request.name or request.token}".encode()).digest()
         token = int.from_bytes(digest[:8], "big")
         name = round_snapshot_name(token, is_final=True)
         if any(each.name == name for dataset in view.live.datasets for each in dataset.snapshots):
             if all(_is_unchanged_since(each, name) for each in without_unfinished_receives(view).live.datasets):
                 self._token, self._taken_at = token, now()
-                self._final_token = request
+                self._final_token = request.token
                 return
             token = new_token()
         self._take(token, is_final=not self._copy.guard.is_claimed(0))
-        self._final_token = request
+        self._final_token = request.token
 
     def _take(self, token: int, is_final: bool) -> None:
         view = self._recall()[0]

@@ -144,7 +144,7 @@ class StandbySender:
                     return
                 task = self._tasks[0] if self._tasks else None
             if task is None:
-                self._run_round(self._oldest_useful_time())
+                self._run_round(self._oldest_useful_time(), is_scheduled=True)
                 continue
             task.outcome = self._carry_out(task)
             with self._changed:
@@ -205,10 +205,13 @@ class StandbySender:
             return now()
         return max(now() - self._rounds.duty.pace_of(self.node).every_s / 2, self._acknowledged.taken_at + 1e-6)
 
-    def _run_round(self, not_before: float) -> TaskOutcome:
+    def _run_round(self, not_before: float, is_scheduled: bool = False) -> TaskOutcome:
         final = self._rounds.duty.final
         token = final.token if final else ""
         try:
+            self._fetch_inventory()
+            if is_scheduled and self._due_at() == _NEVER:
+                return TaskOutcome(self.node)  # the group has stopped meanwhile, and its final round must stay the last
             offered = self._transfer(not_before)
         except EXPECTED_ERRORS as error:
             outcome = TaskOutcome(self.node, self._note_failure(error))
@@ -220,11 +223,13 @@ class StandbySender:
         self._on_round()
         return outcome
 
-    def _transfer(self, not_before: float) -> OfferedRound:
+    def _fetch_inventory(self) -> None:
         if not self._has_inventory:
             self._rounds.note_inventory(self.node, self._call(PeerOperation.INVENTORY))
             self._has_inventory = True
             self._first_contact_by = -_NEVER
+
+    def _transfer(self, not_before: float) -> OfferedRound:
         offered = self._offer(not_before)
         manifest = self._unacknowledged = offered.manifest
         duty = self._rounds.duty

@@ -54,6 +54,7 @@ class FinalRequest:
 
     token: str
     nodes: tuple[str, ...]
+    name: str = ""  # if set, requests with this name send the same snapshot while the dataset is unchanged
 
 
 @dataclass(frozen=True)

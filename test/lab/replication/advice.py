@@ -11,7 +11,7 @@ from dataclasses import replace
 from types import SimpleNamespace
 
 from sundog.cli.replica import command as replica_command
-from sundog.config.model import ReplicaSpec
+from sundog.config.model import Group, ReplicaSpec
 from sundog.core.ledger.ledger import GroupEntry
 from sundog.core.ledger.replicas import ReplicaRecord
 from sundog.daemon.health_reports import pool_data_errors
@@ -26,7 +26,7 @@ COMMAND = re.compile(r"(?:'|: )((?:sundog|zfs|zpool) [^']+)(?:'( finish twice)?|
 
 def list_problems(replica):
     spec = ReplicaSpec("data", replica.name(node=replica.standby), 1.0, 5.0)
-    group = SimpleNamespace(name=replica.group, nodes=tuple(node.name for node in replica.nodes), replica=spec)
+    group = Group(replica.group, tuple(node.name for node in replica.nodes), (), replica=spec)
     is_paused = replica.settings.get("paused", False)
     progress = replica.progress()
     in_step = (progress.node,) if progress.round and not progress.fault and not is_paused else ()

@@ -25,7 +25,8 @@ _PLANNED = codes.PLANNED | {codes.FAILBACK, codes.DISPLACED}
 class Tenure:
     """The writes of one boot in one epoch, from `first` to `last`."""
 
-    def __init__(self, name: str, first: float, last: float, max_loss_s: float) -> None:
+    def __init__(self, name: str, first: float, last: float, max_loss_s: float, node: str = "") -> None:
+        self.node = node
         self.name = name
         self.first = first
         self.last = last
@@ -65,6 +66,7 @@ class WriteHistory:
             if lost_s <= 0:
                 continue
             text = f"{machine.key} starts on {self.dataset} without the last {lost_s:.3f} s of {tenure.name}"
+            tenure.max_loss_s = max([tenure.max_loss_s, *self._own_bounds_s(tenure.node, machine.name)])
             if held < tenure.accepted and lost_s > tenure.max_loss_s:
                 self.world.invariants.fail("D2", text)
             if tenure is self.tenures[-1]:
@@ -72,8 +74,14 @@ class WriteHistory:
                 if self._planned is not None and not is_accepted:
                     self.world.invariants.fail("D3", f"{text}, which stopped as planned")
         self._planned = None
-        self.tenures.append(Tenure(name, running_s(machine), running_s(machine), max_loss_s))
+        self.tenures.append(Tenure(name, running_s(machine), running_s(machine), max_loss_s, machine.name))
         return self.tenures[-1]
+
+    def _own_bounds_s(self, source: str, standby: str) -> list[float]:
+        """Return the `max_loss` that is configured for just this pair of nodes, if there is one."""
+        specs = (group.replica for group in self.world.cluster.groups.values())
+        routes = (spec.routes.get((source, standby)) for spec in specs if spec and spec.dataset == self.dataset)
+        return [route.max_loss_s for route in routes if route and source]
 
     def follow_ledger(self, group: str, before: Ledger, after: Ledger) -> None:
         """Note the beginning of a planned stop, and any failure that turns it into a failover."""

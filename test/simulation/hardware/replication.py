@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Iterable, Optional
 
 from simulation.checks.replicated_writes import Content, Tenure, WriteHistory, running_s
 from simulation.hardware.local_pools import LocalPools
+from sundog.config.model import ReplicaSpec
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, Ledger
 from sundog.core.ledger.replicas import ON_FINAL
 from sundog.core.messages import replicas
@@ -27,6 +28,7 @@ if TYPE_CHECKING:
 LINK = "link0"  # carries the rounds
 _TICK_S = 0.25
 _REPORT_TICKS = 4
+_RETRY_S = 1.0
 _SECONDS_SINCE_1970 = 1_800_000_000  # when a world begins
 
 
@@ -69,13 +71,13 @@ class Copy:
 class Sender:
     """The service's state for one order."""
 
-    def __init__(self, order: ReplicaOrder, dataset: str, every_s: float) -> None:
+    def __init__(self, order: ReplicaOrder, spec: ReplicaSpec) -> None:
         self.order = order
-        self.dataset = dataset
-        self.every_s = every_s
+        self.dataset = spec.dataset
+        self.spec = spec
         self.standbys: dict[str, AcknowledgedRound] = {}
         self.busy: set[str] = set()  # the standbys with a round in transit
-        self.next_at = 0.0  # true time
+        self.next_at: dict[str, float] = {}  # by standby, in true time
         self.final_token = ""
         self.final_results: dict[str, str] = {}  # standby -> its fault, or ""
         self.final: Optional[FinalOutcome] = None
@@ -116,7 +118,9 @@ class SimulatedReplicad:
                 continue
             sender = self.senders.get(order.group)
             if sender is None or sender.dataset != spec.dataset:
-                sender = Sender(order, spec.dataset, spec.every_s)
+                sender = Sender(order, spec)
+            if spec.routes and order.epoch != sender.order.epoch:
+                sender.next_at.clear()
             sender.order = order
             senders[order.group] = sender
         self.senders = senders
@@ -143,11 +147,19 @@ class SimulatedReplicad:
                 sender.final_token = order.final_token
                 sender.final_results = {}
                 self._take_round(sender, order.final_nodes, order.final_token)
-            elif order.is_active and not order.is_paused and (order.is_catching_up or now >= sender.next_at):
-                sender.next_at = now + sender.every_s - _TICK_S / 2
-                self._take_round(sender, [node for node in order.peers if node not in sender.busy], "")
+            elif order.is_active and not order.is_paused:
+                self._take_due_round(sender, now)
         if reports or self._suspensions.is_suspended:
             self._report()
+
+    def _take_due_round(self, sender: Sender, now: float) -> None:
+        order, spec = sender.order, sender.spec
+        is_hurried = order.is_catching_up and not spec.routes
+        due = [node for node in order.peers if is_hurried or node == order.target or now >= sender.next_at.get(node, 0)]
+        for node in due:
+            sender.next_at[node] = now + spec.route(order.source, node).every_s - _TICK_S / 2
+        if due:
+            self._take_round(sender, [node for node in due if node not in sender.busy], "")
 
     def _take_round(self, sender: Sender, nodes: Iterable[str], token: str) -> None:
         replication = self._replication
@@ -177,6 +189,8 @@ class SimulatedReplicad:
             return
         fault = self._replication.receive(self.machine, peer, sender, acknowledged.epoch, takeovers, taken)
         sender.busy.discard(peer.name)
+        if fault and sender.spec.routes:
+            sender.next_at[peer.name] = self.machine.world.now + _RETRY_S
         last = sender.standbys.get(peer.name, AcknowledgedRound())
         sender.standbys[peer.name] = (
             AcknowledgedRound(last.taken_at, last.epoch, None, fault) if fault else acknowledged

@@ -192,6 +192,7 @@ def test_a_replica_exports_its_lag_and_an_unknown_lag_is_not_zero():
     behind = make_replies(copies={"in_step": False, "lag_s": 12.5, "copy": WITH_KEPT_DATA})
     assert values(behind, "replica_lag_seconds") == {("web", "n2"): 12.5}
     assert values(behind, "replica_lag_bytes") == {("web", "n2"): 4096}
+    assert values(behind, "replica_standby_max_loss_seconds") == {("web", "n2"): 5}
     assert values(behind, "replica_in_step") == {("web", "n2"): 0}
     assert values(behind, "replica_kept_bytes") == {("web", "n1"): 0, ("web", "n2"): 3 << 20}
     outdated = make_replies(copies={"in_step": False, "report_age_s": 100})

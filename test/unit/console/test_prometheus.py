@@ -75,6 +75,7 @@ SCENARIOS = {
         (6,),
         ["SundogReplicaFarBehind"],
     ),
+    "daily replica": (lambda minute: {"shop": make_replies(copies={"lag_s": 4000, "max_loss_s": 90000})}, (6,), []),
     "undelivered": (lambda minute: {"shop": make_replies(waiting=2, held=1)}, (11,), ["SundogAlertsWaiting"]),
     "rate limited": (lambda minute: {"shop": make_replies(waiting=2, held=2)}, (11,), []),
 }

@@ -4,6 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from sundog.config.model import ReplicaRoute
 from sundog.core.ledger.ledger import GroupEntry
 from sundog.core.ledger.replicas import ReplicaRecord
 from sundog.health import replica_problems
@@ -15,7 +16,11 @@ from unit.replica_statuses import FULL_POOL, KEPT, WITH_KEPT_DATA, replica
 BEHIND = {"in_step": False, "lag_s": 47.0}
 UNREACHABLE = ReplicationFault(FaultCode.UNREACHABLE, "no connection")
 NO_ZSTD = ReplicationFault(FaultCode.PROPERTY_REJECTED, "n2: cannot set compression=zstd", "upgrade the pool")
+HOURLY = {"in_step": False, "manual_nodes": ("n2",), "route": ReplicaRoute(3600, 0)}
 CASES = [
+    ({**HOURLY, "lag_s": 3000}, []),
+    ({**HOURLY, "lag_s": 4000}, ["replica-behind"]),
+    ({**HOURLY, "up": ("n1",), "fault": UNREACHABLE}, ["replica-behind"]),
     ({}, []),
     ({"in_step": False, "max_loss_s": 0}, []),
     (BEHIND, ["replica-behind"]),

@@ -69,6 +69,7 @@ class ReplicaCopyStatus(TypedDict):
     ]
     kept: Annotated[list[KeptDatasetInfo], "The datasets that this node keeps until an operator discards them."]
     age_s: Annotated[Optional[float], "The age of the node's own report (`state`, `kept`); null without one."]
+    manual: NotRequired[Annotated[bool, "For a standby: true if it takes over only on request."]]
     every_s: NotRequired[Annotated[float, "For a standby: the interval between its rounds."]]
     max_loss_s: NotRequired[Annotated[float, "For a standby: the most that it may lack while it is in step."]]
     history: NotRequired[

@@ -224,7 +224,7 @@ def _record_final_round(view: LeaderView, draft: PlanDraft, name: str) -> None:
         if record.repeats and not record.is_final_over:
             waited_s = view.evidence.age_s(view.now, ("final-round", name, entry.epoch, record.repeats))
             if waited_s >= _REPEAT_TIMEOUTS * view.cluster.timing.timeout_s:
-                _end_final_round(draft, name, record, final_round.TIMED_OUT)
+                _end_final_round(view, draft, name, record, final_round.TIMED_OUT)
         return
     for node in sorted(record.final.keys() & beat.outdated):
         record = record.with_outdated_standby(node)
@@ -237,15 +237,17 @@ def _record_final_round(view: LeaderView, draft: PlanDraft, name: str) -> None:
         record = replace(record, final={**record.final, **beat.final}, is_original=False, fallback=())
         record = replace(record, outdated=tuple(node for node in record.outdated if node not in beat.final))
     if beat.is_final_over and not record.is_final_over:
-        _end_final_round(draft, name, record, beat.final_fault)
+        _end_final_round(view, draft, name, record, beat.final_fault)
     else:
         put_record(draft, name, record)
 
 
-def _end_final_round(draft: PlanDraft, name: str, record: ReplicaRecord, fault: str) -> None:
+def _end_final_round(view: LeaderView, draft: PlanDraft, name: str, record: ReplicaRecord, fault: str) -> None:
     """Let the group start. After a planned stop, no standby without the final round may take it over."""
     entry = draft.entry(name)
-    awaited = (entry.target,) if entry.target else record.following
+    group = view.cluster.groups.get(name)
+    later = data_placement.served_later(group, record) if group else []
+    awaited = [entry.target] if entry.target else [node for node in record.following if node not in later]
     missed = [node for node in awaited if not record.has_every_write(node)]
     if missed and entry.epoch:
         text = (

@@ -44,6 +44,7 @@ class ReplicaOrder:
     final_token: str = ""  # if set, the group has stopped: take a last round now, and send it to `final_nodes`
     final_nodes: tuple[str, ...] = ()
     target: str = ""  # the standby that is catching up
+    final_name: str = ""  # if set, attempts with this name send the same snapshot while the dataset is unchanged
 
     def accepts_stream(self, sender: str, epoch: int) -> bool:
         """Return whether this node may receive a round that `sender` has taken at `epoch` (rule 20)."""

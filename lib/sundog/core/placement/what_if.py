@@ -1,7 +1,7 @@
 """Computes the results of `sundog simulate` and `sundog balance`, as plain values for JSON."""
 
 from dataclasses import replace
-from typing import Collection, Iterable, Mapping, Optional
+from typing import Iterable, Mapping, Optional
 
 from sundog.config.model import Cluster, DiskHolder, Group
 from sundog.core.cause import codes
@@ -16,6 +16,7 @@ from sundog.core.placement import (
     survivor_forecast,
 )
 from sundog.core.placement.constraints import NodeConditions
+from sundog.core.placement.manual_standbys import automatic_nodes
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.replica import data_placement
 from sundog.json_types import Plain
@@ -57,7 +58,7 @@ def simulate_failures(
     after, reasons = forecast.run_forecast(cluster, nodes, failed)
     notes = [
         *result.notes,
-        *_assumptions(cluster, kinds, freed.values()),
+        *_assumptions(cluster, kinds, freed),
         *_describe_cut_standbys(cut_standbys, ledger),
     ]
     reasons.update((name, f"{entry.reason}; {reasons.get(name, '')}") for name, entry in leaving.items())
@@ -113,13 +114,19 @@ def _group_outcome(before: GroupEntry, after: GroupEntry, reason: str) -> Plain:
     return {"outcome": outcome, "from": source, "to": target, "why": reason}
 
 
-def _assumptions(cluster: Cluster, kinds: dict[str, str], freed: Collection[GroupEntry]) -> list[str]:
+def _assumptions(cluster: Cluster, kinds: dict[str, str], freed: Mapping[str, GroupEntry]) -> list[str]:
     """Return notes on the assumptions that the configuration cannot confirm."""
     notes = []
-    fenced = sorted({entry.owner for entry in freed if entry.owner and entry.owner in cluster.fence})
+    fenced = sorted({entry.owner for entry in freed.values() if entry.owner and entry.owner in cluster.fence})
     if fenced and cluster.recovery.fencing == "required":
         notes.append(f"groups leave {', '.join(fenced)} only after a fence device has confirmed the fencing")
-    bounds = [entry.replica.max_loss_s for entry in freed if entry.replica is not None and entry.replica.in_step]
+    bounds = [
+        entry.replica.max_loss_of(node)
+        for name, entry in freed.items()
+        if entry.replica is not None and name in cluster.groups
+        for node in automatic_nodes(cluster.groups[name], entry)
+        if node in entry.replica.in_step and node not in kinds
+    ]
     if bounds:
         notes.append(f"a replicated group that fails over loses up to {max(bounds):g} s of writes")
     if any(name.rpartition(":")[2] in cluster.links for name in kinds):
@@ -137,10 +144,9 @@ def _describe_cut_standbys(cut_standbys: Mapping[str, list[str]], ledger: Ledger
     for name, standbys in cut_standbys.items():
         record = ledger.groups[name].replica
         note = f"replication of {name} to {', '.join(standbys)} stops"
-        if record is not None and any(node in record.in_step for node in standbys):
-            note += (
-                f"; a failover there loses writes, and is refused once that could be more than {record.max_loss_s:g} s"
-            )
+        bounds = [record.max_loss_of(node) for node in standbys if record is not None and node in record.in_step]
+        if bounds:
+            note += f"; a failover there loses writes, and is refused once that could be more than {max(bounds):g} s"
         notes.append(note)
     return notes
 

@@ -103,7 +103,7 @@ def data_objection(
         return None if node in record.following else _describe_lagging(group.name, record)
     if awaits_final(entry, node):
         return None if node in record.following else f"it waits for the final round from {record.source}"
-    if node in _reached_by_start(entry, copies):
+    if node in _reached_by_start(group, entry, copies):
         return None
     if node in record.in_step and not is_source_able:
         return None
@@ -116,12 +116,22 @@ def data_objection(
     return _describe_stale(group.name, record, node, copies.get(node))
 
 
-def _reached_by_start(entry: GroupEntry, up: Container[str]) -> list[str]:
-    """Return the outdated standbys that can get another final round when the group's start is requested."""
+def served_later(group: Group, record: ReplicaRecord) -> list[str]:
+    """Return the distant standbys that lack the final round, which has gone to the others first."""
+    spec = group.replica
+    if spec is None or not record.final:
+        return []
+    return [
+        node for node in record.following if node not in record.final and spec.route(record.source, node).is_distant
+    ]
+
+
+def _reached_by_start(group: Group, entry: GroupEntry, up: Container[str]) -> list[str]:
+    """Return the standbys that can get another final round when the group's start is requested."""
     record = entry.replica
     if record is None or record.paused or entry.wanted != OFFLINE or record.source not in up:
         return []
-    return [node for node in record.outdated if node in up]
+    return [node for node in (*record.outdated, *served_later(group, record)) if node in up]
 
 
 def failover_objection(entry: GroupEntry, node: str) -> Optional[str]:
@@ -159,8 +169,8 @@ def with_forecast_record(group: Group, entry: GroupEntry, nodes: Sequence[str]) 
     elif entry.state == OFFLINE and record.source and not record.is_final_over:
         reached = [node for node in record.following if node in nodes]
         record = replace(record, final={**record.final, **dict.fromkeys(reached, 0)}, is_final_over=True)
-    elif record.outdated:
-        record = replace(record, final={**record.final, **dict.fromkeys(_reached_by_start(entry, nodes), 0)})
+    elif record.outdated or served_later(group, record):
+        record = replace(record, final={**record.final, **dict.fromkeys(_reached_by_start(group, entry, nodes), 0)})
     return entry if record is entry.replica else replace(entry, replica=record)
 
 

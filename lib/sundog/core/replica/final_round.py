@@ -30,6 +30,8 @@ class FinalRound:
         self._attempts = 0
         self._pause_s = pause_s
         self._retry_at = now
+        self._urgent: tuple[str, ...] = ()  # the nodes of the last urgent attempt
+        self._urgent_at = now  # when that is repeated
         self._ended_at: dict[str, float] = {}  # the last attempt for each standby
 
     def record_outcome(self, now: float, outcome: Optional[FinalOutcome]) -> None:
@@ -39,6 +41,7 @@ class FinalRound:
             self.token = ""
             self._ended_at.update(dict.fromkeys(self.nodes, now))
             self._retry_at = now + self._pause_s
+            self._urgent_at = min(self._urgent_at, self._retry_at)
             self._pause_s = min(2 * self._pause_s, _LONGEST_PAUSE_S)
             self.end(outcome.fault)
         elif now >= self._give_up_at:
@@ -53,6 +56,18 @@ class FinalRound:
             self.is_over = True
             self.fault = fault
 
+    def send_in_turns(self, now: float, urgent: Sequence[str], others: Sequence[str]) -> None:
+        """Like `send_to`, but serve the `others` only in the pauses between the attempts for the `urgent` nodes.
+
+        An attempt has no result until its slowest standby has one. The transfers of one that is replaced go on.
+        """
+        if now >= self._urgent_at or not set(urgent) <= set(self._urgent):
+            self._begin(urgent)
+            self._urgent = self.nodes
+            self._urgent_at = float("inf")
+        elif others:
+            self.send_to(now, others)
+
     def send_to(self, now: float, nodes: Sequence[str]) -> None:
         """Begin an attempt for these nodes, unless one is in progress or has just failed for the same nodes."""
         if self.token:
@@ -60,6 +75,9 @@ class FinalRound:
         if not nodes:
             self.end()
         elif now >= self._retry_at or not set(nodes) <= set(self.nodes):
-            self._attempts += 1
-            self.token = f"{self.name}.{self._attempts}"
-            self.nodes = tuple(nodes)
+            self._begin(nodes)
+
+    def _begin(self, nodes: Sequence[str]) -> None:
+        self._attempts += 1
+        self.token = f"{self.name}.{self._attempts}"
+        self.nodes = tuple(nodes)

@@ -22,7 +22,7 @@ from sundog.core.messages.replicas import (
     ReplicaStatus,
     StandbyLag,
 )
-from sundog.core.replica import data_placement
+from sundog.core.replica import catch_up, data_placement
 from sundog.core.replica.final_round import FinalRound
 
 #: A catch-up or a final round gets as long as the lag that is normal for the group, and at least this many timeouts.
@@ -61,6 +61,7 @@ class LocalReplica:
         self._term = ""  # names the ledger's generation and the group's epoch
         self._was_online = False  # on this node, in this term
         self._catch_up_since: Optional[float] = None
+        self._catch_up_rounds_s: list[float] = []  # how long each round since then took to reach the target
         self._final: Optional[FinalRound] = None
 
     def record_status(self, now: float, status: Optional[ReplicaStatus]) -> None:
@@ -72,6 +73,8 @@ class LocalReplica:
             if taken_at is not None and taken_at != before.get(node, _NO_ROUND).taken_at:
                 took_s = now - taken_at
                 self._peaks[node] = max(self._route(node).every_s, took_s) + took_s
+                if node == self._entry.target and self._catch_up_since is not None and taken_at >= self._catch_up_since:
+                    self._catch_up_rounds_s.append(took_s)
 
     def follow(
         self, now: float, ledger: Ledger, nodes: Sequence[str], state: str, has_stopped: bool, timeout_s: float
@@ -99,6 +102,7 @@ class LocalReplica:
             self._catch_up_since = None
         elif self._catch_up_since is None:
             self._catch_up_since = now
+            self._catch_up_rounds_s = []
         if record.source == self._node and not self._is_active and (entry.state == OFFLINE or has_stopped):
             self._continue_final(now, ledger, timeout_s)
         else:
@@ -136,6 +140,7 @@ class LocalReplica:
             is_catching_up=is_catching_up,
             target=(self._entry.target or "") if is_catching_up else "",
             final_token=final.token if final is not None else "",
+            final_name=final.name if final is not None and final.token and self.spec.routes else "",
             final_nodes=final.nodes if final is not None and final.token else (),
         )
 
@@ -158,7 +163,11 @@ class LocalReplica:
         since = self._catch_up_since
         if since is None:
             return False
-        taken_at = self._acknowledged(self._entry.target or "").taken_at
+        target = self._entry.target or ""
+        has_time = now - since < self._patience_s(timeout_s, _LONGEST_CATCH_UP_S)
+        if has_time and self._route(target).is_distant and catch_up.is_converging(self._catch_up_rounds_s, timeout_s):
+            return True
+        taken_at = self._acknowledged(target).taken_at
         return taken_at is None or taken_at < min(since, now - timeout_s)
 
     def catch_up_failure(self, now: float, timeout_s: float) -> str:
@@ -196,13 +205,20 @@ class LocalReplica:
                 self._end_without_takeover(final, status.copy, is_fresh)
             return
         lacking = [node for node in self._list_due(final) if node in ledger.members and ledger.members[node].joined]
+        urgent = [node for node in lacking if not self._route(node).is_distant]
         if not final.is_over:
             # The start waits for the first attempt, so that leaves out the standbys that could only delay it.
             awaited = [node for node in lacking if node == self._entry.target]
+            urgent = awaited or [
+                node for node in urgent if node in record.following and not self._acknowledged(node).fault
+            ]
             lacking = awaited or [node for node in lacking if node in record.following] or lacking
         elif self._entry.state != OFFLINE or not record.is_final_over or self._entry.target in record.final:
             return  # the leader is about to start the group
-        final.send_to(now, lacking)
+        if self.spec.routes and urgent:
+            final.send_in_turns(now, urgent, [node for node in lacking if node not in urgent])
+        else:
+            final.send_to(now, lacking)
 
     def _list_due(self, final: FinalRound) -> Sequence[str]:
         """Return the standbys to send a final round to.

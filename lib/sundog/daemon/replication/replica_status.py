@@ -8,6 +8,7 @@ from sundog.config.model import Group, ReplicaRoute, ReplicaSpec
 from sundog.control.replies.replicas import KeptDatasetInfo, ReplicaCopyStatus, ReplicaFaultInfo, ReplicaInfo
 from sundog.core.ledger.ledger import OFFLINE, GroupEntry
 from sundog.core.ledger.replicas import ReplicaRecord
+from sundog.core.placement.manual_standbys import is_manual_standby
 from sundog.daemon.replication.copy_histories import compare_copies
 from sundog.daemon.replication.peer_reports import NodeReplicas
 from sundog.daemon.replication.service_bridge import SILENT_AFTER_S
@@ -79,12 +80,16 @@ def build_replica_status(
         reports = {node: knowledge_of(group, node, report_of).copy for node in group.nodes if node not in down}
         for node, history in compare_copies(reports).items():
             copies[node]["history"] = history
+    standbys = {node: copy for node, copy in copies.items() if node != record.source}
+    for node, copy in standbys.items():
+        copy["manual"] = is_manual_standby(group, entry, node)
+    automatic_bounds_s = [copy["max_loss_s"] for copy in standbys.values() if not copy["manual"]]
     return {
         "group": group.name,
         "resource": spec.resource,
         "dataset": spec.dataset,
         "every_s": spec.every_s,
-        "max_loss_s": spec.max_loss_s,
+        "max_loss_s": max(automatic_bounds_s, default=spec.max_loss_s),
         "source": record.source or None,
         "active": entry.state != OFFLINE,
         "paused": record.paused,

@@ -53,7 +53,7 @@ def build_duty(cluster: Cluster, node: str, order: replicas.ReplicaOrder) -> Opt
         max_loss_s=spec.max_loss_s,
         limit=spec.limit,
         active=order.is_active,
-        final=FinalRequest(order.final_token, order.final_nodes) if order.final_token else None,
+        final=FinalRequest(order.final_token, order.final_nodes, order.final_name) if order.final_token else None,
         paused=order.is_paused and not order.is_catching_up,
         paces=_list_paces(spec, node, order),
     )

@@ -17,19 +17,21 @@ SNAPSHOT_COST_S = 0.001
 
 def review_size(run: Run, spec: ReplicaSpec, timing: Timing) -> list[ReviewFinding]:
     """Return the warning for `sundog check`. A machine without a copy, such as a workstation, finds nothing."""
-    counts = _count_tree(run, spec.dataset) if spec.max_loss_s else None
+    routes = [route for route in (spec.default_route, *spec.routes.values()) if route.max_loss_s]
+    counts = _count_tree(run, spec.dataset) if routes else None
     if counts is None:
         return []
     datasets, snapshots = counts
     round_s = datasets * DATASET_COST_S + snapshots * SNAPSHOT_COST_S
-    needed_s = timing.smallest_max_loss_s(spec.every_s, round_s)
-    if needed_s <= spec.max_loss_s:
+    route = min(routes, key=lambda each: each.max_loss_s - timing.smallest_max_loss_s(each.every_s, round_s))
+    needed_s = timing.smallest_max_loss_s(route.every_s, round_s)
+    if needed_s <= route.max_loss_s:
         return []
     return [
         ReviewFinding(
             "",
             f"{spec.dataset} has {datasets} datasets and {snapshots} snapshots, so a round may take {round_s:.1f} s, "
-            f"which is too long for max_loss {spec.max_loss_s:g}s; a standby that lags does not take over",
+            f"which is too long for max_loss {route.max_loss_s:g}s; a standby that lags does not take over",
             f"set max_loss to {math.ceil(needed_s)}s or more, destroy old snapshots, or divide the datasets among "
             "several groups",
             WARNING,

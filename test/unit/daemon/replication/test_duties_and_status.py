@@ -60,6 +60,7 @@ def test_status_joins_the_reports_of_source_and_standby_and_states_their_age():
     status = status_of(RECORD, n1=(message(0.5, standbys=(standby,)), 3.0), n2=(message(copy=own), 0.0))
     assert (status["source"], status["in_step"], status["age_s"]) == ("n1", [], 3.5)
     assert status["copies"]["n2"] == {
+        "manual": False,
         "every_s": 1.0,
         "max_loss_s": 5.0,
         "role": "standby",
