@@ -68,9 +68,9 @@ class VirtualCluster:
 
     def partition(self, *sides, link=None):
         """Cut the paths between these lists of nodes, quorum devices and ping targets: on one link, or on all."""
-        subnet = self.config.links[link].network if link else None
+        subnets = self.config.subnets[link] if link else [None]
         for side, other in itertools.permutations(sides, 2):
-            for sender, receiver in itertools.product(side, other):
+            for sender, receiver, subnet in itertools.product(side, other, subnets):
                 self.network.cut(sender, receiver, subnet)
 
     def isolate(self, name, link=None):

@@ -85,6 +85,8 @@ class QuorumDeviceSurvey:
                 )
 
     def _inspect_disk(self, holder: DiskHolder) -> None:
+        if not holder.is_attached_to(self.node):
+            raise SundogError("it is at another site")
         device = holder.on(self.node)
         name = self.cluster.name
         nodes = tuple(sorted(self.cluster.nodes))

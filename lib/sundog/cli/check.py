@@ -11,6 +11,7 @@ from sundog.config.fault_tolerance import describe_fault_tolerance, voters
 from sundog.config.load import ValidationResult
 from sundog.config.model import Cluster, ZooKeeperHolder
 from sundog.config.sections.fencing import describe_protection
+from sundog.config.site_loss import forecast_site_losses
 from sundog.config.validation_errors import ERROR, RISK, WARNING, ConfigError, Problem
 from sundog.control.client import PACEMAKER_FILE, NoDaemon
 from sundog.errors import SundogError
@@ -71,10 +72,12 @@ def command(session: Session, file: Optional[str], here: bool, explain: bool, of
     voting = reading.cluster if reading.cluster and not reading.cluster.single else None
     fencing = describe_protection(voting) if voting else []
     votes = describe_fault_tolerance(voting) if voting else None
+    sites = forecast_site_losses(voting) if voting else None
     lines = [
         *map(str, reading.problems),
         *fencing,
         *(votes.lines() if votes else ()),
+        *(sites.lines() if sites else ()),
         *(votes.assumptions() if votes and explain else ()),
         *(() if here else (f"not on this host: {text}" for text in limits)),
         *host.lines,
@@ -95,6 +98,7 @@ def command(session: Session, file: Optional[str], here: bool, explain: bool, of
             "host_warnings": host.warnings,
             "assumptions": host.assumptions,
             "votes": votes.plain() if votes else None,
+            **({"sites": sites.plain()} if sites else {}),
             "refusals": refusals,
             "unchecked": unchecked,
             "unsupported": limits,

@@ -9,7 +9,8 @@ import click
 from sundog import platforms
 from sundog.cli.parts import replicated_pair, virtual_machine_advice
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
-from sundog.config.fields import BadValue, Name, RawPartition
+from sundog.cli.parts.site_options import parse_site, site_option
+from sundog.config.fields import BadValue, Name, Network, RawPartition
 from sundog.config.validation_errors import RISK
 from sundog.errors import SundogError
 from sundog.joining import host_discovery
@@ -85,7 +86,7 @@ def parse_cluster_name(value: str) -> str:
     "--link",
     "links",
     multiple=True,
-    metavar="NETWORK",
+    metavar="NETWORK[,ROUTED]",
     help="A heartbeat network, such as 10.0.0.0/24. May be repeated. Default: all networks of this host.",
 )
 @click.option(
@@ -104,6 +105,13 @@ def parse_cluster_name(value: str) -> str:
     metavar="ADDRESS",
     help="With --replicate: an address of the second host. Repeat it for each heartbeat network.",
 )
+@site_option
+@click.option(
+    "--standby-site",
+    callback=parse_site,
+    metavar="SITE",
+    help="With --site and --replicate: the site of the second host.",
+)
 @json_option
 @pass_session
 def command(
@@ -121,6 +129,8 @@ def command(
     replicate: Optional[str],
     standby: Optional[str],
     standby_addresses: tuple[str, ...],
+    site: str,
+    standby_site: str,
 ) -> None:
     """Create a new cluster, or set up a single host or a witness.
 
@@ -141,6 +151,7 @@ def command(
       sundog init --name shop --link 10.0.0.0/24 --link 192.168.7.0/24 --json
       sundog init --name shop --link 10.0.0.0/24 --replicate tank/shop \\
         --standby n2 --standby-address 10.0.0.2 --witness 10.0.0.9
+      sundog init --name shop --site east --link 10.0.0.0/24,172.16.1.0/24
       sundog init --single
       sundog init --pacemaker --console
       sundog init --as-witness --name shop --key /root/w1-key
@@ -162,6 +173,8 @@ def command(
     require_cluster_mode()
     if witness is not None and vote_disk not in (None, "-"):
         raise click.UsageError("a new cluster takes one tie-breaker: --vote-disk or --witness")
+    if standby_site and not site:
+        raise click.UsageError("--standby-site needs --site")
     require_global_zone()
     PLACES.check_not_in_cluster(session.control)
     is_interactive = not session.json and is_terminal()
@@ -181,16 +194,27 @@ def command(
         run
     )  # must run first: on illumos no command starts while a thread waits for a disk
     candidates = host_discovery.find_quorum_disk_candidates()
-    is_pair = replicate is not None or standby is not None or bool(standby_addresses)
+    is_pair = replicate is not None or standby is not None or bool(standby_addresses or standby_site)
     disk = (vote_disk or "-").strip("-")
     if is_interactive and not is_pair and vote_disk is None:
         disk = ask_for_disk(candidates) if candidates and witness is None else ""
         is_pair = not disk and click.confirm(replicated_pair.OFFER)
-    settings = replicated_pair.PairSettings(node, selected, is_interactive)
+    settings = replicated_pair.PairSettings(node, selected, is_interactive, standby_site not in ("", site))
     pair = settings.choose_pair(replicate, standby, standby_addresses) if is_pair else None
     witness_address = settings.choose_witness(witness, pair) if witness is not None or (pair and not disk) else ""
     draft = InitialConfig(
-        cluster, node, selected, PLACES.key, disk, tuple(candidates), controller, witness_address, pair, machine
+        cluster,
+        node,
+        selected,
+        PLACES.key,
+        disk,
+        tuple(candidates),
+        controller,
+        witness_address,
+        pair,
+        machine,
+        site,
+        standby_site or site,
     )
     reading, new_key = init_cluster(draft, PLACES)
     session.record_change()
@@ -213,6 +237,7 @@ def command(
             "file": PLACES.file,
             "key": PLACES.key,
             "new_key": new_key,
+            **({"site": site} if site else {}),
             "vote_disk": disk or None,
             "vote_candidates": candidates,
             "controller": draft.controller or None,
@@ -237,16 +262,24 @@ def describe_next_steps(draft: InitialConfig) -> str:
 def choose_networks(
     available: Sequence[host_discovery.HostAddress], links: Sequence[str], is_interactive: bool
 ) -> tuple[host_discovery.HostAddress, ...]:
-    """Return the addresses whose networks will carry heartbeats."""
-    unknown = [link for link in links if link not in [candidate.network for candidate in available]]
+    """Return the addresses whose networks will carry heartbeats. A link may list routed subnets, with commas."""
+    subnets = {link: [part.strip() for part in link.split(",")] for link in links}
+    unknown = [link for link in links if not any(candidate.network in subnets[link] for candidate in available)]
     if unknown:
         raise click.BadParameter(
             f"this host has no address in {unknown[0]}; it is in "
             f"{', '.join(candidate.network for candidate in available)}",
             param_hint="'--link'",
         )
-    if links or not is_interactive or len(available) == 1:
-        return tuple(candidate for candidate in available if not links or candidate.network in links)
+    if links:
+        return tuple(
+            _with_routed_subnets(candidate, listed)
+            for candidate in available
+            for listed in subnets.values()
+            if candidate.network in listed
+        )
+    if not is_interactive or len(available) == 1:
+        return tuple(available)
     click.echo("Choose the networks for heartbeats:")
     selected = tuple(
         candidate
@@ -256,6 +289,13 @@ def choose_networks(
     if not selected:
         raise SundogError("a cluster needs a network for its heartbeats", "run the command again, and choose one")
     return selected
+
+
+def _with_routed_subnets(own: host_discovery.HostAddress, subnets: Sequence[str]) -> host_discovery.HostAddress:
+    try:
+        return own._replace(routed=tuple(str(Network.parse(subnet)) for subnet in subnets if subnet != own.network))
+    except BadValue as error:
+        raise click.BadParameter(str(error), param_hint="'--link'") from error
 
 
 def ask_for_disk(candidates: list[str]) -> str:

@@ -6,7 +6,9 @@ import click
 
 from sundog.cli.local.config_file import new_warnings
 from sundog.cli.parts.command_context import EXITS, Session, TimedOut, json_option, pass_session
+from sundog.cli.parts.site_options import home_site_option, site_option
 from sundog.config.model import Cluster
+from sundog.config.sections.heartbeat_links import is_in_subnets
 from sundog.errors import SundogError
 from sundog.joining import host_discovery, invitation_code
 from sundog.joining.admission import JoiningHost
@@ -37,9 +39,11 @@ _NOTIFY_TIMEOUT_S = 2.0
     type=click.IntRange(1, 32),
     help="The number of hosts that join together with this code.",
 )
+@site_option
+@home_site_option
 @json_option
 @pass_session
-def command(session: Session, port: int, hosts: int) -> None:
+def command(session: Session, port: int, hosts: int, site: str, home_site: str) -> None:
     """Show a code with which another host can join the cluster.
 
     The command waits until you run 'sundog join' on the new host and enter the code there. The code is valid for ten
@@ -54,7 +58,7 @@ def command(session: Session, port: int, hosts: int) -> None:
       sundog invite --hosts 2
     """
     require_cluster_mode()
-    home = InvitingCluster(session.control, PLACES, Host())
+    home = InvitingCluster(session.control, PLACES, Host(), site, home_site)
     cluster = home.cluster()
     guests = accept_joiners(session, home, cluster, port, hosts)
     new = home.cluster()
@@ -109,7 +113,8 @@ def accept_joiners(
         port += 1  # the console has the same default port
         listening = listener.open(cluster.nodes[own_name].addresses, port)
     try:
-        addresses = [address for address, _ in listening]
+        routed = [subnet for subnets in cluster.subnets.values() if subnets[1:] for subnet in subnets]
+        addresses = sorted((address for address, _ in listening), key=lambda own: not is_in_subnets(own, routed))
         join_command = f"sundog join {addresses[0]}" + (f" --port {port}" if port != PORT else "")
         session.record_change(False)
         session.print_result(

@@ -1,5 +1,6 @@
 """`sundog join`: adds this host to the cluster of another host."""
 
+from dataclasses import replace
 from typing import Optional, TextIO
 
 import click
@@ -7,6 +8,7 @@ import click
 from sundog.cli.init import is_terminal, start_command
 from sundog.cli.parts import virtual_machine_advice
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
+from sundog.cli.parts.site_options import site_option, votes_option
 from sundog.joining import host_discovery
 from sundog.joining.admission import JoiningHost
 from sundog.joining.invitation_code import BadCode, parse_code
@@ -39,9 +41,13 @@ PLACES = NodePaths()
     help="Read the code from FILE, or from standard input if FILE is '-'. Default: prompt for it.",
 )
 @click.option("--yes", is_flag=True, help="Do not ask for confirmation before joining.")
+@site_option
+@votes_option
 @json_option
 @pass_session
-def command(session: Session, host: str, port: int, code_file: Optional[TextIO], yes: bool) -> None:
+def command(
+    session: Session, host: str, port: int, code_file: Optional[TextIO], yes: bool, site: str, votes: Optional[int]
+) -> None:
     """Add this host to the cluster that HOST belongs to.
 
     First run 'sundog invite' or 'sundog node replace' on HOST, which shows a code. Both hosts prove to each other that
@@ -51,6 +57,7 @@ def command(session: Session, host: str, port: int, code_file: Optional[TextIO],
     \b
     Examples:
       sundog join 10.0.0.1
+      sundog join 10.0.0.1 --site west
       sundog join n1 --code-file - --yes --json
     """
     require_cluster_mode()
@@ -65,6 +72,8 @@ def command(session: Session, host: str, port: int, code_file: Optional[TextIO],
         Host().hostid(),
         0.0,
         host_discovery.find_bmc_address(run),
+        site,
+        votes,
     )
     machine = host_discovery.detect_virtual_machine(run)
     code = parse_code(code_file.read(4096)) if code_file is not None else prompt_for_code()
@@ -77,6 +86,9 @@ def command(session: Session, host: str, port: int, code_file: Optional[TextIO],
 
     connection = connect_to_inviter(host.strip(), port, code)
     try:
+        subnet = host_discovery.find_subnet(run, connection.sock.getsockname()[0])
+        if subnet:
+            guest = replace(guest, subnet=subnet, inviter_address=connection.sock.getpeername()[0])
         cluster = join_cluster(connection, guest, PLACES, confirm_join, lambda text: click.echo(text, err=session.json))
     finally:
         connection.close()
@@ -84,12 +96,14 @@ def command(session: Session, host: str, port: int, code_file: Optional[TextIO],
     from sundog.support.host.prerequisites import find_missing_prerequisites
 
     missing = find_missing_prerequisites(cluster)
-    addresses = list(cluster.nodes[guest.name].addresses)
+    node = cluster.nodes[guest.name]
+    addresses = list(node.addresses)
     advice = [] if guest.name in cluster.fence else virtual_machine_advice.format_advice(guest.name, machine)
     session.print_result(
         "\n".join(
             (
                 f"this host is now node {guest.name} of cluster {cluster.name}, at {', '.join(addresses)}",
+                *([f"site: {node.site}; votes: {node.votes}"] if node.site else ()),
                 *(f"missing prerequisite: {text}" for text in missing),
                 *advice,
                 f"next: {start_command()}",
@@ -100,6 +114,7 @@ def command(session: Session, host: str, port: int, code_file: Optional[TextIO],
             "cluster": cluster.name,
             "node": guest.name,
             "addresses": addresses,
+            **({"site": node.site, "votes": node.votes} if node.site else {}),
             "host": missing,
             **virtual_machine_advice.json_fields(machine),
         },

@@ -148,7 +148,7 @@ def find_devices_with_old_key(cluster: Cluster, here: str, new: ClusterKey) -> l
     disks = [
         disk
         for disk in (*cluster.holders.values(), *cluster.links.values())
-        if isinstance(disk, (DiskHolder, DiskLink))
+        if isinstance(disk, (DiskHolder, DiskLink)) and cluster.is_attached(here, disk.name)
     ]
     for device in dict.fromkeys(disk.devices.get(here, disk.device) for disk in disks):
         if not init_disk.read_store_id(device, cluster.name, new):

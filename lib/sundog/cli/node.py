@@ -9,6 +9,7 @@ from sundog.cli.parts import completion, maintenance
 from sundog.cli.parts import dry_run as dry_run_module
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.cli.parts.comment_option import comment_option
+from sundog.cli.parts.site_options import home_site_option, site_option, votes_option
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import START_COMMAND, STOP_COMMAND
 from sundog.terminal import formatting
@@ -59,23 +60,40 @@ def list_nodes(session: Session) -> None:
     required=True,
     help="An address of the host on a cluster network. Repeat it for each network.",
 )
+@site_option
+@home_site_option
+@votes_option
+@click.option(
+    "--link", default="", metavar="LINK", help="The link that gets the new subnet of an --address ADDRESS/PREFIX."
+)
 @comment_option
 @json_option
 @pass_session
-def add(session: Session, name: str, addresses: tuple[str, ...], comment: str) -> None:
+def add(
+    session: Session,
+    name: str,
+    addresses: tuple[str, ...],
+    site: str,
+    home_site: str,
+    votes: Optional[int],
+    link: str,
+    comment: str,
+) -> None:
     """Add the host NAME to the cluster, while groups keep running.
 
     The command adds the node to the active configuration, preserving comments, and applies it. You must then copy the
     cluster key and configuration to the host. 'sundog invite' does all of this in one step.
 
     \b
-    Example:
+    Examples:
       sundog node add n3 --address 10.0.0.3 --address 192.168.7.3
+      sundog node add n4 --address 172.16.1.4/24 --site west --link lan1
     """
     from sundog.cli.apply import apply_configuration
     from sundog.cli.local.config_file import load_active, new_warnings, parse_with_nodes
     from sundog.config.install import DIRECTORY
-    from sundog.config.membership_edits import CannotEdit, with_node
+    from sundog.config.membership_edits import CannotEdit
+    from sundog.config.new_node import NewNode, resolve_prefixes, with_new_node
     from sundog.resource.parts.platform_limits import require_cluster_mode
 
     require_cluster_mode()
@@ -83,8 +101,8 @@ def add(session: Session, name: str, addresses: tuple[str, ...], comment: str) -
     old = load_active(session)
     if name in old.nodes:
         raise CannotEdit(f"{name} is already a node of the cluster", "sundog node list")
-    quoted = ", ".join(f'"{address}"' if ":" in address else address for address in addresses)
-    new = parse_with_nodes(with_node(old.source, name, f"{{addresses: [{quoted}]}}"), {*old.nodes, name})
+    node = resolve_prefixes(old, NewNode(name, addresses, site, votes, home_site, link=link))
+    new = parse_with_nodes(with_new_node(old, node), {*old.nodes, name})
     text, version = apply_configuration(session, new, comment, base)
     session.record_change()
     warnings = new_warnings(old, new)

@@ -8,6 +8,7 @@ from sundog import runtime
 from sundog.cli.parts import forced_quorum
 from sundog.cli.parts.command_context import EXITS, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.comment_option import comment_option
+from sundog.cli.parts.site_options import parse_site
 from sundog.terminal import formatting
 
 _POLL_S = 0.2
@@ -101,10 +102,11 @@ def format_quorum(answer: dict[str, Any]) -> str:
     metavar="ADDRESS[:PORT]",
     help="The host that runs 'sundogd --witness'. Put an IPv6 address in brackets.",
 )
+@click.option("--site", callback=parse_site, metavar="SITE", help="The site of the quorum device.")
 @comment_option
 @json_option
 @pass_session
-def add(session: Session, name: str, disks: tuple[str, ...], witness: Optional[str], comment: str) -> None:
+def add(session: Session, name: str, disks: tuple[str, ...], witness: Optional[str], site: str, comment: str) -> None:
     """Add a quorum disk or a witness as the quorum device NAME.
 
     The command adds the device to quorum.holders in the active configuration, preserving comments, applies it, and
@@ -122,6 +124,8 @@ def add(session: Session, name: str, disks: tuple[str, ...], witness: Optional[s
     if bool(disks) == (witness is not None):
         raise click.UsageError("name the quorum device: --disk DEVICE or --witness ADDRESS")
     spec = disk_spec(disks) if witness is None else witness_spec(witness)
+    if site:
+        spec = f"{spec[:-1]}, site: '{site}'}}"
     change_quorum_devices(session, lambda text: with_quorum_device(text, name, spec), (name,), (), comment)
 
 

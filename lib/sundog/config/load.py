@@ -265,7 +265,7 @@ def build_cluster(top: ParsedSection, types: Mapping[str, type], text: str, file
         name=model_value(top.value("cluster")),
         key_file=model_value(top.value("key_file", DEFAULT_KEY_FILE)),
         nodes=quorum_devices.build_nodes(top),
-        links=heartbeat_links.build(top.record("links")),
+        links=heartbeat_links.build(top.record("links"), top),
         groups=placement.resolve_rules(
             {
                 name: replicas.with_routes(build_group(name, spec, types, steps, timing), top, timing)

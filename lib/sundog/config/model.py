@@ -112,6 +112,10 @@ class DiskHolder:
         """Return the partition's path on `node`."""
         return self.devices.get(node, self.device)
 
+    def is_attached_to(self, node: str) -> bool:
+        """Return False for a node at a site that does not see this disk."""
+        return not self.devices or node in self.devices
+
 
 @dataclass(frozen=True)
 class PingArbiter:
@@ -491,7 +495,7 @@ class Cluster:
     clusterpro: ClusterproNames = ClusterproNames()
     unfenced_vms: Optional[str] = None  # "warn", "notice" or "accept", as configured; None acts as "notice"
     site_failover: str = "manual"  # or "automatic"
-    device_sites: Mapping[str, str] = field(default_factory=dict)  # quorum device or disk link -> its configured site
+    device_sites: Mapping[str, str] = field(default_factory=dict)  # quorum device or disk link -> its site, if known
     routed_networks: Mapping[str, tuple[str, ...]] = field(default_factory=dict)  # the further subnets of `networks`
 
     @cached_property
@@ -501,6 +505,11 @@ class Cluster:
             **{name: link.networks for name, link in self.links.items() if isinstance(link, LanLink)},
             **{name: (first, *self.routed_networks.get(name, ())) for name, first in self.networks.items()},
         }
+
+    def is_attached(self, node: str, device: str) -> bool:
+        """Return False if `device` names a quorum disk or disk link that the node's site does not see."""
+        disk = self.holders.get(device) or self.heartbeat_disks.get(device) or self.retired.get(device)
+        return not isinstance(disk, DiskHolder) or disk.is_attached_to(node)
 
     @cached_property
     def sites(self) -> Mapping[str, tuple[str, ...]]:

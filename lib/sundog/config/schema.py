@@ -60,7 +60,7 @@ NODE = Section(
     {
         "addresses": Key(ListOf(Scalar(Address), least=1), required=True),
         "votes": Key(Integer(0, 1)),
-        "site": Key(Scalar(Name)),
+        "site": Key(Scalar(sites.SiteName)),
         "capacity": Key(
             placement.AMOUNTS, False, "the total that groups may use on the node: memory, cpu, custom units", "no limit"
         ),

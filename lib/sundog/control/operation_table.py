@@ -747,6 +747,12 @@ OPERATIONS: dict[str, Operation] = {
         "Fences a node, or confirms that it is powered off. The request applies to the boot of that node that this "
         "node's ledger records",
     ),
+    "fence-for-leader": Operation(
+        COMMAND,
+        ROOT,
+        {"node": TEXT, "boot_id": TEXT, "reason": TEXT, "leader": TEXT, "is_member": RequestField("flag", False)},
+        "Between nodes: fences a node of this site for a leader at another site",
+    ),
     "fence-test": Operation(
         COMMAND,
         CONFIGURE,

@@ -2,6 +2,7 @@
 
 from typing import Optional
 
+from sundog.config.sections.fencing import must_reach
 from sundog.core.ledger import formats
 from sundog.core.member import reset_announcements
 from sundog.core.member.power_readings import PowerWatch, Verification
@@ -45,7 +46,7 @@ class ProofHandlers:
         """Return whether a device of this node is verified, or None if other nodes verify it, or if it is no member."""
         state = self._state
         levels = state.cluster.fence.get(node, ())
-        if not any(level.controller for level in levels):
+        if not any(level.controller and must_reach(state.cluster, state.name, node, level) for level in levels):
             if any(level.early_failover is False for level in levels):
                 return Verification(None, "its fence device has 'early_failover: false'")
             if not any(level.early_failover for level in levels):

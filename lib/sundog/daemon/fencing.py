@@ -5,10 +5,10 @@ limits the logins, and identifies guests.
 """
 
 import asyncio
-from typing import Any, Callable, Coroutine, Mapping, Optional
+from typing import Any, Awaitable, Callable, Coroutine, Mapping, Optional
 
 from sundog.config.model import Cluster, FenceLevel
-from sundog.config.sections.fencing import cuts_power, level_label
+from sundog.config.sections.fencing import cuts_power, level_label, must_reach
 from sundog.control.replies.common import FenceDeviceStatus
 from sundog.core.member.power_readings import Verification
 from sundog.core.messages.effects import Fence, ReadPower
@@ -58,7 +58,8 @@ class Fencer:
 
     The constructor's callbacks say whether a fence in progress is still needed, return when a node was last heard on
     each link, submit events to the core, write to the journal, start tasks, and say which device of a node is verified.
-    The last three say whether an operator has ordered a fence, and return the nodes' health reports and UUIDs.
+    The next three say whether an operator has ordered a fence, and return the nodes' health reports and UUIDs.
+    `delegate` has a node at another site fenced by its neighbours.
     """
 
     def __init__(
@@ -76,6 +77,7 @@ class Fencer:
         is_ordered: Callable[[str, str], bool] = lambda node, boot_id: False,
         reports: Callable[[], Mapping[str, NodeReport]] = dict,
         node_uuids: Callable[[], Mapping[str, str]] = dict,
+        delegate: Optional[Callable[[Fence], Awaitable[Optional[FenceDone]]]] = None,
     ) -> None:
         self.loop = loop
         self.name = name
@@ -88,6 +90,7 @@ class Fencer:
         self.open_device = open_device or (lambda level, node: create_device(level, node, name))
         self.verification_of = verification_of
         self.is_ordered = is_ordered
+        self._delegate = delegate
         self._access = DeviceAccess(loop, name, lambda level, node: self.open_device(level, node), reports)
         self.guests = GuestChecks(self._access, node_uuids)
         self._trust = DeviceTrust(self._access, cluster, lambda node: self.last_heard(node))
@@ -103,7 +106,26 @@ class Fencer:
 
     def fence(self, order: Fence) -> None:
         self._log_once(order, 0, "FENCING", f"fencing {order.node}: {order.reason}")
-        self.start_task(self._try_levels(order))
+        self.start_task(self._fence(order))
+
+    async def _fence(self, order: Fence) -> None:
+        """Submit exactly one `FenceDone`."""
+        cluster = self.cluster()
+        result = await self._delegate(order) if self._delegate else None
+        if result is None or (
+            not result.ok
+            and any(must_reach(cluster, self.name, order.node, level) for level in cluster.fence.get(order.node, ()))
+        ):
+            await self._try_levels(order, lambda: self.is_needed(order.node, order.boot_id), self.submit)
+        else:
+            self.submit(result)
+
+    async def fence_for_leader(self, order: Fence, is_needed: Callable[[], bool]) -> FenceDone:
+        """Fence a neighbour for a leader at another site, and return the result."""
+        self._log_once(order, 0, "FENCING", f"fencing {order.node}: {order.reason}")
+        result: "asyncio.Future[FenceDone]" = self.loop.create_future()
+        self.start_task(self._try_levels(order, is_needed, result.set_result))
+        return await asyncio.shield(result)
 
     def _log_once(self, order: Fence, level: int, code: str, text: str) -> None:
         """Log a message unless it repeats the last one. The core repeats its order for as long as the devices fail."""
@@ -112,27 +134,29 @@ class Fencer:
             self._last_logged[(order.node, level)] = (order.boot_id, text)
             self.log(code, "warning", text, node=order.node)
 
-    async def _try_levels(self, order: Fence) -> None:
-        """Try the levels in order until one has fenced the node. Submit exactly one `FenceDone`."""
+    async def _try_levels(
+        self, order: Fence, is_needed: Callable[[], bool], report: Callable[[FenceDone], None]
+    ) -> None:
+        """Try the levels in order until one has fenced the node. Report exactly one `FenceDone`."""
         errors: list[str] = []
         for number, level in enumerate(self.cluster().fence.get(order.node, ())):
             if level.delay_s:
                 await asyncio.sleep(level.delay_s)
-            if (number or level.delay_s) and not self.is_needed(order.node, order.boot_id):
+            if (number or level.delay_s) and not is_needed():
                 errors.append("fencing is no longer needed")
                 break
             try:
-                result = await self._switch_off(order, level)
+                result = await self._switch_off(order, level, is_needed)
             except FenceFailed as error:
                 errors.append(str(error))
                 self._log_once(order, number + 1, "FENCE-LEVEL", f"{order.node}, level {number + 1}: {error}")
                 continue
-            self.submit(FenceDone(order.node, order.boot_id, True, result.message, result.barred))
+            report(FenceDone(order.node, order.boot_id, True, result.message, result.barred))
             await self._power_on_again(level, order.node, result)
             return
-        self.submit(FenceDone(order.node, order.boot_id, False, "; ".join(errors) or "no fence device is configured"))
+        report(FenceDone(order.node, order.boot_id, False, "; ".join(errors) or "no fence device is configured"))
 
-    async def _switch_off(self, order: Fence, level: FenceLevel) -> PowerOffResult:
+    async def _switch_off(self, order: Fence, level: FenceLevel, is_needed: Callable[[], bool]) -> PowerOffResult:
         """Fence the node through one level. Raises FenceFailed."""
         node = order.node
         groups_wait = self.cluster().recovery.fencing == "required"
@@ -141,7 +165,7 @@ class Fencer:
         def is_still_wanted() -> bool:
             nonlocal has_answered
             has_answered = True  # `switch_off` asks after its first reading
-            return self.is_needed(node, order.boot_id)
+            return is_needed()
 
         if self.is_ordered(node, order.boot_id):
             self._access.limits.allow_retry(level)
@@ -222,6 +246,8 @@ class Fencer:
 
     def _device_state(self, node: str, level: FenceLevel) -> FenceDeviceStatus:
         result = self._tester.results.get((node, level), DeviceTestResult())
+        if not must_reach(self.cluster(), self.name, node, level):
+            result = DeviceTestResult("remote")
         state = "operator" if FENCES.trait(level.type, "BY_HAND") else result.state or "untested"
         status: FenceDeviceStatus = {
             "device": level_label(level),

@@ -35,6 +35,7 @@ from sundog.daemon.control_server import ControlServer
 from sundog.daemon.drills.controller import DrillController
 from sundog.daemon.effect_handlers import SplitBrainLost
 from sundog.daemon.failure_output import FailureOutputRecorder
+from sundog.daemon.fence_devices.delegation import fence_through_neighbours
 from sundog.daemon.fencing import Fencer
 from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.host_operations import HostOperations, LocalHostOperations
@@ -425,6 +426,7 @@ class DaemonRun:
             is_ordered=self.node.is_fence_ordered,
             reports=lambda: daemon.board.current_reports(),
             node_uuids=lambda: daemon.board.node_uuids(),
+            delegate=lambda order: fence_through_neighbours(daemon, order),
         )
         quorum_devices = QuorumDevices(
             self.racks,

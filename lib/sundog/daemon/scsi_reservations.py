@@ -177,7 +177,11 @@ class ScsiReservations:
         claimant = Registrant(
             name,
             scsi_fencing.reservation_key(name, self.name),
-            {node: scsi_fencing.reservation_key(name, node) for node in self.members()},
+            {
+                node: scsi_fencing.reservation_key(name, node)
+                for node in self.members()
+                if scsi_fencing.shares_fence_disks(self.cluster(), self.name, node)
+            },
             lambda: self.has_lease and not self._writers,
             frozenset(self._registered),
         )

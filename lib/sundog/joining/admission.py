@@ -6,8 +6,10 @@ The joining host describes itself, and the inviting host runs these pure checks.
 import ipaddress
 from typing import Any, Collection, Mapping, Optional, Sequence
 
-from sundog.config.fields import Address, BadValue, Name
+from sundog.config.fields import Address, BadValue, Name, Network
 from sundog.config.model import Cluster, LanLink, WitnessHolder
+from sundog.config.new_node import NewNode, sites_in_subnet
+from sundog.config.sections.heartbeat_links import is_in_subnets
 from sundog.errors import SundogError
 from sundog.records import dataclass
 
@@ -29,6 +31,10 @@ class JoiningHost:
     hostid: str
     clock: float  # seconds since 1970, at the time of sending
     controller: str = ""  # the address of its BMC
+    site: str = ""
+    votes: Optional[int] = None
+    subnet: str = ""  # of the address from which it has connected
+    inviter_address: str = ""  # to which it has connected
 
     def plain(self) -> dict[str, Any]:
         return {
@@ -37,6 +43,10 @@ class JoiningHost:
             "hostid": self.hostid,
             "clock": self.clock,
             "controller": self.controller,
+            "site": self.site,
+            "votes": self.votes,
+            "subnet": self.subnet,
+            "inviter_address": self.inviter_address,
         }
 
 
@@ -46,7 +56,17 @@ def parse_joining_host(plain: Any) -> JoiningHost:
         addresses = tuple(Address.parse(address).identity for address in plain["addresses"][:64])
         controller = Address.parse(plain["controller"]) if plain.get("controller") else ""
         hostid = f"{int(plain['hostid'], 16):08x}"
-        return JoiningHost(str(Name.parse(plain["name"])), addresses, hostid, float(plain["clock"]), str(controller))
+        return JoiningHost(
+            str(Name.parse(plain["name"])),
+            addresses,
+            hostid,
+            float(plain["clock"]),
+            str(controller),
+            str(Name.parse(plain["site"])) if plain.get("site") else "",
+            {None: None, 0: 0, 1: 1}[plain.get("votes")],
+            str(Network.parse(plain["subnet"])) if plain.get("subnet") else "",
+            str(Address.parse(plain["inviter_address"])) if plain.get("inviter_address") else "",
+        )
     except BadValue as error:
         raise NotAdmitted(error.what, error.remedy) from None
     except (TypeError, ValueError, KeyError, AttributeError, OverflowError):
@@ -95,6 +115,43 @@ def choose_addresses(joiner: JoiningHost, cluster: Cluster, known_nodes: KnownNo
     return () if is_rejoining else _choose_new_addresses(joiner, cluster)
 
 
+def plan_node(joiner: JoiningHost, cluster: Cluster, known_nodes: KnownNodes, home_site: str) -> Optional[NewNode]:
+    """Return the node to add, or None if cluster.yaml already lists the host. Raises NotAdmitted."""
+    addresses = choose_addresses(joiner, cluster, known_nodes)
+    if not addresses:
+        listed = cluster.nodes[joiner.name]
+        if joiner.site not in ("", listed.site) or joiner.votes not in (None, listed.votes):
+            raise NotAdmitted(
+                f"the configuration lists {joiner.name} with another site or other votes",
+                "leave out --site and --votes, or apply the change first",
+            )
+        return None
+    link = _link_to_extend(joiner, cluster)
+    return NewNode(joiner.name, addresses, joiner.site, joiner.votes, home_site, joiner.subnet if link else "", link)
+
+
+def _link_to_extend(joiner: JoiningHost, cluster: Cluster) -> str:
+    """Return the link to which a host with a site has connected from a new subnet, or ""."""
+    if not (joiner.site and joiner.subnet and joiner.inviter_address):
+        return ""
+    known = [ipaddress.ip_network(subnet) for subnets in cluster.subnets.values() for subnet in subnets]
+    if any(subnet.overlaps(ipaddress.ip_network(joiner.subnet)) for subnet in known):
+        return ""
+    lans = (link for link in cluster.links.values() if isinstance(link, LanLink))
+    return next((link.name for link in lans if is_in_subnets(joiner.inviter_address, link.networks)), "")
+
+
+def _usable_addresses(joiner: JoiningHost, cluster: Cluster) -> Sequence[str]:
+    """Leave out a routed host's addresses in another site's subnets: two private networks may be numbered alike."""
+    if not (joiner.subnet and joiner.inviter_address) or is_in_subnets(joiner.inviter_address, [joiner.subnet]):
+        return joiner.addresses
+    sites = {address: sites_in_subnet(cluster, address) for address in joiner.addresses}
+    own = {site for address in sites if is_in_subnets(address, [joiner.subnet]) for site in sites[address]}
+    if joiner.site:
+        own.add(joiner.site)
+    return [address for address, near in sites.items() if not own or not near or near & own]
+
+
 def missing_addresses(joiner: JoiningHost, cluster: Cluster) -> Sequence[str]:
     """Return the addresses that are configured for the node of this name, but missing on the joining host."""
     return sorted(_normalize_addresses(cluster.nodes[joiner.name].addresses) - set(joiner.addresses))
@@ -120,9 +177,14 @@ def _check_hostid(joiner: JoiningHost, known_nodes: KnownNodes) -> None:
 
 def _choose_new_addresses(joiner: JoiningHost, cluster: Cluster) -> tuple[str, ...]:
     chosen = []
-    links = [link.network for link in cluster.links.values() if isinstance(link, LanLink)]
-    for network in map(ipaddress.ip_network, (*links, *cluster.networks.values())):
-        match = next((address for address in joiner.addresses if ipaddress.ip_address(address) in network), None)
+    networks = dict(cluster.subnets)
+    extended = _link_to_extend(joiner, cluster)
+    if extended:
+        networks[extended] += (joiner.subnet,)
+    links = [subnet for name, subnets in networks.items() if name in cluster.links for subnet in subnets]
+    usable = _usable_addresses(joiner, cluster)
+    for subnets in networks.values():
+        match = next((address for address in usable if is_in_subnets(address, subnets)), None)
         if match is not None:
             chosen.append(match)
     if links and not any(
@@ -131,7 +193,7 @@ def _choose_new_addresses(joiner: JoiningHost, cluster: Cluster) -> tuple[str, .
         raise NotAdmitted(
             f"{joiner.name} ({', '.join(joiner.addresses) or 'no address'}) is not in any heartbeat network of the "
             f"cluster: {', '.join(links)}",
-            "give it an address there: ipadm create-addr",
+            "give it an address there: ipadm create-addr; a host at another site joins with --site",
         )
     for address in chosen:
         owner = _address_owner(address, cluster)

@@ -33,6 +33,11 @@ class HostAddress(NamedTuple):
     address: str
     network: str
     is_static: bool  # False for an address from DHCP
+    routed: tuple[str, ...] = ()  # the subnets of other sites that the operator has put on the same link
+
+    @property
+    def subnets(self) -> tuple[str, ...]:
+        return (self.network, *self.routed)
 
 
 def local_node_name() -> str:
@@ -85,6 +90,17 @@ def find_all_addresses(run: Run) -> tuple[str, ...]:
         and not ipaddress.ip_address(entry.address).is_link_local
     ]
     return tuple(dict.fromkeys(primary + rest))
+
+
+def find_subnet(run: Run, address: str) -> str:
+    """Return the subnet of one of this host's addresses, or "" if other hosts cannot use it."""
+    own = ipaddress.ip_address(address)
+    if own.is_loopback or own.is_link_local:
+        return ""
+    for entry in platforms.current().addresses.list_addresses(run):
+        if entry.is_up and ipaddress.ip_address(entry.address) == own:
+            return str(ipaddress.ip_interface(f"{entry.address}/{entry.prefix}").network)
+    return ""
 
 
 def find_quorum_disk_candidates() -> list[str]:

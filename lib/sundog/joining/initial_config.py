@@ -35,6 +35,8 @@ class InitialConfig:
     witness: str = ""  # its address; "" without one
     pair: Optional[ReplicatedPair] = None
     machine: Optional[VirtualMachine] = None  # None on a physical host
+    site: str = ""
+    standby_site: str = ""
 
     @property
     def replicated_group(self) -> str:
@@ -61,16 +63,12 @@ class InitialConfig:
         addresses = ", ".join(seat.address for seat in self.seats)
         standby = []
         if self.pair is not None:
-            standby.append(
-                f"  {_quote_name(self.pair.standby)}: {{addresses: [{_quote_ipv6(', '.join(self.pair.addresses))}]}}"
-            )
+            standby.append(_node_line(self.pair.standby, ", ".join(self.pair.addresses), self.standby_site))
         return (
             "",
             "# 'sundog invite' adds more nodes and lists them here.",
             "nodes:",
-            _with_comment(
-                f"  {_quote_name(self.node)}: {{addresses: [{_quote_ipv6(addresses)}]}}", bmc_comment(self.controller)
-            ),
+            _with_comment(_node_line(self.node, addresses, self.site), bmc_comment(self.controller)),
             *standby,
         )
 
@@ -81,7 +79,7 @@ class InitialConfig:
             "links:",
             *(
                 _with_comment(
-                    f"  lan{number}: {{type: lan, network: {_quote_ipv6(seat.network)}}}",
+                    f"  lan{number}: {{type: lan, network: {_link_network(seat)}}}",
                     f"{seat.interface} here"
                     + ("" if seat.is_static else ", by DHCP: reserve a fixed address for this host"),
                 )
@@ -97,7 +95,12 @@ class InitialConfig:
             "# a quorum disk (a small raw partition that all nodes reach), or a witness on another host.",
         )
         if self.vote_disk:
-            return (*introduction, "quorum:", "  holders:", f"    disk1: {{type: disk, device: {self.vote_disk}}}")
+            return (
+                *introduction,
+                "quorum:",
+                "  holders:",
+                f"    disk1: {{type: disk, device: {self.vote_disk}{_site_key(self.site)}}}",
+            )
         if self.witness:
             witness = f"    {WITNESS_NAME}: {{type: witness, address: {_quote_ipv6(self.witness)}}}"
             return (*introduction, "quorum:", "  holders:", witness)
@@ -164,6 +167,19 @@ class InitialConfig:
 def bmc_comment(controller: str) -> str:
     """Return the comment beside a node that gives its BMC address, as a help for writing the fence section."""
     return f"its controller is {controller}" if controller else ""
+
+
+def _node_line(name: str, addresses: str, site: str) -> str:
+    return f"  {_quote_name(name)}: {{addresses: [{_quote_ipv6(addresses)}]{_site_key(site)}}}"
+
+
+def _site_key(site: str) -> str:
+    return f", site: {_quote_name(site)}" if site else ""
+
+
+def _link_network(seat: HostAddress) -> str:
+    subnets = _quote_ipv6(", ".join(seat.subnets))
+    return f"[{subnets}]" if seat.routed else subnets
 
 
 def _with_comment(line: str, remark: str) -> str:

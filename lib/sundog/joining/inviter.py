@@ -87,6 +87,7 @@ class Inviter:
                 nodes=[name for name in new.nodes if name != joiner.name],
                 node=joiner.name,
                 addresses=list(new.nodes[joiner.name].addresses),
+                site=new.nodes[joiner.name].site,
             )
             if connection.receive(_CONFIRM_TIMEOUT_S, MAX_SHORT_MESSAGE_BYTES).get("joins") is not True:
                 raise JoinConnectionLost(f"{joiner.name} cancelled the join")

@@ -1,12 +1,13 @@
 """The inviting host's view of its cluster: reads the configuration, and adds joining hosts to it."""
 
 import os
+from dataclasses import replace
 from typing import Sequence
 
 from sundog.config.install import install
 from sundog.config.load import load, read_referenced_file, validate
-from sundog.config.membership_edits import with_node
 from sundog.config.model import Cluster
+from sundog.config.new_node import NewNode, with_new_node
 from sundog.config.size_limits import (
     MAX_FILE_BYTES,
     SHRINK_REMEDY,
@@ -16,7 +17,7 @@ from sundog.config.size_limits import (
 )
 from sundog.config.validation_errors import ERROR
 from sundog.errors import SundogError
-from sundog.joining.admission import JoiningHost, KnownNodes, NotAdmitted, choose_addresses
+from sundog.joining.admission import JoiningHost, KnownNodes, NotAdmitted, plan_node
 from sundog.joining.host_discovery import local_node_name
 from sundog.joining.initial_config import bmc_comment
 from sundog.joining.node_paths import LocalCoordinator, NodePaths
@@ -27,10 +28,15 @@ from sundog.solaris.host import Host
 class InvitingCluster:
     """The cluster to which the inviting host adds nodes, whether or not its coordinator runs."""
 
-    def __init__(self, coordinator: LocalCoordinator, places: NodePaths, host: Host) -> None:
+    def __init__(
+        self, coordinator: LocalCoordinator, places: NodePaths, host: Host, site: str = "", home_site: str = ""
+    ) -> None:
+        """`site` is for hosts that name none. `home_site` is for the present nodes, if they have none."""
         self.coordinator = coordinator
         self.places = places
         self.host = host
+        self.site = site
+        self.home_site = home_site
 
     def cluster(self) -> Cluster:
         """Return the current configuration. Raises ConfigError, SundogError."""
@@ -66,8 +72,8 @@ class InvitingCluster:
         old = new = self.cluster()
         known_nodes = self.known_nodes()
         for joiner in joiners:
-            addresses = choose_addresses(joiner, new, known_nodes)
-            new = self._with_node(new, joiner, addresses) if addresses else new
+            node = plan_node(replace(joiner, site=joiner.site or self.site), new, known_nodes, self.home_site)
+            new = self._with_node(new, joiner, node) if node else new
             known_nodes = known_nodes.with_joiner(joiner)
         others = [name for name in old.nodes if name != local_node_name()]
         if others and new is not old and self.coordinator.running() is None:
@@ -78,9 +84,9 @@ class InvitingCluster:
             )
         return old, new
 
-    def _with_node(self, cluster: Cluster, joiner: JoiningHost, node_addresses: tuple[str, ...]) -> Cluster:
-        addresses = ", ".join(f'"{address}"' if ":" in address else address for address in node_addresses)
-        text = with_node(cluster.source, joiner.name, f"{{addresses: [{addresses}]}}", bmc_comment(joiner.controller))
+    def _with_node(self, cluster: Cluster, joiner: JoiningHost, node: NewNode) -> Cluster:
+        addresses = ", ".join(f'"{address}"' if ":" in address else address for address in node.addresses)
+        text = with_new_node(cluster, node, bmc_comment(joiner.controller))
         if size_of(text) > MAX_FILE_BYTES:
             raise NotAdmitted(larger_than_limit(f"with {joiner.name}, cluster.yaml"), SHRINK_REMEDY)
         reading = validate(

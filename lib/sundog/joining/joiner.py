@@ -54,6 +54,9 @@ def join_cluster(
         printable_field(reply, "node"),
         _read_names(reply, "addresses"),
     )
+    if (joiner.site or joiner.votes is not None) and "site" not in reply:
+        connection.send(joins=False)
+        raise NotJoined("the inviting host knows neither --site nor --votes", "install the same version on both hosts")
     if not confirm(offer):
         connection.send(joins=False)
         raise NotJoined(f"this host has not joined cluster {offer.cluster}, and nothing was written")

@@ -327,3 +327,15 @@ def test_an_incomplete_or_wrong_pair_writes_nothing(tmp_path, capsys, changes, t
 def test_the_group_is_named_after_the_dataset_if_possible(tmp_path, places, dataset, group):
     assert run_init(tmp_path, "--name", "shop", *pair_options({"--replicate": dataset})) == 0
     assert validate_file(places.file, parameters()).cluster.groups[group].replica.dataset == dataset
+
+
+def test_init_writes_a_routed_link_and_a_standby_at_another_site(tmp_path: Path, places: NodePaths) -> None:
+    words = (
+        "--name shop --site east --link 172.16.1.0/24,10.0.0.0/24 --link 192.168.7.0/24 --witness 10.0.0.9 "
+        "--replicate tank/db --standby n2 --standby-site west --standby-address 172.16.1.2"
+    )
+    assert run_init(tmp_path, *words.replace("172.16.1.0/24", "west").split()) == 2
+    assert run_init(tmp_path, *words.split()) == 0
+    cluster = validate_file(places.file, parameters()).cluster
+    assert cluster is not None and cluster.sites == {"east": ("n1",), "west": ("n2",)}
+    assert cluster.subnets["lan1"] == ("10.0.0.0/24", "172.16.1.0/24")

@@ -371,3 +371,22 @@ def test_third_host_is_refused_while_the_cluster_is_not_running(site: Site) -> N
 def test_malformed_host_description_is_refused(plain: Any) -> None:
     with pytest.raises(NotAdmitted):
         parse_joining_host(plain)
+
+
+REMOTE = replace(N2, addresses=("192.168.7.2", "172.16.0.2"), subnet="172.16.0.0/24", inviter_address="10.0.0.1")
+
+
+def test_a_remote_host_extends_the_routed_link_and_stays_off_the_private_one(site: Site) -> None:
+    cluster = site.join(replace(REMOTE, site="west"))
+    assert cluster.sites == {"main": ("n1",), "west": ("n2",)}
+    assert cluster.subnets == {"lan1": ("10.0.0.0/24", "172.16.0.0/24"), "lan2": ("192.168.7.0/24",)}
+    assert (cluster.nodes["n2"].addresses, cluster.nodes["n2"].votes) == (("172.16.0.2",), 0)
+    assert "# upstairs" in cluster.source
+
+
+def test_further_hosts_get_the_site_of_their_subnet(site: Site) -> None:
+    third = replace(REMOTE, name="n3", hostid="3", addresses=("192.168.7.3", "172.16.0.3"))
+    fourth = JoiningHost("n4", ("10.0.0.4",), "4", 0.0)
+    _, cluster = site.home.with_joiners([replace(REMOTE, site="west"), third, fourth])
+    assert [(node.site, node.votes) for node in cluster.nodes.values()][2:] == [("west", 0), ("main", 1)]
+    assert cluster.nodes["n3"].addresses == ("172.16.0.3",)

@@ -73,6 +73,7 @@ def require_usable_disk(cluster: Cluster, holder: PassiveHolder) -> None:
             store_id
             and other != holder
             and isinstance(other, DiskHolder)
+            and other.is_attached_to(here)
             and init_disk.read_store_id(other.on(here), cluster.name, key) == store_id
         ):
             raise CannotEdit(

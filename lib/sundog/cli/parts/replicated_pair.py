@@ -9,6 +9,7 @@ import click
 
 from sundog.config.fields import Address, BadValue, Field, Name
 from sundog.config.replica_fields import ReplicatedDataset
+from sundog.config.sections.heartbeat_links import is_in_subnets
 from sundog.joining.host_discovery import HostAddress
 from sundog.joining.initial_config import WITNESS_NAME, InitialConfig, ReplicatedPair
 
@@ -32,9 +33,11 @@ def parse_option(parse: Callable[[str], str], option: str, text: str) -> str:
 class PairSettings:
     """Checks the settings against this host, whose name is `node` and whose heartbeat addresses are `own`."""
 
-    def __init__(self, node: str, own: Sequence[HostAddress], is_interactive: bool) -> None:
+    def __init__(self, node: str, own: Sequence[HostAddress], is_interactive: bool, is_remote: bool = False) -> None:
+        """A standby that `is_remote` needs an address only on the routed links, if there are any."""
         self._node = node
         self._own = own
+        self._shared = [link for link in own if is_remote and link.routed] or own
         self._is_interactive = is_interactive
 
     def choose_pair(self, dataset: Optional[str], standby: Optional[str], addresses: Sequence[str]) -> ReplicatedPair:
@@ -74,31 +77,29 @@ class PairSettings:
         by_network: dict[str, str] = {}
         for text in (part for option in given for part in re.split(r"[,\s]+", option) if part):
             address = parse_option(partial(self._parse_address, self._own), "--standby-address", text)
-            network = next(own.network for own in self._own if _is_in(address, own.network))
+            network = next(own.network for own in self._own if is_in_subnets(address, own.subnets))
             if by_network.setdefault(network, address) != address:
                 raise click.BadParameter(f"there are two in {network}; give one", param_hint="'--standby-address'")
         return tuple(
             by_network.get(own.network)
             or self._choose(
-                f"--standby-address with an address in {own.network}",
+                f"--standby-address with an address in {' or '.join(own.subnets)}",
                 None,
-                f"Address of the standby in {own.network}",
+                f"Address of the standby in {' or '.join(own.subnets)}",
                 partial(self._parse_address, [own]),
             )
             for own in self._own
+            if own in self._shared or own.network in by_network
         )
 
     def _parse_address(self, networks: Sequence[HostAddress], text: str) -> str:
         address = ipaddress.ip_address(parse_field(Address, text))
         if address in (ipaddress.ip_address(own.address) for own in networks):
             raise click.BadParameter(f"{address} is this host's address; give that of the standby")
-        if not any(_is_in(str(address), own.network) for own in networks):
-            raise click.BadParameter(f"{address} is not in {' or '.join(own.network for own in networks)}")
+        if not any(is_in_subnets(str(address), own.subnets) for own in networks):
+            subnets = [subnet for own in networks for subnet in own.subnets]
+            raise click.BadParameter(f"{address} is not in {' or '.join(subnets)}")
         return str(address)
-
-
-def _is_in(address: str, network: str) -> bool:
-    return ipaddress.ip_address(address) in ipaddress.ip_network(network)
 
 
 def preparation_steps(draft: InitialConfig) -> list[str]:
@@ -111,10 +112,11 @@ def preparation_steps(draft: InitialConfig) -> list[str]:
         ]
     if draft.pair is not None:
         pair = draft.pair
+        own = next((seat for seat in draft.seats if seat.routed), draft.seats[0])
         parent = pair.dataset.rpartition("/")[0]
         above = f"dataset {parent}" if "/" in parent else f"a local pool {parent}"
         steps += [
             f"have {above} on both hosts, and {pair.dataset} on this host only",
-            f"run 'sundog invite' here, and 'sundog join {draft.seats[0].address}' on {pair.standby}",
+            f"run 'sundog invite' here, and 'sundog join {own.address}' on {pair.standby}",
         ]
     return steps

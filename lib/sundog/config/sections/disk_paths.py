@@ -4,10 +4,11 @@ Paths can differ because each host numbers its controllers in the order in which
 devfsadm/disk_link.c).
 """
 
-from typing import Any, Mapping
+from typing import Any, Collection, Mapping
 
 from sundog.config.fields import RawPartition, quoted
 from sundog.config.schema_shapes import Key, LocatedValue, Named, ParsedSection, ProblemCollector, Scalar
+from sundog.config.sections import sites
 
 #: A node, and the path of a device on that node.
 NodeDevice = tuple[str, str]
@@ -16,11 +17,17 @@ KEYS: Mapping[str, Key] = {"device": Key(Scalar(RawPartition)), "devices": Key(N
 
 
 def check(
-    what: str, spec: ParsedSection, nodes: Mapping[str, Any], report: ProblemCollector, one: str = "device"
+    what: str,
+    spec: ParsedSection,
+    nodes: Mapping[str, Any],
+    report: ProblemCollector,
+    one: str = "device",
+    attached: Collection[str] = (),
 ) -> None:
     """Check that exactly one of the two keys is set, and that every node has a path.
 
-    `what` names the section in messages. `one` is the key whose value applies to all nodes.
+    `what` names the section in messages. `one` is the key whose value applies to all nodes. If `attached` is
+    given, only those nodes need a path.
     """
     if one in spec.names and "devices" in spec.names:
         report.say(
@@ -39,7 +46,7 @@ def check(
         for node, mark in named.items():
             if nodes and node not in nodes:
                 report.say(mark, f"{what}: there is no node {node}", f"nodes are {', '.join(nodes)}")
-        absent = [node for node in nodes if node not in named]
+        absent = [node for node in attached or nodes if node not in named]
         if absent:
             report.say(
                 spec["devices"].key,
@@ -48,7 +55,7 @@ def check(
             )
 
 
-def node_devices(spec: ParsedSection, nodes: Mapping[str, Any]) -> dict[NodeDevice, LocatedValue]:
+def node_devices(spec: ParsedSection, nodes: Collection[str]) -> dict[NodeDevice, LocatedValue]:
     """Return the disk's path on each node, with the value that sets it."""
     if "device" in spec:
         return {(node, str(spec.value("device"))): spec["device"] for node in nodes}
@@ -67,3 +74,11 @@ def build_paths(spec: ParsedSection) -> tuple[str, Mapping[str, str]]:
     by_node = {node: str(found.value) for node, found in spec.record("devices").items()}
     distinct = set(by_node.values())
     return (str(spec.value("device", "")) or distinct.pop(), {}) if len(distinct) < 2 else ("", by_node)
+
+
+def build_attached_paths(top: ParsedSection, name: str, spec: ParsedSection) -> tuple[str, Mapping[str, str]]:
+    """Like `build_paths`, but a disk that only some sites see has paths only on their nodes."""
+    attached = sites.disk_nodes(top, name)
+    if len(attached) == len(top.record("nodes")):
+        return build_paths(spec)
+    return "", dict(node_devices(spec, attached).keys())

@@ -129,7 +129,10 @@ def build_levels(top: ParsedSection) -> dict[str, tuple[FenceLevel, ...]]:
     """Build each node's fence levels from a section that has no errors."""
     cluster = str(top.value("cluster"))
     levels = {
-        node: tuple(_build_level(item.value, cluster) for item in found.value)
+        node: tuple(
+            scsi_fencing.limit_to_attached(top, node, item.value, _build_level(item.value, cluster))
+            for item in found.value
+        )
         for node, found in top.record("fence").items()
     }
     delayed = any(level.delay_s for node_levels in levels.values() for level in node_levels)
@@ -180,6 +183,19 @@ def level_label(level: FenceLevel) -> str:
     """
     label = FENCES.hook(level.type, "label")
     return str(label(level.params) if label else f"{level.type} {getattr(level.params, 'address', '')}").rstrip()
+
+
+def must_reach(cluster: Cluster, me: str, node: str, level: FenceLevel) -> bool:
+    """Return whether node `me` is expected to reach this fence device of `node`.
+
+    Another site needs it only if the node has no neighbour to fence it, or if groups fail over between sites.
+    """
+    if not cluster.sites or me not in cluster.nodes:
+        return True
+    if isinstance(level.params, scsi_fencing.Scsi):
+        return bool(level.params.on(me))
+    site_nodes = cluster.sites[cluster.nodes[node].site]
+    return me in site_nodes or len(site_nodes) == 1 or cluster.site_failover == "automatic"
 
 
 def cuts_power(level: FenceLevel) -> bool:

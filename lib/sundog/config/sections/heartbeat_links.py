@@ -17,7 +17,7 @@ from sundog.config.schema_shapes import (
     Section,
     Typed,
 )
-from sundog.config.sections import disk_paths
+from sundog.config.sections import disk_paths, sites
 from sundog.config.validation_errors import RISK, SourcePosition
 
 Link = Union[LanLink, SerialLink, DiskLink]
@@ -58,7 +58,9 @@ LINK = Typed(
                 "speed": Key(SerialSpeed()),
             }
         ),
-        "disk": Section({"type": Key(Scalar(Name), required=True), **disk_paths.KEYS, "site": Key(Scalar(Name))}),
+        "disk": Section(
+            {"type": Key(Scalar(Name), required=True), **disk_paths.KEYS, "site": Key(Scalar(sites.SiteName))}
+        ),
     }
 )
 
@@ -71,15 +73,15 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
     holders = {
         place: name
         for name, holder in top.record("quorum").record("holders").records()
-        for place in disk_paths.node_devices(holder, nodes)
+        for place in disk_paths.node_devices(holder, sites.disk_nodes(top, name))
     }
     for name, link in top.record("links").records():
         kind = str(link.value("type", ""))
         if kind == "serial":
             _check_serial(name, link, top, lines, report)
         elif kind == "disk":
-            disk_paths.check(f"links.{name}", link, nodes, report)
-            for place, found in disk_paths.node_devices(link, nodes).items():
+            disk_paths.check(f"links.{name}", link, nodes, report, attached=sites.disk_nodes(top, name))
+            for place, found in disk_paths.node_devices(link, sites.disk_nodes(top, name)).items():
                 if _report_if_taken(disks, place, name, found.mark, report):
                     break  # the other nodes would report the same error
             _check_name(name, link, holders, top, report)
@@ -97,7 +99,7 @@ def _check_name(
     Partitions are identified by name, so a link must not be mistaken for a voter or node.
     """
     mark = top.record("links").names[name]
-    overlapping = {holders.get(place) for place in disk_paths.node_devices(link, top.record("nodes").names)}
+    overlapping = {holders.get(place) for place in disk_paths.node_devices(link, sites.disk_nodes(top, name))}
     holder = next(
         (candidate for candidate in overlapping if candidate not in (None, name)), name if name in overlapping else None
     )
@@ -209,15 +211,16 @@ def check_redundancy(top: ParsedSection, report: ProblemCollector, lans: int) ->
         )
 
 
-def build(links: ParsedSection) -> Mapping[str, Link]:
-    """Build the links from a configuration that has no errors."""
-    return {name: _build_link(name, link) for name, link in links.records()}
+def build(links: ParsedSection, top: Optional[ParsedSection] = None) -> Mapping[str, Link]:
+    """Build the links from a configuration that has no errors. With `top`, disks are limited to their sites."""
+    return {name: _build_link(name, link, top) for name, link in links.records()}
 
 
-def _build_link(name: str, link: ParsedSection) -> Link:
+def _build_link(name: str, link: ParsedSection, top: Optional[ParsedSection]) -> Link:
     kind = str(link.value("type"))
     if kind == "disk":
-        return DiskLink(name, *disk_paths.build_paths(link))
+        paths = disk_paths.build_attached_paths(top, name, link) if top else disk_paths.build_paths(link)
+        return DiskLink(name, *paths)
     if kind == "serial":
         ends = [str(node.value) for node in link.value("nodes")]
         devices = {node: str(found.value) for node, found in link.record("devices").items()}

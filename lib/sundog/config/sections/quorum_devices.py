@@ -6,7 +6,7 @@ from typing import Any, Mapping
 from sundog.config.fields import AbsPath, Address, Field, Name, Word, strangers
 from sundog.config.model import DiskHolder, NodeSpec, PassiveHolder, WitnessHolder, ZooKeeperHolder
 from sundog.config.schema_shapes import Integer, Key, ListOf, ParsedSection, ProblemCollector, Scalar, Section, Typed
-from sundog.config.sections import disk_paths
+from sundog.config.sections import disk_paths, sites
 from sundog.config.sections.placement import amounts
 from sundog.config.sections.scsi_fencing import whole_disk
 from sundog.config.validation_errors import RISK, WARNING, SourcePosition
@@ -61,13 +61,15 @@ class ZnodePath(AbsPath):
 
 QUORUM_DEVICE = Typed(
     {
-        "disk": Section({"type": Key(Scalar(Name), required=True), **disk_paths.KEYS, "site": Key(Scalar(Name))}),
+        "disk": Section(
+            {"type": Key(Scalar(Name), required=True), **disk_paths.KEYS, "site": Key(Scalar(sites.SiteName))}
+        ),
         "witness": Section(
             {
                 "type": Key(Scalar(Name), required=True),
                 "address": Key(Scalar(Address), required=True),
                 "port": Key(Integer(1, 65535)),
-                "site": Key(Scalar(Name)),
+                "site": Key(Scalar(sites.SiteName)),
             }
         ),
     }
@@ -107,7 +109,12 @@ def build_quorum_devices(top: ParsedSection) -> dict[str, PassiveHolder]:
     """Build the quorum devices from a configuration that has no errors."""
     if uses_zookeeper(top):
         return {ENSEMBLE: build_ensemble(top.record(ENSEMBLE))}
-    return {name: build_quorum_device(name, spec) for name, spec in top.record("quorum").record("holders").records()}
+    return {
+        name: DiskHolder(name, *disk_paths.build_attached_paths(top, name, spec))
+        if spec.value("type") == "disk"
+        else build_quorum_device(name, spec)
+        for name, spec in top.record("quorum").record("holders").records()
+    }
 
 
 def build_quorum_device(name: str, spec: ParsedSection) -> PassiveHolder:
@@ -146,7 +153,9 @@ def check_quorum_devices(top: ParsedSection, report: ProblemCollector) -> None:
     check_distinct_locations(holders, top.record("nodes").names, report)
     for name, spec in holders.records():
         if spec.value("type") == "disk":
-            disk_paths.check(f"quorum.holders.{name}", spec, top.record("nodes").names, report)
+            disk_paths.check(
+                f"quorum.holders.{name}", spec, top.record("nodes").names, report, attached=sites.disk_nodes(top, name)
+            )
         if "address" in spec:
             check_witness(top, name, spec["address"].value, spec["address"].mark, report)
             check_witness_timeout(top, name, report)

@@ -5,12 +5,13 @@ This module has their shapes and validation, and derives the keys that nodes reg
 
 import re
 from binascii import crc32
+from dataclasses import replace
 from typing import Any, Mapping, NamedTuple, Sequence
 
 from sundog.config.fields import AbsPath, Word, quoted
 from sundog.config.model import Cluster, FenceLevel
 from sundog.config.schema_shapes import Key, ListOf, LocatedValue, Named, ParsedSection, ProblemCollector, Scalar
-from sundog.config.sections import disk_paths
+from sundog.config.sections import disk_paths, sites
 from sundog.kinds import FENCES
 
 PREEMPT_ABORT = "preempt-abort"
@@ -95,6 +96,26 @@ def all_fence_disks(cluster: Cluster, me: str) -> tuple[str, ...]:
     )
 
 
+def shares_fence_disks(cluster: Cluster, one: str, other: str) -> bool:
+    """Return whether both nodes are attached to the disks of some SCSI level. An unknown node may be."""
+    return other not in cluster.nodes or any(
+        _is_scsi_level(level) and level.params.on(one) and level.params.on(other)
+        for levels in cluster.fence.values()
+        for level in levels
+    )
+
+
+def limit_to_attached(top: ParsedSection, node: str, spec: ParsedSection, level: FenceLevel) -> FenceLevel:
+    """Return a fence level of `node` without disk paths on the nodes that do not see its disks."""
+    if not _is_scsi_level(level):
+        return level
+    attached = sorted(sites.fence_disk_nodes(top, node, spec))
+    if len(attached) == len(top.record("nodes")):
+        return level
+    devices = tuple((name, level.params.on(name)) for name in attached)
+    return replace(level, params=level.params._replace(disks=(), devices=devices))
+
+
 def unfenced_disks(cluster: Cluster, node: str, disks: Sequence[str]) -> list[str]:
     """Return the disks of a pool to which the node could still write after a SCSI level has fenced it.
 
@@ -122,7 +143,7 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
     nodes = top.record("nodes").names
     unfenceable = _quorum_and_link_disks(top)
     for node, level in levels:
-        disk_paths.check(f"fence.{node}", level, nodes, report, "disks")
+        disk_paths.check(f"fence.{node}", level, nodes, report, "disks", sites.fence_disk_nodes(top, node, level))
         by_node = level.record("devices")
         if len({len(found.value) for found in by_node.values()}) > 1:
             report.say(
@@ -131,7 +152,9 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
                 "list the same disks for every node, by their paths on that node",
             )
         if "disks" in level:
-            _check_disks(node, "", level["disks"], unfenceable, report)
+            attached = sites.fence_disk_nodes(top, node, level)
+            nearby = {place: user for place, user in unfenceable.items() if place[0] in attached}
+            _check_disks(node, "", level["disks"], nearby, report)
         for where, found in by_node.items():
             _check_disks(node, where, found, unfenceable, report)
     if levels:
@@ -168,7 +191,7 @@ def _quorum_and_link_disks(top: ParsedSection) -> dict[disk_paths.NodeDevice, st
     for section, records in (("quorum.holders", holders), ("links", links)):
         for name, record in records.records():
             if record.value("type") == "disk":
-                for node, device in disk_paths.node_devices(record, top.record("nodes").names):
+                for node, device in disk_paths.node_devices(record, sites.disk_nodes(top, name)):
                     users.setdefault((node, whole_disk(device)), f"{section}.{name}")
     return users
 

@@ -91,7 +91,9 @@ class FenceDeviceStatus(TypedDict):
     device: Annotated[str, "The name of the device."]
     type: Annotated[str, "The device type."]
     state: Annotated[
-        str, "The power state at the last test, or `unknown`, `untested`, or `operator` for manual fencing."
+        str,
+        "The power state at the last test, or `unknown`, `untested`, `remote` if another site tests it, "
+        "or `operator` for manual fencing.",
     ]
     error: Annotated[str, "The reason why the last test failed; empty otherwise."]
     tested: Annotated[str, "The time of the last test; empty before the first."]

@@ -18,6 +18,14 @@ class SecretOfferReply(Reply):
     ]
 
 
+class DelegatedFenceReply(Reply):
+    """The result of fencing a node for a leader at another site."""
+
+    fenced: Annotated[bool, "True if a device has confirmed it."]
+    barred: Annotated[bool, "True if only the node's disk access is blocked."]
+    text: Annotated[str, "What the devices reported."]
+
+
 class SurvivorReply(Reply):
     """This node's report to the node that forces quorum."""
 

@@ -121,6 +121,7 @@ REPLY_TYPES: dict[str, type] = {
     "preflight": forecasts.PreflightReply,
     "rehearse": forecasts.RehearseReply,
     "fence": common.TextReply,
+    "fence-for-leader": peers.DelegatedFenceReply,
     "fence-test": quorum.FenceTestReply,
     "watched": methods.WatchedReply,
     "found": common.Reply,

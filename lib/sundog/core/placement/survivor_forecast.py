@@ -76,7 +76,9 @@ def forecast_outage(
     reach = _reachable_nodes(cluster, alive, failed, present)
     votes = {
         node: sum(
-            voter in reach[node] if voter in cluster.nodes else _is_path_up(node, voter, failed)
+            voter in reach[node]
+            if voter in cluster.nodes
+            else _is_path_up(node, voter, failed) and cluster.is_attached(node, voter)
             for voter in electorate
             if voter not in present.silent_voters
         )

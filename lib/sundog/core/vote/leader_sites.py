@@ -2,6 +2,7 @@
 
 Every lease passes through the leader and a majority of the voters. If one site has a majority by itself, a leader there
 needs no WAN. Otherwise the leader's side keeps the quorum in a cut, so the leader belongs where most groups run.
+A site that cannot see a quorum disk comes last, because a leader there could neither use nor readmit that vote.
 
 The nodes of that site become candidates first, and a leader elsewhere steps aside when the cluster is at rest. These
 rules only choose who tries to lead, so safety does not depend on them.
@@ -31,7 +32,12 @@ def remote_nodes(cluster: Cluster, ledger: Ledger) -> frozenset[str]:
         if entry.wanted == ONLINE and name in cluster.groups
     )
     ranks = {
-        site: (any(node in electorate for node in nodes), votes[site] >= voters.majority(configured), groups[site])
+        site: (
+            any(node in electorate for node in nodes),
+            all(cluster.is_attached(nodes[0], device) for device in cluster.holders),
+            votes[site] >= voters.majority(configured),
+            groups[site],
+        )
         for site, nodes in cluster.sites.items()
     }
     best = max(ranks.values())

@@ -50,7 +50,8 @@ class VoterView:
         earlier = {*self.disks.by_name, *cluster.retired}
         if self.ledger.voters:
             earlier &= named
-        self.disks.set_devices(sorted({*cluster.holders, *cluster.heartbeat_disks, *earlier}))
+        devices = {*cluster.holders, *cluster.heartbeat_disks, *earlier}
+        self.disks.set_devices(sorted(name for name in devices if cluster.is_attached(self.name, name)))
         # The nodes that have a vote in the ledger or in the configuration.
         self._voting_nodes = named.union(voters.configured_names(cluster)).intersection(nodes)
         self.remote = leader_sites.remote_nodes(cluster, self.ledger)

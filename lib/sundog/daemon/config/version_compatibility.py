@@ -1,5 +1,6 @@
 """Finds the keys and timeouts in a configuration that earlier versions of Sundog cannot read."""
 
+import re
 from typing import Iterable, Iterator, Optional, Union
 
 from sundog.config.model import Alert, Cluster, ClusterproNames, Group, Monitor, Steps
@@ -70,13 +71,21 @@ def _format_3_keys(cluster: Cluster) -> Iterator[str]:
     yield from _new_type_keys(ALERTS, "alerts", cluster.alerts.values())
 
 
+def _site_keys(cluster: Cluster) -> Iterator[str]:
+    """Also search the text: the model shows neither a default that is written out nor a list of one subnet."""
+    if cluster.sites:
+        yield "site"
+    if re.search(r"(?m)^site_failover *:", cluster.source):
+        yield "site_failover"
+    has_list = re.search(r"(?m)^[^#\n]*\bnetwork: *\[", cluster.source)
+    if has_list or any(subnets[1:] for subnets in cluster.subnets.values()):
+        yield "network: [...]"
+
+
 def _format_4_keys(cluster: Cluster) -> Iterator[str]:
     if cluster.unfenced_vms is not None:
         yield "unfenced_vms"
-    if cluster.sites:
-        yield "site"
-    if any(subnets[1:] for subnets in cluster.subnets.values()):
-        yield "network: [...]"
+    yield from _site_keys(cluster)
     for node, levels in cluster.fence.items():
         for level in levels:
             if FENCES.trait(level.type, "HYPERVISOR"):

@@ -9,7 +9,7 @@ from typing import Any, Callable, Coroutine, NamedTuple, Optional
 
 from sundog import runtime
 from sundog.config.model import Cluster, FenceLevel
-from sundog.config.sections.fencing import level_label
+from sundog.config.sections.fencing import level_label, must_reach
 from sundog.daemon.fence_devices.access import DeviceAccess, LoginPaused
 from sundog.daemon.fence_devices.device_trust import DeviceTrust
 from sundog.daemon.fence_devices.guest_checks import GuestChecks
@@ -79,18 +79,22 @@ class DeviceTester:
 
     async def watch(self) -> None:
         """Test the devices when their configuration or a refused password changes, or a pause of the logins ends."""
-        configured = self.cluster().fence
+        configured = self._settings()
         while True:
             await self.guests.find_own_uuid(self.cluster())
             if await self._access.follow_credential_files(self.cluster()):
                 self._skipped.clear()
                 self.start_task(self._test_nodes(self._other_nodes()))
             can_resume = any(not self._access.explain_pause(*key, LoginPurpose.READING) for key in self._skipped)
-            if can_resume or configured != self.cluster().fence:
-                configured = self.cluster().fence
+            if can_resume or configured != self._settings():
+                configured = self._settings()
                 self._skipped.clear()
                 self.test_soon()
             await sleep_aligned(WATCH_INTERVAL_S)
+
+    def _settings(self) -> tuple[object, ...]:
+        cluster = self.cluster()
+        return cluster.fence, cluster.sites, cluster.site_failover
 
     def _other_nodes(self) -> list[str]:
         return [node for node in self.cluster().fence if node != self.name]
@@ -126,7 +130,7 @@ class DeviceTester:
         accounts: dict[str, list[DeviceKey]] = {}
         for node in nodes:
             for level in self.cluster().fence.get(node, ()):
-                if not FENCES.trait(level.type, "BY_HAND"):
+                if not FENCES.trait(level.type, "BY_HAND") and must_reach(self.cluster(), self.name, node, level):
                     accounts.setdefault(account_of(level), []).append((node, level))
         await asyncio.gather(*(self._test_account(devices, by_operator) for devices in accounts.values()))
 

@@ -328,5 +328,5 @@ class LocalReportBuilder:
             for target, levels in self._daemon.fencer.device_states().items()
             if target != self._name
             for level in levels
-            if level["state"] != "operator"
+            if level["state"] not in ("operator", "remote")
         )

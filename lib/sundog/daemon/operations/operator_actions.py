@@ -3,9 +3,11 @@
 from sundog import runtime
 from sundog.control.operation_table import EXPLAIN_REQUEST, BadRequest
 from sundog.core.ledger.maintenance import MaintenanceRecord
+from sundog.core.messages.effects import Fence
 from sundog.core.messages.query_replies import Findings, encode_findings
 from sundog.core.messages.request_codec import parse_command
 from sundog.core.messages.requests import AcceptIdentity, BeginMaintenance, EndMaintenance, QueryPlacement
+from sundog.daemon.fence_devices.delegation import is_order_current
 from sundog.daemon.operations import Answer, ClientCall, SharedCall, one_line
 from sundog.daemon.operations.backup_and_restore_support import accept_pools_on_all_nodes
 from sundog.daemon.operations.suspension_wait import await_owners
@@ -62,6 +64,17 @@ async def fence_node(call: ClientCall, request: str, node: str, by: str) -> Answ
     return await call.daemon.fence(request, node)
 
 
+async def fence_for_leader(
+    call: ClientCall, node: str, boot_id: str, reason: str, leader: str, is_member: bool
+) -> Answer:
+    order = Fence(node, boot_id, one_line(reason))
+    daemon = call.daemon
+    result = await daemon.fencer.fence_for_leader(
+        order, lambda: is_order_current(daemon.node, order, leader, is_member)
+    )
+    return {"ok": True, "fenced": result.ok, "barred": result.barred, "text": result.reason}
+
+
 async def check_fence_devices(call: ClientCall, node: str, by: str) -> Answer:
     call.log_request(by, f"fence-test {node}")
     return await call.daemon.test_fence_devices(node)
@@ -72,5 +85,6 @@ HANDLERS = {
     "request": submit_request,
     "maintain": change_maintenance,
     "fence": fence_node,
+    "fence-for-leader": fence_for_leader,
     "fence-test": check_fence_devices,
 }

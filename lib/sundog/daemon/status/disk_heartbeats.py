@@ -25,9 +25,13 @@ PeerLink = tuple[str, str]  # peer, link
 Log = Callable[[str, str, str, str, str], None]  # code, severity, text, group, node
 
 
-def disk_links(cluster: Cluster) -> tuple[str, ...]:
-    """Return the link names of the configuration's heartbeat partitions."""
-    return tuple(DISK_PREFIX + name for name in heartbeat_links.disk_heartbeat_names(cluster))
+def disk_links(cluster: Cluster, *nodes: str) -> tuple[str, ...]:
+    """Return the link names of the heartbeat partitions to which all of `nodes` are attached."""
+    return tuple(
+        DISK_PREFIX + name
+        for name in heartbeat_links.disk_heartbeat_names(cluster)
+        if all(cluster.is_attached(node, name) for node in nodes)
+    )
 
 
 class DiskHeartbeatWatch:
@@ -48,7 +52,7 @@ class DiskHeartbeatWatch:
         if now < self._next_check_at:
             return
         self._next_check_at = now + cluster.timing.timeout_s / _CHECKS_PER_TIMEOUT
-        disks = disk_links(cluster)
+        disks = disk_links(cluster, self.node.name)
         heard = (
             {peer: self.node.last_heard_by_link(peer) for peer in cluster.nodes if peer != self.node.name}
             if disks
@@ -60,7 +64,7 @@ class DiskHeartbeatWatch:
         self._reads_since = {link: self._reads_since.get(link, now) for link in reads}
         patience_s = self.node.links.patience_s + cluster.timing.timeout_s
         unseen: dict[PeerLink, float] = {}
-        for peer_link in ((peer, link) for peer in heard for link in disks):
+        for peer_link in ((peer, link) for peer in heard for link in disk_links(cluster, self.node.name, peer)):
             at = heard[peer_link[0]].get(peer_link[1], NEVER)
             if at > now - patience_s:
                 self._report_restored(peer_link)

@@ -32,7 +32,7 @@ async def build_link_matrix(daemon: Coordinator) -> LinkMatrix:
             if node != peer:
                 shared = (
                     *heartbeat_links.links_between(daemon.cluster, node, peer),
-                    *disk_heartbeats.disk_links(daemon.cluster),
+                    *disk_heartbeats.disk_links(daemon.cluster, node, peer),
                 )
                 rows += [_build_row(daemon, reported, node, peer, link) for link in shared]
     return {"leader": leader, "node": daemon.name, "links": rows}

@@ -165,7 +165,9 @@ def _outdated_store_remedy(daemon: QuorumContext, name: str) -> str:
     device = daemon.quorum_devices.registry.devices.get(name)
     cluster = daemon.cluster.name
     if isinstance(device, DiskHolder):
-        return f"sundog quorum init-disk {device.on(daemon.name)} --force sundog"
+        node = daemon.name if device.is_attached_to(daemon.name) else min(device.devices)
+        command = f"sundog quorum init-disk {device.on(node)} --force sundog"
+        return command if node == daemon.name else f"{node}: {command}"
     if isinstance(device, WitnessHolder):
         return (
             f"stop the witness at {device.address}, remove {cluster} from its directory ({DIRECTORY}/{cluster} by "

@@ -99,7 +99,7 @@ def check_device(label: str, device: Optional[str], remedy: str) -> list[str]:
 def check_partition(what: str, device: str) -> list[str]:
     """Return the problems with a quorum or heartbeat partition.
 
-    An empty `device` means that this host is not a node, which is reported separately.
+    An empty `device` means that this host is at another site, or is not a node, which is reported separately.
     """
     from sundog.quorum.disk import disk_label, signatures
 
