@@ -63,11 +63,16 @@ function keptTable(cluster, replica) {
 
 function details(cluster, replica) {
   const fact = (label, value) => h("div", h("dt", label), h("dd", value));
+  const bound = (seconds) => seconds ? formatDuration(seconds) : t("Only with an operator's consent");
+  const ownFacts = (key, label, format) => Object.entries(replica.copies)
+    .filter(([, copy]) => (copy[key] ?? replica[key]) !== replica[key])
+    .map(([node, copy]) => fact(`${label} (${node})`, format(copy[key])));
   return [
     h("dl.facts", fact(t("Dataset"), replica.dataset),
       fact(t("Interval"), replica.paused ? state("paused", "held") : formatDuration(replica.every_s)),
-      fact(t("Largest loss at a failover"),
-        replica.max_loss_s ? formatDuration(replica.max_loss_s) : t("Only with an operator's consent"))),
+      ...ownFacts("every_s", t("Interval"), formatDuration),
+      fact(t("Largest loss at a failover"), bound(replica.max_loss_s)),
+      ...ownFacts("max_loss_s", t("Largest loss at a failover"), bound)),
     copyTable(cluster, replica), comparisonTable(replica), keptTable(cluster, replica),
   ];
 }
