@@ -34,7 +34,8 @@ class Permit(NamedTuple):
 
     `force` means that the previous owner can no longer write. `known` holds the group's resource identities, such as
     "pool tank" -> its GUID. `replica` has the terms on which a replicated dataset is taken over, with the fields of
-    `ReplicaTerms` in control/replies/methods.py; it is empty if none may be taken over.
+    `ReplicaTerms` in control/replies/methods.py; it is empty if none may be taken over. `may_finish_later` means
+    that health checks will follow, so that the type's `keep` can finish the start's work.
     """
 
     epoch: int
@@ -42,6 +43,7 @@ class Permit(NamedTuple):
     why: str
     known: Mapping[str, str] = {}
     replica: Mapping[str, Any] = {}
+    may_finish_later: bool = False
 
 
 class Condition(Enum):

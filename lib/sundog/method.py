@@ -143,6 +143,7 @@ class MethodCall:
                 str(reply["why"]),
                 reply.get("known") or {},
                 reply.get("replica") or {},
+                reply.get("may_finish_later") is True,
             )
             resource_type = load_type(self.type_name)
             params = build_params(resource_type.Params, self.raw_params)

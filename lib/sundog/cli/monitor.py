@@ -168,13 +168,14 @@ def _test_from_file(file: str, wanted: str) -> Plain:
     from sundog.resource import parameters
     from sundog.scripts.variables import ScriptVariables
 
-    cluster = require_valid(validate_file(file, parameters()))
+    node = os.uname().nodename.split(".")[0]
+    cluster = require_valid(validate_file(file, parameters())).at_node(node)
     monitors = {(name, member.name): member for name, group in cluster.groups.items() for member in group.monitors}
     monitors.update({("", member.name): member for member in cluster.monitors})
     group, name = recovery_suspension.resolve_name(wanted, list(monitors), "monitor", file)
     members = [monitors[group, member] for member in monitors[group, name].members or (name,)]
     verified = check_fingerprints.read_verified()
-    variables = ScriptVariables(os.uname().nodename.split(".")[0], lambda: cluster, Ledger)
+    variables = ScriptVariables(node, lambda: cluster, Ledger)
     results = {
         member.name: single_check.check_once(
             member.type,

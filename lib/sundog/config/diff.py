@@ -1,7 +1,7 @@
 """Compares two configurations, and classifies each difference by whether it can be applied while the cluster runs."""
 
 from dataclasses import field, replace
-from typing import Mapping, Union
+from typing import Mapping, Optional, Union
 
 from sundog.config.model import Cluster, DiskLink, Group, LanLink, Monitor, Resource, Rules, SerialLink, Steps, Watch
 from sundog.records import dataclass
@@ -28,6 +28,16 @@ class ConfigDiff:
     extended: tuple[str, ...] = ()  # the `changed` groups that only gain resources
     # The `changed` groups in which some resources have to stop while others keep running.
     partial: tuple[str, ...] = field(default=(), compare=False)
+    # For each group that changes only at some sites, the nodes on which nothing has to stop.
+    unaffected_nodes: Mapping[str, tuple[str, ...]] = field(default_factory=dict, compare=False, repr=False)
+
+    def with_owners(self, owners: Mapping[str, Optional[str]]) -> "ConfigDiff":
+        """Return the differences in which a group counts as extended if nothing has to stop on its owner."""
+        spared = [name for name, nodes in self.unaffected_nodes.items() if owners.get(name) in nodes]
+        if not spared:
+            return self
+        partial = tuple(name for name in self.partial if name not in spared)
+        return replace(self, extended=(*self.extended, *spared), partial=partial)
 
     @property
     def heartbeat_sections(self) -> tuple[str, ...]:
@@ -50,9 +60,7 @@ class ConfigDiff:
 def diff(old: Cluster, new: Cluster) -> ConfigDiff:
     """Return the differences from `old` to `new`. Comments, key order and the notation of a value are ignored."""
     common = [name for name in new.groups if name in old.groups]
-    same_work = {
-        name for name in common if group_workload(old, old.groups[name]) == group_workload(new, new.groups[name])
-    }
+    same_work = {name for name in common if _has_same_workload(old, new, name)}
     stopping = {name: len(resources_to_stop(old, new, name)) for name in common if name not in same_work}
     fixed = {
         "cluster": old.name != new.name,
@@ -100,6 +108,11 @@ def diff(old: Cluster, new: Cluster) -> ConfigDiff:
         changed=tuple(name for name in common if name not in same_work),
         extended=tuple(name for name, count in stopping.items() if not count),
         partial=tuple(name for name, count in stopping.items() if 0 < count < len(old.groups[name].resources)),
+        unaffected_nodes={
+            name: tuple(node for node in new.groups[name].nodes if not resources_to_stop(old, new, name, node))
+            for name, count in stopping.items()
+            if count and _depends_on_site(old, new, name)
+        },
         preference=tuple(
             name for name in common if name in same_work and _has_placement_changed(old.groups[name], new.groups[name])
         ),
@@ -110,10 +123,29 @@ def diff(old: Cluster, new: Cluster) -> ConfigDiff:
     )
 
 
-def resources_to_stop(old: Cluster, new: Cluster, name: str) -> list[str]:
-    """Return the resources of a group in `old` that have to stop: the changed or removed ones, and their dependents."""
-    before = old.groups[name].resources
-    after = new.groups[name].resources
+def _depends_on_site(old: Cluster, new: Cluster, name: str) -> bool:
+    return old.groups[name].depends_on_site or new.groups[name].depends_on_site
+
+
+def _has_same_workload(old: Cluster, new: Cluster, name: str) -> bool:
+    if not _depends_on_site(old, new, name):
+        return group_workload(old, old.groups[name]) == group_workload(new, new.groups[name])
+    return old.groups[name].holds == new.groups[name].holds and all(
+        group_workload(old, old.group_at_node(name, node)) == group_workload(new, new.group_at_node(name, node))
+        for node in old.nodes.keys() & new.nodes.keys()
+    )
+
+
+def resources_to_stop(old: Cluster, new: Cluster, name: str, node: Optional[str] = None) -> list[str]:
+    """Return the resources of a group in `old` that have to stop: the changed or removed ones, and their dependents.
+
+    Without `node`, return those that have to stop on any node of the group.
+    """
+    if node is None and _depends_on_site(old, new, name):
+        anywhere = {one for each in old.groups[name].nodes for one in resources_to_stop(old, new, name, each)}
+        return [resource.name for resource in old.groups[name].resources if resource.name in anywhere]
+    before = old.group_at_node(name, node or "").resources
+    after = new.group_at_node(name, node or "").resources
     stopping = {
         resource.name
         for resource in before

@@ -47,6 +47,10 @@ class Field(str):
     #: True if clients that connect before the resource is online get an error, so the group's addresses must depend on
     #: it.
     before_address: ClassVar[bool] = False
+    #: True if a floating address of one site in the value stands for that of the current site (config/site_values.py).
+    follows_site: ClassVar[bool] = False
+    #: True for a DNS name that its resource points at the value of its key `address`.
+    is_dns_record: ClassVar[bool] = False
     #: The least length of a list of these values in the parameters of a type.
     min_items: ClassVar[int] = 0
 
@@ -136,6 +140,7 @@ class Address(Field):
 
     kind = "an address"
     example = "10.0.0.1 or fd00::1"
+    follows_site = True
 
     @classmethod
     def objection(cls, text: str) -> str:

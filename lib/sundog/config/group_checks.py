@@ -11,11 +11,12 @@ from sundog.config.application_fields import ApplicationPath, ApplicationZone
 from sundog.config.fields import BadValue, Cidr, Command, Field, FileName, Fmri, UnitName, ZoneName, quoted
 from sundog.config.implied_dependencies import implied_uses
 from sundog.config.schema import COMMON_RESOURCE_KEYS
-from sundog.config.schema_shapes import LocatedValue, ParsedSection, ProblemCollector, closest_match
+from sundog.config.schema_shapes import OFF, LocatedValue, ParsedSection, ProblemCollector, SiteValues, closest_match
 from sundog.config.sections import disk_paths, single_mode
+from sundog.config.sections.sites import node_sites
 from sundog.config.smf_values import length_problem
-from sundog.config.topology_checks import Topology
-from sundog.config.validation_errors import RISK, WARNING, SourcePosition
+from sundog.config.topology_checks import NamedNet, Topology
+from sundog.config.validation_errors import ERROR, RISK, WARNING, SourcePosition
 from sundog.config.zone_config_field import ZoneDescription
 
 #: Returns the contents of a file that the configuration references. Raises BadValue.
@@ -57,6 +58,7 @@ def check(top: ParsedSection, topology: Topology, fetch: Fetch, report: ProblemC
         check_address_order(group, spec.record("resources"), report)
         check_lengths(group, spec.record("resources"), report)
         check_oneshots(group, spec.record("resources"), report)
+        check_unwatched_names(group, spec.record("resources"), report)
     check_refusals(top, report)
     check_exclusive(top, report)
     check_partitions(top, report)
@@ -109,6 +111,21 @@ def check_oneshots(group: str, resources: ParsedSection, report: ProblemCollecto
                 params["pidfile"].mark,
                 f"{group}.{resource} runs in the background, so its main process is the start command itself",
                 "remove pidfile, or remove background if the command starts a server and returns",
+            )
+
+
+def has_dns_record(params: ParsedSection) -> bool:
+    return any(getattr(found.value, "is_dns_record", False) for found in params.values())
+
+
+def check_unwatched_names(group: str, resources: ParsedSection, report: ProblemCollector) -> None:
+    for resource, params in resources.records():
+        if has_dns_record(params) and params.value("watch") == OFF:
+            report.say(
+                params["watch"].mark,
+                f"{group}.{resource} cannot start without its name server, because no health check retries the update",
+                "remove 'watch: off'",
+                WARNING,
             )
 
 
@@ -286,23 +303,66 @@ def check_floating_addresses(
                     "correct it, or add its network under networks",
                 )
             continue
-        if place.word.prefix != net.net.prefixlen and place.word.prefix != net.net.max_prefixlen:
-            report.say(
-                place.mark,
-                f"address {place.word} of {place.group}.{place.resource} has a different prefix length than "
-                f"network {net.name} {net.net}",
-                f"write {place.word.address}/{net.net.prefixlen}",
-                WARNING,
-            )
-        nodes = top.record("groups").record(place.group).value("nodes", ())
-        for node in dict.fromkeys(found.value for found in nodes):
-            if is_on_host and node in top.record("nodes") and (node, net.name) not in topology.node_addresses:
-                report.say(
-                    place.mark,
-                    f"node {node} has no address in network {net.name}, so it cannot host "
-                    f"{place.word} of {place.group}.{place.resource}",
-                    f"give {node} an address in {net.net}, or remove it from groups.{place.group}.nodes",
-                )
+        _check_prefix(place, place.word, net, topology, report)
+        for node in _nodes_using(place, top) if is_on_host else ():
+            _check_node_subnet(place, node, net, topology, report)
+
+
+def _nodes_using(place: ResourceValue, top: ParsedSection) -> list[str]:
+    """Return the nodes of the group on which the resource has this value."""
+    spec = top.record("groups").record(place.group)
+    nodes = list(dict.fromkeys(node for node, _, _ in spec.value("nodes", ()) if node in top.record("nodes")))
+    for values, _, _ in spec.record("resources").record(place.resource).values():
+        if isinstance(values, SiteValues) and place.word in values.by_site.values():
+            sites = node_sites(top)
+            return [node for node in nodes if values.by_site.get(sites.get(node, "")) == place.word]
+    return nodes
+
+
+def _check_prefix(
+    place: ResourceValue, cidr: Cidr, net: NamedNet, topology: Topology, report: ProblemCollector
+) -> None:
+    """Check the prefix length. A host sends packets for the address's whole network directly, not to its router."""
+    if cidr.prefix in (net.net.prefixlen, net.net.max_prefixlen):
+        return
+    covered = ipaddress.ip_interface(cidr).network
+    hides_route = any(
+        other.name == net.name and other != net and other.net.overlaps(covered) for other in topology.nets
+    )
+    remedy = f"write {cidr.address}/{net.net.prefixlen}"
+    if cidr.prefix > net.net.prefixlen:
+        remedy = "in both, use the prefix length that 'ipadm show-addr' prints; list routed subnets one by one"
+    report.say(
+        place.mark,
+        f"address {place.word} of {place.group}.{place.resource} has a different prefix length than "
+        f"network {net.name} {net.net}",
+        remedy,
+        ERROR if hides_route else WARNING,
+    )
+
+
+def _check_node_subnet(
+    place: ResourceValue, node: str, net: NamedNet, topology: Topology, report: ProblemCollector
+) -> None:
+    own = topology.node_addresses.get((node, net.name), ())
+    if any(ipaddress.ip_address(address) in net.net for address in own):
+        return
+    sites = node_sites(topology.top)
+    sites_in_network = {sites.get(other) for other, name in topology.node_addresses if name == net.name}
+    if own or node in sites and sites[node] not in sites_in_network:
+        report.say(
+            place.mark,
+            f"node {node} is not in subnet {net.net}, so clients could not reach {place.word} of "
+            f"{place.group}.{place.resource} there",
+            "give the resource an address for each site, in the subnet of that site's nodes",
+        )
+    else:
+        report.say(
+            place.mark,
+            f"node {node} has no address in network {net.name}, so it cannot host "
+            f"{place.word} of {place.group}.{place.resource}",
+            f"give {node} an address in {net.net}, or remove it from groups.{place.group}.nodes",
+        )
 
 
 def zone_files(places: list[ResourceValue], texts: dict[str, str]) -> dict[str, tuple[ZoneDescription, str]]:
@@ -383,6 +443,15 @@ def check_allowed_address(
     The resource only waits for the zone to configure it.
     """
     allowed = file.only_addresses(text)
+    addresses = [value for value in places if isinstance(value.word, Cidr)]
+    if allowed and len(addresses) > 1:
+        group, resource, _, mark = addresses[0]
+        report.say(
+            mark,
+            f"{group}.{resource} has an address for each site, but {file} sets the same addresses at every site",
+            "use a shared-IP zone",
+        )
+        return
     for value in places:
         if isinstance(value.word, Cidr) and allowed and not is_among(value.word.address, allowed):
             report.refuse(

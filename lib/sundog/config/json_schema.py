@@ -15,6 +15,7 @@ from sundog.config.schema_shapes import (
     Named,
     OnOff,
     Scalar,
+    ScalarBySite,
     ScalarOrList,
     Section,
     Shape,
@@ -56,6 +57,9 @@ def shape_schema(shape: Shape) -> Plain:
     if isinstance(shape, ScalarOrList):
         item = scalar_schema(shape.kind)
         return {**item, "type": ["string", "array"], "items": item, "minItems": 1}
+    if isinstance(shape, ScalarBySite):
+        single = scalar_schema(shape.kind)
+        return {**single, "type": ["string", "object"], "patternProperties": {".": single}}
     if isinstance(shape, Scalar):
         return scalar_schema(shape.kind)
     if isinstance(shape, Integer):

@@ -18,6 +18,7 @@ from sundog.config import (
     implied_needs,
     replicas,
     schema,
+    site_values,
     size_limits,
     tar_archive,
     zone_command_checks,
@@ -25,7 +26,7 @@ from sundog.config import (
 from sundog.config.fields import BadValue, quoted
 from sundog.config.install import FILE, resolve_file, shadowed_files
 from sundog.config.model import Cluster, Group, Recovery, Resource, Steps, Timing
-from sundog.config.schema_shapes import TOP, ParsedSection, ProblemCollector
+from sundog.config.schema_shapes import TOP, ParsedSection, ProblemCollector, SiteValues
 from sundog.config.script_files import ScriptFile, decode_script
 from sundog.config.sections import (
     alerts,
@@ -149,6 +150,7 @@ def validate(
             files = {**files, **scripts.check(top, fetch_bounded, report)}
         except size_limits.TooLarge as error:
             return ValidationResult(None, (Problem(ERROR, name, SourcePosition(1, 1), error.what, error.remedy),))
+        site_values.check(top, report)
         zone_command_checks.check(top, files, report)
         replicas.check(top, topology, read_timing(top), report)
         check_votes(top, report)
@@ -307,7 +309,7 @@ def build_group(name: str, spec: ParsedSection, types: Mapping[str, type], inher
     resources = tuple(
         build_resource(name, resource, params, types, steps) for resource, params in spec.record("resources").records()
     )
-    return Group(
+    group = Group(
         name,
         model_value(spec.value("nodes")),
         resources,
@@ -318,6 +320,7 @@ def build_group(name: str, spec: ParsedSection, types: Mapping[str, type], inher
         drills.build(spec),
         model_value(spec.value("manual_nodes", ())),
     )
+    return site_values.with_site_params(group, spec)
 
 
 def build_resource(
@@ -339,6 +342,8 @@ def build_resource(
 
 def param_value(value: Any) -> Any:
     """Return a value for a parameter class, with its value type but without source positions."""
+    if isinstance(value, SiteValues):
+        return value[0].value
     return tuple(found.value for found in value) if isinstance(value, tuple) else value
 
 

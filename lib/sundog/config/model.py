@@ -4,7 +4,7 @@ Only config/load.py builds the model, and it guarantees that every name exists a
 """
 
 import math
-from dataclasses import field
+from dataclasses import field, replace
 from functools import cached_property
 from typing import Any, ClassVar, Mapping, Optional, Union
 
@@ -245,6 +245,12 @@ class Resource:
     # These two fields do not affect what runs, so changes take effect while the group is online.
     watch: Watch = field(default=Watch(), compare=False)
     steps: Steps = field(default=Steps(), compare=False)
+    # The parameters at each site, if they depend on it. `params` is then one of them: see `Cluster.at_node`.
+    site_params: Mapping[str, Any] = field(default_factory=dict, compare=False, repr=False)
+
+    def at_site(self, site: str) -> "Resource":
+        params = self.site_params.get(site, next(iter(self.site_params.values()), self.params))
+        return self if params is self.params else replace(self, params=params)
 
     @property
     def param_values(self) -> tuple[Any, ...]:
@@ -265,7 +271,13 @@ class Resource:
 
     @property
     def holds(self) -> tuple[str, ...]:
-        """The exclusive resources of this resource, in the form of `Group.holds`."""
+        """The exclusive resources of this resource at all sites, in the form of `Group.holds`."""
+        held = dict.fromkeys(key for site in self.site_params for key in self.at_site(site).local_holds)
+        return tuple(held) or self.local_holds
+
+    @property
+    def local_holds(self) -> tuple[str, ...]:
+        """The exclusive resources in `params`."""
         return tuple(
             f"{value.exclusive} {value.identity}" for value in self.param_values if getattr(value, "exclusive", "")
         )
@@ -293,6 +305,11 @@ class Monitor:
     steps: Steps = Steps()
     compared: bool = False  # a bad result counts only if another node gets a better one
     is_resource_guessed: bool = field(default=False, compare=False)  # neither `resource` nor `zone` has selected it
+    site_params: Mapping[str, Any] = field(default_factory=dict, compare=False, repr=False)  # as in `Resource`
+
+    def at_site(self, site: str) -> "Monitor":
+        params = self.site_params.get(site, next(iter(self.site_params.values()), self.params))
+        return self if params is self.params else replace(self, params=params)
 
     @property
     def members(self) -> tuple[str, ...]:
@@ -383,6 +400,17 @@ class Group:
     @cached_property
     def has_manual_standbys(self) -> bool:
         return bool(self.manual_nodes or self.node_sites)
+
+    @cached_property
+    def depends_on_site(self) -> bool:
+        return any(resource.site_params for resource in self.resources)
+
+    def at_site(self, site: str) -> "Group":
+        """Return the group with its parameters at a site. A site that has none gets those of the first one."""
+        if not self.depends_on_site:
+            return self
+        resources = tuple(resource.at_site(site) for resource in self.resources)
+        return replace(self, resources=resources, monitors=tuple(monitor.at_site(site) for monitor in self.monitors))
 
     @property
     def unit(self) -> Unit:
@@ -516,6 +544,15 @@ class Cluster:
         """The nodes of each site, in the file's order. Empty in a cluster without sites."""
         names = dict.fromkeys(node.site for node in self.nodes.values() if node.site)
         return {site: tuple(node.name for node in self.nodes.values() if node.site == site) for site in names}
+
+    def group_at_node(self, name: str, node: str) -> Group:
+        return self.groups[name].at_site(self.nodes[node].site if node in self.nodes else "")
+
+    def at_node(self, node: str) -> "Cluster":
+        """Return the configuration with the parameters of the node's site. Whatever acts on a host must use this."""
+        if not any(group.depends_on_site for group in self.groups.values()):
+            return self
+        return replace(self, groups={name: self.group_at_node(name, node) for name in self.groups})
 
     @cached_property
     def nodes_with_shared_storage(self) -> "frozenset[str]":

@@ -8,6 +8,7 @@ class ServerHost(Field):
 
     kind = "an address or a host name"
     example = "10.0.0.100 or www.example.com"
+    follows_site = True
 
     @classmethod
     def objection(cls, text: str) -> str:
@@ -71,6 +72,7 @@ class Url(Field):
 
     kind = "a URL"
     example = "http://10.0.0.100/ or https://10.0.0.100:8443/health"
+    follows_site = True
 
     @classmethod
     def objection(cls, text: str) -> str:

@@ -13,7 +13,9 @@ from sundog.config.yaml_parser import compose
 from sundog.errors import ConfigProblem
 
 KEYS = ("cluster", "names", "addresses")
-_ADDRESS = r"(?<![\w.])(?:\d{1,3}\.){3}\d{1,3}(?!\w|\.\d)|(?<![\w:])(?:[0-9a-fA-F]{0,4}:){2,7}[0-9a-fA-F]{0,4}(?![\w:])"
+ADDRESS_PATTERN = (
+    r"(?<![\w.])(?:\d{1,3}\.){3}\d{1,3}(?!\w|\.\d)|(?<![\w:])(?:[0-9a-fA-F]{0,4}:){2,7}[0-9a-fA-F]{0,4}(?![\w:])"
+)
 
 Network = Union[IPv4Network, IPv6Network]
 
@@ -56,7 +58,7 @@ class Overlay:
         for key, value in compose(text, "cluster.yaml").value:
             if key.value == "cluster" and self._cluster:
                 text = text[: value.start_mark.index] + self._cluster + text[value.end_mark.index :]
-        used = re.findall(_ADDRESS, re.sub(r"(?m)^\s*#.*", "", "\n".join((source, *files.values()))))
+        used = re.findall(ADDRESS_PATTERN, re.sub(r"(?m)^\s*#.*", "", "\n".join((source, *files.values()))))
         return OverlayResult(text, others, sorted(self._kept.intersection(used)))
 
     def _add_name(self, old: Node, new: Node) -> None:
@@ -75,7 +77,7 @@ class Overlay:
 
     def _replace_all(self, text: str) -> str:
         names = (rf"(?<![\w-]){re.escape(name)}(?![\w-])" for name in sorted(self._names, key=len, reverse=True))
-        return re.sub("|".join((*names, _ADDRESS)), lambda match: self._replacement_for(match[0]), text)
+        return re.sub("|".join((*names, ADDRESS_PATTERN)), lambda match: self._replacement_for(match[0]), text)
 
     def _replacement_for(self, word: str) -> str:
         if word in self._names:

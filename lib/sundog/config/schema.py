@@ -17,6 +17,7 @@ from sundog.config.schema_shapes import (
     ListOf,
     Named,
     Scalar,
+    ScalarBySite,
     ScalarOrList,
     Section,
     Shape,
@@ -155,11 +156,10 @@ def params_section(params: type, own: Mapping[str, Key]) -> Section:
             continue
         if name in (*keys, "group", "resource"):
             raise TypeError(f"{params.__name__}.{name}: the name is reserved")
-        keys[name] = Key(
-            shape_for_annotation(hint, f"{params.__name__}.{name}"),
-            name not in defaults,
-            *getattr(hint, "__metadata__", ()),
-        )
+        shape = shape_for_annotation(hint, f"{params.__name__}.{name}")
+        if isinstance(shape, Scalar) and hasattr(params, "site_keys") and name in params.site_keys():
+            shape = ScalarBySite(shape.kind)
+        keys[name] = Key(shape, name not in defaults, *getattr(hint, "__metadata__", ()))
     keys.update(params.nested_keys() if hasattr(params, "nested_keys") else {})
     return Section(keys, one_of=params.one_of() if hasattr(params, "one_of") else ())
 

@@ -133,6 +133,31 @@ class Scalar:
             return None
 
 
+class SiteValues(tuple[LocatedValue, ...]):
+    """The different values of a key that has one for each site. `section` has them by site."""
+
+    section: ParsedSection
+
+    @property
+    def by_site(self) -> dict[str, Any]:
+        return {site: found.value for site, found in self.section.items()}
+
+
+@dataclass(frozen=True)
+class ScalarBySite(Scalar):
+    """A single value, or a mapping with one for each site, which is read as `SiteValues`."""
+
+    def read(self, node: Node, report: ProblemCollector, path: str) -> Any:
+        if not isinstance(node, MappingNode):
+            return super().read(node, report, path)
+        section = Named(Scalar(self.kind), least=1).read(node, report, path)
+        if not section:
+            return None
+        values = SiteValues({section[site].value: section[site] for site in sorted(section)}.values())
+        values.section = section
+        return values
+
+
 @dataclass(frozen=True)
 class Integer:
     """A whole number within bounds."""

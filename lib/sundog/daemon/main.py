@@ -171,7 +171,7 @@ class DaemonRun:
         )
         self.boot = Boot(load_boot_id(os.path.join(paths.run, "boot_id")), stored.incarnation, host.hostid())
         self.racks = QuorumDeviceRegistry(os.path.join(paths.var, "holders"))
-        self.cluster = self.racks.with_retired(self.cluster)
+        self.cluster = self.racks.with_retired(self.cluster.at_node(self.name))
         self.node = Node(self.cluster, self.name, self.boot, stored)
         self.journal = AuditedJournal(os.path.join(paths.var, "journal"), log_line)
         self.manager_pool = runtime.current().create_pool(_MANAGER_THREADS, "manager")

@@ -156,7 +156,10 @@ class Readiness:
     async def _find_warnings(self) -> list[Problem]:
         warnings = []
         for group in self.daemon.rollout.cluster.groups.values():
-            if any(trait(one.type, "IS_SURVEYED") for one in group.resources) and self._is_standby(group.name):
+            may_warn = (
+                trait(one.type, "IS_SURVEYED") or trait(one.type, "MAY_FINISH_LATER") for one in group.resources
+            )
+            if any(may_warn) and self._is_standby(group.name):
                 known = self.daemon.node.resource_identities(group.name)
                 found = await self.loop.run_in_executor(self.slow_pool, self.host.find_standby_warnings, group, known)
                 warnings += [describe_standby_warning(group.name, name, self.name, found[name]) for name in found]

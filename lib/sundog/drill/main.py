@@ -24,7 +24,7 @@ def run_drill(name: str, timeout_s: float, space: int) -> bool:
     supervisor = DrillSupervisor(reporter, timeout_s, space)
     try:
         cluster = load(os.path.join(install.DIRECTORY, install.FILE), resource.parameters())
-        group = cluster.groups.get(name)
+        group = cluster.at_node(os.uname().nodename.split(".")[0]).groups.get(name)
         if group is None or group.replica is None:
             raise SundogError(f"there is no group {name} with a zfs-replica resource")
         outcome, text = supervisor.run(group, group.replica)

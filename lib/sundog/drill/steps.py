@@ -7,6 +7,7 @@ from typing import Any, Callable, Union
 
 from sundog import resource as resource_types
 from sundog.config.model import Group, ReplicaSpec, Resource
+from sundog.config.site_values import address_variables
 from sundog.drill import clones, zone_copy
 from sundog.drill.databases import ClonedMySQL, ClonedPostgreSQL
 from sundog.drill.events import FAILED, PASSED, SKIPPED, DrillReporter, NotTried
@@ -216,6 +217,8 @@ class DrillSteps:
             "SUNDOG_RESOURCE": resource.name,
             "SUNDOG_DRILL_ROOT": "" if params.zone else self._site.directory,
         }
+        if self._group.depends_on_site:
+            variables.update(address_variables(self._group))
         for name in resource.needs:
             if name in self._servers:
                 variables["SUNDOG_DRILL_SOCKETS"] = self._servers[name].user_directory

@@ -91,7 +91,7 @@ class SimulatedEnvironment:
             (
                 resource.name
                 for network in lost
-                for resource in group.resources
+                for resource in group.at_site(self.cluster.nodes[node].site).resources
                 for value in resource.param_values
                 if isinstance(value, Cidr) and _inside(value.address, network)
             ),

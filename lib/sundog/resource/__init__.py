@@ -15,7 +15,7 @@ These optional hooks must not change anything:
 * `known(host, params) -> dict[str, str]`: the resource identities, such as "pool tank" -> its GUID.
 * `is_other(host, params, known) -> bool`: whether the resource's identity differs from the one in `known`.
 * `standby_warnings(host, params, known) -> list[Problem]`: what this standby lacks, although it could take over.
-  The type must set IS_SURVEYED.
+  The type must set IS_SURVEYED or MAY_FINISH_LATER.
 * `holders(host, params) -> list[str]`: one sentence for each process or mount that would block a stop.
 * `lost(host, params) -> str`: why the resource and those on it cannot stop without a host reset; "" if they can.
 * `links_down(host, params) -> list[str]`: the resource's datalinks that are down, if its preflight tolerates that.
@@ -58,9 +58,9 @@ The other optional hooks take part in starting, stopping and cleaning up:
 * `started_within_s(params)`: the longest time that the start method may take.
 * `in_smf(params)`: extra properties of the SMF instance, as {"GROUP TYPE": {"PROPERTY": "TYPE: VALUE"}}.
 
-`Params` may have three methods. `complete(group, resource)` returns the parameters with the defaults that depend on
+`Params` may have four methods. `complete(group, resource)` returns the parameters with the defaults that depend on
 these names. `review()` returns what `sundog check` finds by asking this host (config/host_review.py). The static method
-`one_of()` returns keys of which exactly one must be set.
+`one_of()` returns keys of which exactly one must be set, and `site_keys()` those that may have a value for each site.
 
 Every function may raise SundogError. The traits that a type may set are listed below, with their defaults.
 """
@@ -84,6 +84,7 @@ RESOURCES = Family(
         "ASKS_ALONE": False,  # its probe runs a command that no other health check shares
         "RUNS_COMMANDS": False,  # it runs an operator's commands, and finds their variables in `host.variables`
         "IS_SURVEYED": False,  # its probe finds the storage and addresses of its group in `host.surroundings`
+        "MAY_FINISH_LATER": False,  # its `keep` finishes what its start has left pending; see `Permit`
         "ON_NETWORK": False,  # it is checked as soon as an address or datalink of the host changes
         "CLUSTER_WIDE": False,  # its `activity` also counts on hosts that are not among its group's nodes
         "USES_METHOD_SERVER": False,  # its methods may run in the method server; method_server/method.sh must list it

@@ -71,7 +71,7 @@ class TargetZoneName(ZoneName):
 
 
 class Params(NamedTuple):
-    address: Annotated[Cidr, "the IPv4 or IPv6 address with its prefix length"]
+    address: Annotated[Cidr, "the IPv4 or IPv6 address with its prefix length, or one for each site"]
     interface: Annotated[
         Optional[InterfaceName],
         "the IP interface for the address",
@@ -83,6 +83,10 @@ class Params(NamedTuple):
         "the zone that gets the address, a resource of the same group in `needs`",
         "the global zone",
     ] = None
+
+    @staticmethod
+    def site_keys() -> tuple[str, ...]:
+        return ("address", "interface")
 
 
 def stopped_within_s(params: Params) -> float:
@@ -240,7 +244,8 @@ def stop(host: Host, params: Params) -> None:
 
 def probe(host: Host, params: Params) -> State:
     """Check the address's state, and whether another machine uses it. One ipadm command serves all addresses."""
-    existing = find_address_object(params, ipadm.list_addresses(host.run))
+    addresses = ipadm.list_addresses(host.run)
+    existing = find_address_object(params, addresses)
     if existing is None and params.zone is not None:
         from sundog.resource.parts import zone_address
 
@@ -250,7 +255,8 @@ def probe(host: Host, params: Params) -> State:
     if params.zone is not None and ipadm.address_zones(host.run).get(existing.name) != params.zone:
         return State(Condition.FAILED, f"address {params.address} is not in zone {params.zone}")
     if existing.state == "ok":
-        return State(Condition.ONLINE, f"{existing.name} is ok", warning=duplicate_warning(host, existing, params))
+        warning = duplicate_warning(host, existing, params) or "".join(map(str, _prefix_problems(params, addresses)))
+        return State(Condition.ONLINE, f"{existing.name} is ok", warning=warning)
     if existing.state == "tentative":
         return State(Condition.UNKNOWN, f"{existing.name} is tentative")
     if existing.state == "inaccessible":  # the interface has no link (ipadm_addr.c: IFF_RUNNING is off)
@@ -296,7 +302,7 @@ def conflicts(host: Host, params: Params) -> list[Problem]:
         )
     except (ConfigProblem, OSError):
         return []  # this host cannot send a query in that network
-    return [
+    return _prefix_problems(params, addresses) + [
         Problem(
             f"another machine uses {params.address.address}: {mac} on {interface}",
             "choose a free address, or remove it from that machine",
@@ -309,8 +315,10 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
     """Run the checks of `preflight` that also apply while the address is up under the previous configuration."""
     if params.zone is not None:
         return []
-    name, _ = choose_interface(params, ipadm.list_addresses(host.run), host.run)
-    return interface_problems(host, name, params) + link_problems(host, params, known)
+    addresses = ipadm.list_addresses(host.run)
+    name, _ = choose_interface(params, addresses, host.run)
+    problems = interface_problems(host, name, params) + link_problems(host, params, known)
+    return problems + _prefix_problems(params, addresses)
 
 
 def link_problems(host: Host, params: Params, known: Mapping[str, str]) -> list[Problem]:
@@ -486,17 +494,40 @@ def find_interface(params: Params, addresses: list[AddressObject]) -> str:
     """Return the configured interface, or the first one with an address in the same network. Raises ConfigProblem."""
     if params.interface is not None:
         return params.interface
-    family, wanted = to_number(params.address.address)
-    host_bits = (32 if family == AF_INET else 128) - params.address.prefix
+    for entry in _subnet_addresses(params.address, addresses):
+        return entry.interface
+    raise ConfigProblem(
+        f"no interface of this host has an address in the network of {params.address}",
+        "use an address in this host's subnet, one for each site; set interface only if that network is on its link",
+    )
+
+
+def _subnet_addresses(cidr: Cidr, addresses: list[AddressObject]) -> Iterator[AddressObject]:
+    """Yield the host's own addresses that share a subnet with `cidr`, by the prefix lengths of both."""
+    family, wanted = to_number(cidr.address)
+    length = 32 if family == AF_INET else 128
     for entry in addresses:
         if not entry.address or entry.state != "ok" or entry.name.partition("/")[2] == address_label(entry.address):
             continue
         entry_family, number = to_number(entry.address)
-        # A /32 or /128 address goes on the interface whose own network contains it.
-        bits = host_bits or (32 if family == AF_INET else 128) - entry.prefix
-        if entry_family == family and (host_bits or entry.prefix) and number >> bits == wanted >> bits:
-            return entry.interface
-    raise ConfigProblem(
-        f"no interface of this host has an address in the network of {params.address}",
-        "give this host an address in that network, or set interface in the resource",
-    )
+        # A /32 or /128 says nothing about the subnet.
+        bits = length - max((prefix for prefix in (cidr.prefix, entry.prefix) if 0 < prefix < length), default=length)
+        if entry_family == family and number >> bits == wanted >> bits:
+            yield entry
+
+
+def _prefix_problems(params: Params, addresses: list[AddressObject]) -> list[Problem]:
+    """Check that the address's network is no wider than its interface's.
+
+    This refuses only a change of the configuration: without a routed neighbour, such an address works.
+    """
+    cidr = params.address
+    prefix = min((entry.prefix for entry in _subnet_addresses(cidr, addresses)), default=0)
+    if params.interface is not None or not cidr.prefix < prefix < (128 if ":" in cidr else 32):
+        return []
+    return [
+        Problem(
+            f"the network of {cidr} is wider than this host's subnet, and hides the routes to the rest of it",
+            f"write {cidr.address}/{prefix}",
+        )
+    ]

@@ -2,16 +2,22 @@
 
 A stop leaves the record in place. A client that looked the name up between a stop and the next start would cache "no
 such name" for the zone's negative TTL, which is longer than a switchover.
+
+If the server does not answer a start at once, the update stays pending (parts/pending_update.py). The health check then
+warns, and `keep` retries the update after each check, until it succeeds or the resource stops.
 """
 
 import os
 import socket
 import stat
-from typing import Annotated, Mapping, NamedTuple, Optional
+from binascii import crc32
+from typing import Annotated, Mapping, NamedTuple, Optional, Sequence
 
+from sundog import runtime
 from sundog.config.fields import AbsPath, Address, Duration, Field, strangers
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Condition, Permit, Problem, State
+from sundog.resource.parts.pending_update import PendingUpdate
 from sundog.solaris.host import Host
 from sundog.system.log import log
 
@@ -19,7 +25,7 @@ TITLE = "DNS name"
 EXAMPLE = "{type: hostname, name: shop.example.com, server: 10.0.0.53, key_file: /etc/sundog/dns.key}"
 METHODS_S = (120, 60)
 STARTING = "is being updated in DNS"
-ASKS_ALONE = True
+ASKS_ALONE = MAY_FINISH_LATER = True
 NEEDS = ("dns",)
 
 #: BIND's package installs nsupdate in the first location on Solaris 11.4, and in the second on other releases.
@@ -28,6 +34,9 @@ UPDATE_TIMEOUT_S = 50.0
 NSUPDATE_TIMEOUT_S = 15
 ANSWER_S = 2.0
 TRIES = 2
+#: How long a start waits for the answer to a query, and then for the update, before it leaves the update pending.
+START_ANSWER_S = 0.2
+START_UPDATE_S = 2.0
 PORT = 53
 A = 1
 AAAA = 28
@@ -35,6 +44,9 @@ NO_SUCH_NAME = 3
 COPY_KEY_REMEDY = (
     "copy it from a host that has it; the cluster distributes only files that 'sundog secret set' has written"
 )
+
+#: By server and name: the problems that a standby's last query has found.
+_standby_problems: dict[tuple[str, str], list[Problem]] = {}
 
 
 class NameNotChanged(SundogError):
@@ -51,6 +63,7 @@ class DnsName(Field):
     kind = "a DNS name"
     example = "shop.example.com"
     exclusive = "name"
+    is_dns_record = True
 
     @classmethod
     def objection(cls, text: str) -> str:
@@ -68,15 +81,61 @@ class Params(NamedTuple):
     name: Annotated[DnsName, "the fully qualified name"]
     server: Annotated[Address, "the name server that accepts dynamic updates"]
     address: Annotated[
-        Optional[Address], "the address that the name resolves to", "the address from which the host reaches the server"
+        Optional[Address],
+        "the address that the name resolves to",
+        "the group's floating address if it has one for each site, or else the address from which the host reaches "
+        "the server",
     ] = None
     key_file: Annotated[
         Optional[AbsPath], "the TSIG key for updates (tsig-keygen), with mode 0600 and a copy on each node", "none"
     ] = None
     ttl: Annotated[Optional[Duration], "the time to live of the record", "`30s`"] = None
 
+    @staticmethod
+    def site_keys() -> tuple[str, ...]:
+        return ("address", "server")
+
 
 def start(host: Host, params: Params, permit: Permit) -> None:
+    """Update the name, or leave the update pending. Raises NameNotChanged, DnsQueryFailed, ConfigProblem."""
+    pending = _pending_update(params)
+    pending.remove()
+    if not permit.may_finish_later:
+        _update(host, params)
+        return
+    find_nsupdate()
+    try:
+        _look_up(params, is_urgent=True)
+        _update(host, params, is_urgent=True)
+    except DnsQueryFailed as error:
+        pending.create(error.what)
+        log(f"sundog: {_describe_pending(params, error.what)}")
+
+
+def keep(host: Host, params: Params) -> None:
+    """Retry a pending update. A silent server gets none, because it might apply it much later."""
+    pending = _pending_update(params)
+    if pending.read_reason() is None:
+        return
+    try:
+        _look_up(params)
+        _update(host, params, guard=pending.guard)
+    except SundogError as error:
+        pending.set_reason(str(error))
+    else:
+        pending.remove()
+
+
+def _pending_update(params: Params) -> PendingUpdate:
+    # A retry that began before a configuration change must not find the record of the new parameters.
+    return PendingUpdate(f"{params.name.identity[:200]}.{crc32(repr(params[:3]).encode()):08x}")
+
+
+def _describe_pending(params: Params, reason: str) -> str:
+    return f"the DNS update of {params.name} is pending: {reason}"
+
+
+def _update(host: Host, params: Params, is_urgent: bool = False, guard: Sequence[str] = ()) -> None:
     """Replace the name's addresses with the target address in one update.
 
     Raises NameNotChanged, DnsQueryFailed, ConfigProblem.
@@ -90,11 +149,18 @@ def start(host: Host, params: Params, permit: Permit) -> None:
         f"{address}\nsend\n"
     )
     result = host.run(
-        [find_nsupdate(), "-t", str(NSUPDATE_TIMEOUT_S), *(["-k", params.key_file] if params.key_file else [])],
+        [*guard, find_nsupdate(), "-t", str(NSUPDATE_TIMEOUT_S), *(["-k", params.key_file] if params.key_file else [])],
         input=update,
-        timeout_s=UPDATE_TIMEOUT_S,
+        timeout_s=START_UPDATE_S if is_urgent else UPDATE_TIMEOUT_S,
     )
-    state = probe(host, params)
+    try:
+        state = _look_up(params, is_urgent)
+    except DnsQueryFailed:
+        if result.ok:
+            return
+        raise
+    if result.timed_out and state.condition is not Condition.ONLINE:
+        raise DnsQueryFailed(f"{params.server} does not respond to updates of {params.name}")
     # A server ignores an update of an alias, but reports success (RFC 2136, 3.4.2.2).
     if result.ok and state.condition is Condition.OFFLINE:
         raise NameNotChanged(
@@ -141,22 +207,30 @@ def address_family(address: str) -> int:
 
 
 def stop(host: Host, params: Params) -> None:
-    """Leave the record in place, so that clients do not cache "no such name"."""
+    """Cancel a pending update. The record stays, so that clients do not cache "no such name"."""
+    _pending_update(params).remove()
 
 
 def probe(host: Host, params: Params) -> State:
-    """Query the server that accepts the updates, not a caching resolver."""
+    reason = _pending_update(params).read_reason()
+    if reason is not None:
+        return State(Condition.ONLINE, "its update is pending", warning=_describe_pending(params, reason))
     try:
-        wanted = target_address(params)
-        resolved = query_addresses(params.server, params.name, AAAA if ":" in wanted else A)
+        return _look_up(params)
     except DnsQueryFailed as error:
         return State(Condition.UNKNOWN, error.what)
+
+
+def _look_up(params: Params, is_urgent: bool = False) -> State:
+    """Query the server that accepts the updates, not a caching resolver. Raises DnsQueryFailed."""
+    wanted = target_address(params)
+    resolved = query_addresses(params.server, params.name, AAAA if ":" in wanted else A, is_urgent)
     if resolved == [wanted]:
         return State(Condition.ONLINE, f"{params.name} is {wanted}")
     return State(Condition.OFFLINE, f"{params.name} is {' and '.join(resolved) or 'unknown'}, not {wanted}")
 
 
-def query_addresses(server: str, name: str, kind: int) -> list[str]:
+def query_addresses(server: str, name: str, kind: int, is_urgent: bool = False) -> list[str]:
     """Query a server and return the addresses that it has for a name. Raises DnsQueryFailed."""
     from sundog import dns_messages
 
@@ -165,8 +239,8 @@ def query_addresses(server: str, name: str, kind: int) -> list[str]:
     except dns_messages.MalformedMessage:
         raise DnsQueryFailed(f"{server} does not respond to queries for {name}") from None
     with socket.socket(address_family(server), socket.SOCK_DGRAM) as sock:
-        sock.settimeout(ANSWER_S)
-        for _ in range(TRIES):
+        sock.settimeout(START_ANSWER_S if is_urgent else ANSWER_S)
+        for _ in range(1 if is_urgent else TRIES):
             try:
                 sock.connect((server, PORT))
                 sock.send(packet)
@@ -194,20 +268,12 @@ def addresses(answer: bytes, at: int, kind: int, server: str) -> list[str]:
 
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
-    """Check that this host could update the name."""
+    """Check that this host could update the name. The server need not answer now."""
     problems = []
     try:
         find_nsupdate()
-        query_addresses(params.server, params.name, A)
     except ConfigProblem as wrong:
         problems.append(Problem(wrong.what, wrong.remedy))
-    except DnsQueryFailed as query_error:
-        problems.append(
-            Problem(
-                f"{query_error.what}, when queried from this host",
-                f"ping {params.server}; dig @{params.server} {params.name}",
-            )
-        )
     if params.key_file is not None:
         try:
             mode = os.stat(params.key_file).st_mode
@@ -230,3 +296,20 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
 
 def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: Mapping[str, str]) -> list[Problem]:
     return preflight(host, params, known)
+
+
+def standby_warnings(host: Host, params: Params, known: Mapping[str, str]) -> list[Problem]:
+    """Return what the previous query has found, and begin another. Waiting for it would delay the preflights."""
+    key = (str(params.server), str(params.name))
+
+    def query() -> None:
+        try:
+            _look_up(params)
+        except DnsQueryFailed as error:
+            remedy = f"ping {params.server}; dig @{params.server} {params.name}"
+            _standby_problems[key] = [Problem(f"{error.what}, when queried from this host", remedy)]
+        else:
+            _standby_problems.pop(key, None)
+
+    runtime.current().start_thread(query, "dns")
+    return _standby_problems.get(key, [])

@@ -10,6 +10,7 @@ from typing import Callable, Iterable, Optional
 
 from sundog.config.model import Cluster, FormerName, Group, Monitor, Resource
 from sundog.config.script_files import CLUSTERPRO
+from sundog.config.site_values import address_variables
 from sundog.core.cause import codes
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.kinds import CARRIED
@@ -162,7 +163,13 @@ class ScriptVariables:
         return variables
 
     def _own(self, group: str, resource: str, cause: str) -> Variables:
-        return {"SUNDOG_GROUP": group, "SUNDOG_RESOURCE": resource, "SUNDOG_NODE": self._node, "SUNDOG_CAUSE": cause}
+        own = {"SUNDOG_GROUP": group, "SUNDOG_RESOURCE": resource, "SUNDOG_NODE": self._node, "SUNDOG_CAUSE": cause}
+        cluster = self._cluster()
+        if cluster.sites and self._node in cluster.nodes:
+            own["SUNDOG_SITE"] = cluster.nodes[self._node].site
+            if group in cluster.groups:
+                own.update(address_variables(cluster.group_at_node(group, self._node)))
+        return own
 
     def _clusterpro(self, group: str, resource: str) -> Variables:
         """Return the CLP_* variables that do not depend on the cause."""

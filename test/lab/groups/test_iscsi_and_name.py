@@ -97,7 +97,7 @@ def assert_served(site: Site, node: str, guids: list[str]) -> None:
         assert view == ["0", INITIATOR, TARGET, str(lun)]
     assert sh(site, node, "itadm list-target").split()[-3:-1] == [TARGET, "online"]
     assert sh(site, node, "zfs get -H -o value sync tank/disk1") == "always\n"
-    assert resolve(site, NAME) == f"10.0.0.{node[1]}"
+    site.until("the name follows", lambda: resolve(site, NAME) == f"10.0.0.{node[1]}", WITHIN_S)
     site.lab.exec("client", ["ping", "-c", "1", "-w", "60", "10.0.0.100"], timeout=WITHIN_S)
 
 

@@ -14,6 +14,8 @@ from sundog.errors import ConfigProblem
 from sundog.kinds import MOVE, Condition, Permit
 from sundog.resource import hostname, vnic
 from sundog.resource.floating_ip import InterfaceName, address_label
+from sundog.resource.parts import pending_update
+from sundog.solaris.host import Host
 from unit.scripted import host
 
 PERMIT = Permit(4, False, "first start")
@@ -163,6 +165,11 @@ class NameServer:
             self.socket.sendto(packet[:2] + head + packet[12:] + b"".join(records), sender)
 
 
+@pytest.fixture(autouse=True)
+def pending_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(pending_update, "DIRECTORY", str(tmp_path))
+
+
 @pytest.fixture
 def names(monkeypatch: pytest.MonkeyPatch) -> Iterator[NameServer]:
     server = NameServer()
@@ -258,3 +265,59 @@ def test_update_that_the_server_ignores_fails_the_start(names: NameServer) -> No
 def test_referral_or_truncated_response_gives_unknown(names: NameServer, flags: int) -> None:
     names.flags = flags
     assert hostname.probe(host()[0], SHOP).condition is Condition.UNKNOWN
+
+
+def leave_pending(names: NameServer) -> None:
+    names.code = 2
+    here, script = host()
+    assert hostname.preflight(here, SHOP) == []
+    hostname.start(here, SHOP, PERMIT._replace(may_finish_later=True))
+    hostname.keep(here, SHOP)
+    state = hostname.probe(here, SHOP)
+    assert state.condition is Condition.ONLINE and state.warning and not script.asked
+    names.code = 0
+
+
+def test_update_stays_pending_until_the_server_has_applied_it(names: NameServer) -> None:
+    leave_pending(names)
+    hostname.keep(Host(), SHOP)
+    assert "CNAME" in hostname.probe(Host(), SHOP).warning
+    names.addresses = ["10.0.0.7"]
+    hostname.keep(Host(), SHOP)
+    assert not hostname.probe(Host(), SHOP).warning
+
+
+@pytest.fixture
+def hanging_nsupdate(names: NameServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """Install an nsupdate that never ends, and return the file that it writes first."""
+    (tmp_path / "nsupdate").write_text(f"#!/bin/sh\necho > {tmp_path}/began\nexec sleep 40\n")
+    (tmp_path / "nsupdate").chmod(0o755)
+    monkeypatch.setattr(hostname, "NSUPDATE", (str(tmp_path / "nsupdate"),))
+    return tmp_path / "began"
+
+
+def test_unanswered_update_is_left_pending(hanging_nsupdate: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(hostname, "START_UPDATE_S", 0.05)
+    hostname.start(Host(), SHOP, PERMIT._replace(may_finish_later=True))
+    assert hostname.probe(Host(), SHOP).warning
+
+
+def test_stop_ends_a_retry_that_is_sending(names: NameServer, hanging_nsupdate: Path) -> None:
+    leave_pending(names)
+    os.mkfifo(hanging_nsupdate)
+    retry = threading.Thread(target=hostname.keep, args=(Host(), SHOP))
+    retry.start()
+    hanging_nsupdate.read_text()
+    hostname.stop(Host(), SHOP)
+    retry.join(20)
+    assert not retry.is_alive() and hostname.probe(Host(), SHOP).condition is Condition.OFFLINE
+
+
+def test_retry_that_a_stop_overtakes_sends_nothing(names: NameServer, hanging_nsupdate: Path) -> None:
+    def stop_and_run(*arguments: Any, **options: Any) -> Any:
+        hostname.stop(Host(), SHOP)
+        return Host().run(*arguments, **options)
+
+    leave_pending(names)
+    hostname.keep(Host(stop_and_run), SHOP)
+    assert not hanging_nsupdate.exists()

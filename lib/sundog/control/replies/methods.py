@@ -27,6 +27,7 @@ class PermitReply(Reply):
         dict[str, str], "The recorded identity of each exclusive resource, such as the GUID of `pool tank`."
     ]
     replica: NotRequired[Annotated[ReplicaTerms, "Only for a group with a replicated dataset."]]
+    may_finish_later: NotRequired[Annotated[bool, "The start may leave a DNS update to the health checks."]]
     variables: NotRequired[
         Annotated[dict[str, str], "The environment variables of the start command, if the resource has one."]
     ]

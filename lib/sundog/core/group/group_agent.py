@@ -171,7 +171,8 @@ class GroupAgent:
         self._reconciled = None
 
         def replaced(name: str) -> list[str]:
-            return resources_to_stop(old, cluster, name) if name in old.groups and name in cluster.groups else []
+            is_kept = name in old.groups and name in cluster.groups
+            return resources_to_stop(old, cluster, name, self.name) if is_kept else []
 
         self._recovery.forget_restarts(lambda name, resource: resource in replaced(name))
         for name, record in list(self.local.items()):

@@ -84,9 +84,12 @@ def definition_checksum(cluster: Cluster, group: Group, resource: str) -> int:
     monitors = sorted((item for item in group.monitors if item.resource in names), key=lambda item: item.name)
     files = [cluster.files.get(word) for item in resources for word in item.param_values if isinstance(word, str)]
     described = (
-        [(item.name, item.type, item.needs, item.params, item.watch) for item in resources],
+        [(item.name, item.type, item.needs, item.site_params or item.params, item.watch) for item in resources],
         files,
-        [(item.type, item.params, item.watch, item.tries, item.start_wait_s, item.zone) for item in monitors],
+        [
+            (item.type, item.site_params or item.params, item.watch, item.tries, item.start_wait_s, item.zone)
+            for item in monitors
+        ],
     )
     return crc32(repr(described).encode(errors="replace"))
 

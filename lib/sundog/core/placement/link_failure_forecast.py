@@ -35,10 +35,11 @@ def find_lost_addresses(cluster: Cluster, failed: Collection[str]) -> LostAddres
     `failed` lists links, and paths as NODE:LINK; other names are ignored.
     """
     configured = [
-        (name, resource, value.address)
+        (name, resource, site, value.address)
         for name, group in cluster.groups.items()
         for resource in group.resources
-        for value in resource.param_values
+        for site in resource.site_params or ("",)
+        for value in resource.at_site(site).param_values
         if isinstance(value, Cidr)
     ]
     cut: dict[str, dict[str, LostAddress]] = {}
@@ -46,13 +47,13 @@ def find_lost_addresses(cluster: Cluster, failed: Collection[str]) -> LostAddres
         affected = [node for node in cluster.nodes if link.name in failed or f"{node}:{link.name}" in failed]
         if not affected or not isinstance(link, LanLink):
             continue
-        for name, resource, address in configured:
+        for name, resource, site, address in configured:
             if any(ip_address(address) in ip_network(subnet) for subnet in link.networks):
                 lost = LostAddress(
                     f"its address {address} is on link {link.name}, which has failed",
                     resource.watch.on and resource.steps.moves > 0,
                 )
-                for node in affected:
+                for node in (node for node in affected if site in ("", cluster.nodes[node].site)):
                     if lost.fails_over or name not in cut.get(node, ()):
                         cut.setdefault(node, {})[name] = lost
     return cut

@@ -13,21 +13,22 @@ _LARGE_SOURCE_CHARS = 4096
 
 
 class ParseCache:
-    def __init__(self, loop: asyncio.AbstractEventLoop, types: Mapping[str, type], active: Cluster) -> None:
+    def __init__(self, loop: asyncio.AbstractEventLoop, types: Mapping[str, type], active: Cluster, node: str) -> None:
+        self._node = node
         self._loop = loop
         self._types = types
         self.last_parsed = active
         self._last_diff: Optional[tuple[Cluster, Cluster, ConfigDiff]] = None
 
     async def parse_config(self, source: str, files: Mapping[str, str]) -> Cluster:
-        """Parse a configuration. Raises ConfigProblem.
+        """Parse a configuration, as it applies to this node. Raises ConfigProblem.
 
         A large file is parsed in a thread, so that it does not delay heartbeats.
         """
         if (source, files) != (self.last_parsed.source, self.last_parsed.files):
             parse_source = partial(parse, source, name="cluster.yaml", types=self._types, files=files)
             parsed = parse_source() if len(source) < _LARGE_SOURCE_CHARS else await in_thread(self._loop, parse_source)
-            self.last_parsed = parsed
+            self.last_parsed = parsed.at_node(self._node)
         return self.last_parsed
 
     def difference(self, old: Cluster, new: Cluster) -> ConfigDiff:

@@ -112,7 +112,7 @@ class ConfigRollout:
         self.on_failures_changed: Callable[[], None] = lambda: None
         self.on_groups_changed: Callable[[set[str]], None] = lambda groups: None
         self._pauses = ResourcePauser(execution)
-        self._cache = ParseCache(loop, types, cluster)
+        self._cache = ParseCache(loop, types, cluster, name)
         self._proposer = ConfigProposer(shelf, lambda: self.ledger(), ask, self.wait_until_active)
         self._installer = ConfigInstaller(name, key, shelf, self.history)
         self._retrier = RolloutRetrier(loop, _RETRY_S, lambda: self.ledger(), tell, lambda: self.on_failures_changed())
@@ -191,7 +191,8 @@ class ConfigRollout:
         return await self._cache.parse_config(source, files)
 
     def difference(self, old: Cluster, new: Cluster) -> ConfigDiff:
-        return self._cache.difference(old, new)
+        owners = {name: entry.owner for name, entry in self.ledger().groups.items()}
+        return self._cache.difference(old, new).with_owners(owners)
 
     @property
     def version(self) -> Optional[int]:
@@ -334,7 +335,7 @@ class ConfigRollout:
                 f"group {', '.join(running)}: its resources change while it is active on this node",
                 f"run 'sundog group offline {running[0]}', and bring it online afterwards",
             )
-        paused = {name: resources_to_stop(self.cluster, new, name) for name in extended.difference(change.extended)}
+        paused = {name: stops for name in extended if (stops := resources_to_stop(self.cluster, new, name, self.name))}
         await self._pauses.stop(order.version, paused)
         if self._catch_up_task is not None:
             self._catch_up_task.cancel()  # the instances of the new configuration are set up instead

@@ -145,7 +145,7 @@ def forecast_impacts(
 
 
 def _partial_restart(old: Cluster, new: Cluster, name: str, node: Optional[str], reason: str) -> ImpactForecast:
-    stops = tuple(resources_to_stop(old, new, name))
+    stops = tuple(resources_to_stop(old, new, name, node))
     keeps = tuple(resource.name for resource in old.groups[name].resources if resource.name not in stops)
     starts = tuple(resource.name for resource in new.groups[name].resources if resource.name not in keeps)
     return ImpactForecast(name, RESTART, node, node, reason, None, stops, starts, keeps)
@@ -180,9 +180,13 @@ def _describe_differences(old: Cluster, new: Cluster, before: Group, after: Grou
     old_resources, new_resources = (
         {resource.name: resource for resource in group.resources} for group in (before, after)
     )
-    yield from (
-        f"{name} {'changes' if name in old_resources else 'is added'}" for name in changed_resources(old, new, after)
-    )
+    changed = changed_resources(old, new, after)
+    changed += [
+        name
+        for name, resource in new_resources.items()
+        if name not in changed and resource.site_params != old_resources[name].site_params
+    ]
+    yield from (f"{name} {'changes' if name in old_resources else 'is added'}" for name in changed)
     yield from (f"{name} is removed" for name in old_resources if name not in new_resources)
     # `before` and `depth` are derived from the ordering of other groups, so they are not a change of this one.
     rules = replace(before.rules, before=after.rules.before, depth=after.rules.depth)

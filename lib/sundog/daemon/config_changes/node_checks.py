@@ -210,7 +210,7 @@ def _plan_checks(daemon: NodeCheckContext, new: Cluster, groups: list[Group]) ->
             else set()
         )
         for resource in reduced.resources:
-            has_preflight = running.isdisjoint(resource.holds) and not any(
+            has_preflight = running.isdisjoint(resource.local_holds) and not any(
                 argument in unwritten for argument in resource.param_values
             )
             plans.append(
@@ -219,7 +219,7 @@ def _plan_checks(daemon: NodeCheckContext, new: Cluster, groups: list[Group]) ->
                     resource,
                     has_preflight,
                     _has_prerequisites_online(group, resource, online),
-                    claimed.isdisjoint(resource.holds),
+                    claimed.isdisjoint(resource.local_holds),
                 )
             )
     return plans

@@ -128,7 +128,11 @@ def _evaluate(
     live_groups = rollout.live_groups(diff, new)
     groups = impact.groups_to_stop(diff, ledger, live_groups)
     groups += impact.running_dependents(old, ledger, groups)
-    resources = {name: resources_to_stop(old, new, name) for name in diff.partial if name in live_groups}
+    resources = {
+        name: resources_to_stop(old, new, name, impact.owner(ledger, name))
+        for name in diff.partial
+        if name in live_groups
+    }
     return ChangePlan(
         old=old,
         new=new,

@@ -9,7 +9,7 @@ _MARGIN_S = 30.0
 
 def describe_resource(resource: Resource) -> str:
     """Return a label such as "pool tank" or "zone web1", or the resource's name if it holds no exclusive resource."""
-    return ", ".join(resource.holds) or resource.name
+    return ", ".join(resource.local_holds) or resource.name
 
 
 def describe_stop(resource: Resource) -> str:

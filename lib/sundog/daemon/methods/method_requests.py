@@ -11,6 +11,7 @@ from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.daemon.strays.local_scan import StrayScanner
 from sundog.daemon.strays.stop_confirmation import StopConfirmer
 from sundog.json_types import Answer
+from sundog.resource import trait
 
 
 class MethodRequestContext(Coordinator, Protocol):
@@ -47,7 +48,14 @@ async def grant_permit(daemon: MethodRequestContext, group: str, resource: str) 
         "why": permit.reason,
         "known": dict(permit.identities),
         **({} if permit.replica is None else {"replica": dataclasses.asdict(permit.replica)}),
+        **({"may_finish_later": True} if _may_finish_later(daemon, group, resource) else {}),
     }
+
+
+def _may_finish_later(daemon: MethodRequestContext, group: str, resource: str) -> bool:
+    track = daemon.execution.tracks.get(group)
+    resources = track.group.resources if track is not None else ()
+    return any(one.name == resource and one.watch.on and trait(one.type, "MAY_FINISH_LATER") for one in resources)
 
 
 def record_outcome(

@@ -63,7 +63,8 @@ def floating_addresses(cluster: Cluster) -> dict[str, str]:
         value.address: group.name
         for group in cluster.groups.values()
         for resource in group.resources
-        for value in resource.param_values
+        for site in resource.site_params or ("",)
+        for value in resource.at_site(site).param_values
         if isinstance(value, Cidr)
     }
 

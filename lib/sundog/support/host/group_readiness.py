@@ -26,7 +26,7 @@ def find_unstartable_groups(cluster: Cluster, name: str, host: Host) -> list[str
     cached_host = Host(cache_commands(host.run))
     candidates = [
         replace(group, resources=tuple(filter(has_installed_files, group.resources)))
-        for group in cluster.groups.values()
+        for group in cluster.at_node(name).groups.values()
         if name in group.nodes and group.name not in local_groups
     ]
     problems_by_group = {

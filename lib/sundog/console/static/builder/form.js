@@ -147,6 +147,8 @@ function body(draft, schema, path, value) {
 
 /** `own` is true if the operator added the entry, and may rename or remove it. */
 function entry(draft, schema, path, value, required, own = false) {
+  const siteValue = isMapping(value) && schema.patternProperties?.["."];
+  if (siteValue) schema = { ...schema, type: "object", additionalProperties: siteValue };
   if (!isNested(schema)) return field(draft, schema, path, value, required, own && removeButton(draft, path));
   const long = longForm(schema);
   const step = path.at(-1);

@@ -54,6 +54,7 @@ def parse_address(text: str) -> Optional[tuple[str, int]]:
 class ListenAddress(Field):
     kind = "a port, or an address with a port"
     example = "8080, 10.0.0.100:80 or [fd00::100]:80"
+    follows_site = True
 
     @classmethod
     def objection(cls, text: str) -> str:

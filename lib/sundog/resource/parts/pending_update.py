@@ -1,0 +1,79 @@
+"""The record of an update that a start has left pending, and the guard that keeps it from being sent after a stop.
+
+The record is a file that a reboot removes. A retry runs this module as a program, which takes two locks on the file
+and then becomes the sending command. The first lock excludes other senders, and the second says that the pid in the
+file is valid. A sender takes both and then checks that the file still exists. A stop removes the file and then tests
+the second lock. So either the sender sees the stop, or the stop kills the sender. The stop never waits.
+"""
+
+import contextlib
+import fcntl
+import os
+import signal
+import sys
+from typing import Optional, Sequence
+
+DIRECTORY = "/var/run/sundog/private"
+_SENDER_LOCK = 0
+_PID_LOCK = 1
+_PID_BYTES = 12
+_REASON_BYTES = 1000
+
+
+class PendingUpdate:
+    """All methods raise OSError."""
+
+    def __init__(self, key: str) -> None:
+        self._path = f"{DIRECTORY}/pending.{key}"
+
+    def create(self, reason: str) -> None:
+        os.close(os.open(self._path, os.O_WRONLY | os.O_CREAT, 0o600))
+        self.set_reason(reason)
+
+    def set_reason(self, reason: str) -> None:
+        """Record why the update is still pending, unless it has been removed."""
+        with contextlib.suppress(FileNotFoundError), open(self._path, "r+b") as file:
+            os.pwrite(file.fileno(), reason.encode()[:_REASON_BYTES].ljust(_REASON_BYTES), _PID_BYTES)
+
+    def read_reason(self) -> Optional[str]:
+        """Return why the update is pending, or None if it is not."""
+        try:
+            with open(self._path, "rb") as file:
+                return file.read()[_PID_BYTES:].decode(errors="replace").rstrip()
+        except FileNotFoundError:
+            return None
+
+    def remove(self) -> None:
+        """Remove the record, and kill the command that is sending the update."""
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError), open(self._path, "r+b") as file:
+            os.unlink(self._path)
+            if not _try_lock(file.fileno(), _PID_LOCK):
+                os.kill(int(file.read(_PID_BYTES)), signal.SIGKILL)
+
+    @property
+    def guard(self) -> list[str]:
+        """The words before a command that may run only while the update is pending."""
+        return [sys.executable, "-I", "-S", __file__, self._path]
+
+
+def _try_lock(descriptor: int, offset: int) -> bool:
+    try:
+        fcntl.lockf(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, offset)
+    except (BlockingIOError, PermissionError):
+        return False
+    return True
+
+
+def _execute_if_pending(path: str, command: Sequence[str]) -> None:
+    descriptor = os.open(path, os.O_RDWR)
+    os.set_inheritable(descriptor, True)  # closing it would release the locks
+    if _try_lock(descriptor, _SENDER_LOCK):
+        os.pwrite(descriptor, str(os.getpid()).encode().ljust(_PID_BYTES), 0)
+        if _try_lock(descriptor, _PID_LOCK) and os.fstat(descriptor).st_nlink:
+            os.execv(command[0], list(command))
+
+
+if __name__ == "__main__":
+    with contextlib.suppress(FileNotFoundError):
+        _execute_if_pending(sys.argv[1], sys.argv[2:])
+    sys.exit(1)
