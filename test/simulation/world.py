@@ -213,9 +213,7 @@ class World(WorldView):
         if isinstance(request, ClearFailures):
             self.recovery_checker.cleared_at[request.group] = self.now
         machine = self.machines[at or next(key for key in self.members if self.is_up(key))]
-        key = machine.request(request)
-        self.takeover_checker.record_request(key, request)
-        return key
+        return self.takeover_checker.submit(request, machine.request)
 
     def apply(self, cluster: Cluster, at: str) -> str:
         """Apply a configuration on node `at`, which stores it for the others to fetch."""

@@ -2,8 +2,10 @@
 
 from typing import Callable
 
+from sundog.core.ledger.ledger import NEW_ENTRY
 from sundog.core.messages import events, replicas
 from sundog.core.messages.replicas import AcknowledgedRound, FinalOutcome, LocalCopy, ReplicaOrder, ReplicaStatus
+from sundog.core.placement.manual_standbys import home_node
 from sundog.rehearsal.environment import SimulatedEnvironment
 
 _ROUND_S = 0.1
@@ -48,7 +50,7 @@ class RehearsedReplication:
         reached = tuple(node for node in order.peers if self._reaches(node, group.replica.route(name, node).link))
         if order.role == replicas.SOURCE:
             standbys.update(dict.fromkeys(reached, AcknowledgedRound(site.now, order.epoch)))
-        copy = LocalCopy(replicas.COMPLETE, _ROUND, was_source=name == (order.source or group.nodes[0]))
+        copy = LocalCopy(replicas.COMPLETE, _ROUND, was_source=name == (order.source or home_node(group, NEW_ENTRY)))
         final = FinalOutcome(order.final_token, _ROUND, tuple(node for node in order.final_nodes if node in reached))
         return ReplicaStatus(order.group, group.replica.dataset, order.source, order.epoch, copy, dict(standbys), final)
 

@@ -6,7 +6,7 @@ ID. It ends with the group's next start anywhere, when the group is left without
 forced quorum.
 """
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Callable
 
 from simulation.checks.placement_rules import needs_request
 from sundog.core.cause import codes
@@ -21,16 +21,22 @@ class TakeoverChecker:
     def __init__(self, world: "World") -> None:
         self.world = world
         self._submitted: dict[str, dict[str, str]] = {}  # request ID -> group -> node
+        self._sending: dict[str, str] = {}  # a sole voter carries a request out before its ID is returned
         self._requested: dict[str, set[str]] = {}  # group -> the nodes that open requests name
         # Group -> where it last ran. There are two nodes until the cluster knows that a move has succeeded.
         self._homes: dict[str, set[str]] = {}
         self._homes_by_epoch: dict[tuple[str, int], set[str]] = {}  # a forced quorum may go back to any epoch
 
-    def record_request(self, key: str, request: LeaderRequest) -> None:
+    def submit(self, request: LeaderRequest, send: Callable[[LeaderRequest], str]) -> str:
+        """Record a request, send it, and return its ID."""
         if isinstance(request, OnlineGroups):
-            self._submitted[key] = dict(request.nodes)
+            self._sending = dict(request.nodes)
         elif isinstance(request, (OnlineGroup, MoveGroup, AcceptDataLoss)):
-            self._submitted[key] = {request.group: request.node}
+            self._sending = {request.group: request.node}
+        key = send(request)
+        self._submitted[key] = self._sending
+        self._sending = {}
+        return key
 
     def record_online(self, group: str, node: str) -> None:
         self._homes.setdefault(group, set()).add(node)
@@ -46,7 +52,7 @@ class TakeoverChecker:
             }
             return
         for key in set(after.recent_requests) - set(before.recent_requests):
-            for name, node in self._submitted.get(key, {}).items():
+            for name, node in self._submitted.get(key, self._sending).items():
                 running = [
                     other for other in cluster.groups[name].rules.together if before.groups[other].state != OFFLINE
                 ]

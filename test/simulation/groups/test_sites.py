@@ -10,6 +10,7 @@ from simulation.site_layouts import LAYOUTS, add_hosts
 from simulation.world import World
 from sundog.config.model import Rules
 from sundog.config.sections.placement import resolve_rules
+from sundog.core.messages.events import PreflightChecked
 
 
 def describe(layout="third place", seed=1, is_replicated=False, has_partner=False, on=""):
@@ -76,10 +77,12 @@ def test_a_failed_move_returns_with_its_partner(failing):
 
 def test_a_request_lapses_when_its_node_is_lost():
     world = start("remote standby")
-    world.failing.update((node, "db", "start") for node in ("n1", "n2"))
-    world.slowness = 50.0
+    for node in ("n1", "n2"):
+        world.machines[node].unfit = {"db": "its disks are gone"}
+        world.machines[node].handle_event(PreflightChecked(world.machines[node].unfit))
+    world.slowness = 100.0
     request(world, "n3").power_off("n3").run(20)
-    assert not world.boot("n3").run(30).entry("db").requested_node
+    assert world.boot("n3").run(30).entry("db").epoch == 1
 
 
 def test_a_request_lapses_when_the_whole_cluster_goes_down():

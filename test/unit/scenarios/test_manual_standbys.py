@@ -5,13 +5,23 @@ import json
 
 import pytest
 
+from sundog import resource
+from sundog.config.load import parse
 from sundog.config.membership_edits import without_node
+from sundog.core.ledger.ledger import GroupEntry
+from sundog.daemon.replication.accept_replica_loss import without_manual_standbys
+from sundog.errors import ConfigProblem, NotPermitted
+from sundog.replication.duties import CopyReport, CopyState
 from virtual.cluster import run_cluster
 from virtual.shapes import SHAPES
 
 SOURCE = SHAPES["three nodes"].replace("nodes: [n1, n2, n3]", "nodes: [n1, n3]\n    manual_nodes: [n3]")
 MOVE = "sundog group move web --node n3"
 ONLINE = "sundog group online web --node n3"
+
+
+def read(source):
+    return parse(source, name="cluster.yaml", types=resource.parameters(), files={})
 
 
 async def settle(cluster):
@@ -71,3 +81,16 @@ def test_the_loss_of_a_manual_standby_is_an_unplanned_problem(tmp_path):
 
 def test_a_removed_node_leaves_manual_nodes():
     assert "manual_nodes" not in without_node(SOURCE, "n3")
+
+
+@pytest.mark.parametrize(("nodes", "problem"), [("[n2]", "n2 is not among"), ("[n1, n3]", "every node of group")])
+def test_manual_nodes_are_some_of_the_nodes(nodes, problem):
+    with pytest.raises(ConfigProblem, match=problem):
+        read(SOURCE.replace("manual_nodes: [n3]", f"manual_nodes: {nodes}"))
+
+
+def test_a_consent_without_a_node_chooses_no_manual_standby():
+    copies = {"n3": CopyReport(CopyState.COMPLETE)}
+    with pytest.raises(NotPermitted) as refused:
+        without_manual_standbys(read(SOURCE).groups["web"], GroupEntry(owner="n1"), copies)
+    assert f"{ONLINE} --accept-loss" in refused.value.remedy
