@@ -30,6 +30,7 @@ REFERENCES = (
     Reference("protection.watchdog.addresses.*", _NODES, is_key=True),
     Reference("links.*.nodes.*", _NODES),
     Reference("groups.*.nodes.*", _NODES),
+    Reference("groups.*.manual_nodes.*", _NODES),
     Reference("clusterpro.servers.*.node", _NODES),
     Reference("groups.*.together.*", _GROUPS),
     Reference("groups.*.apart.*", _GROUPS),
