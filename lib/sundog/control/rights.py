@@ -235,7 +235,12 @@ def _filter_status_reply(reply: Answer, groups: frozenset[str]) -> Answer:
         "status": {
             **{key: status[key] for key in _PUBLIC_STATUS_KEYS if key in status},
             "nodes": {
-                name: {"state": node["state"], "since_s": node.get("since_s"), "links": {}}
+                name: {
+                    "state": node["state"],
+                    "since_s": node.get("since_s"),
+                    "links": {},
+                    **({"site": node["site"]} if "site" in node else {}),
+                }
                 for name, node in status["nodes"].items()
             },
             "groups": {name: group for name, group in status["groups"].items() if name in groups},

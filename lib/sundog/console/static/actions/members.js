@@ -2,6 +2,7 @@
 import { callOperation, call } from "../base/api.js";
 import { MAIN } from "../base/draft.js";
 import { t } from "../base/language.js";
+import { hasSites } from "../base/sites.js";
 import { change } from "./configuration.js";
 import { openDialog } from "./dialog.js";
 
@@ -28,10 +29,11 @@ export const addNode = (cluster) => member(cluster, "node", {
   title: t("Add a node"),
   text: t("Afterwards, copy /etc/sundog and the cluster key to the new node, and run 'svcadm enable -r sundog' there."),
   fields: [field("name", t("Name")),
-    field("addresses", t("Addresses, one for each network"), "192.0.2.4, 198.51.100.4")],
-  args: ({ name, addresses }) =>
-    ["add", name || "NAME", items(addresses || "ADDRESS").map((item) => ["--address", item])],
-  entry: ({ name, addresses }) => ({ name, value: { addresses: items(addresses) } }),
+    field("addresses", t("Addresses, one for each network"), "192.0.2.4, 198.51.100.4"),
+    ...hasSites(cluster.status) ? [field("site", t("Site"))] : []],
+  args: ({ name, addresses, site }) =>
+    ["add", name || "NAME", site && ["--site", site], items(addresses || "ADDRESS").map((item) => ["--address", item])],
+  entry: ({ name, addresses, site }) => ({ name, value: { addresses: items(addresses), site } }),
 });
 
 export const addDisk = (cluster) => member(cluster, "quorum", {

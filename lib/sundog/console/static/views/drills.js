@@ -5,7 +5,7 @@ import { h } from "../base/dom.js";
 import { formatDuration, formatTime, translate, t } from "../base/language.js";
 import { button, state } from "../base/widgets.js";
 
-function result({ running, last }) {
+export function drillResult({ running, last }) {
   if (running) return state("running", "busy");
   if (!last) return "–";
   return [last.outcome === "passed" ? state("passed", "good") : state("failed", "bad"),
@@ -30,5 +30,5 @@ export function drillButton(cluster, group, node, isRunning) {
 export function drillCell(cluster, { group, copies }, node) {
   const drill = cluster.status.groups[group].drills?.[node] ?? {};
   const mayRun = copies[node].role === "standby" && hasRight(cluster, "manage", group);
-  return [result(drill), mayRun && h("p", drillButton(cluster, group, node, drill.running))];
+  return [drillResult(drill), mayRun && h("p", drillButton(cluster, group, node, drill.running))];
 }

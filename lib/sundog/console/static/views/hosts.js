@@ -9,12 +9,15 @@ import { byTone, groupsOn, liveNodeState } from "../base/health.js";
 import { formatDuration, translate, t } from "../base/language.js";
 import { query } from "../base/query.js";
 import { link } from "../base/route.js";
+import { hasSites, nodesBySite, siteOf } from "../base/sites.js";
 import { renderReply, banner, button, card, commandLine, row, state, table, toneOf } from "../base/widgets.js";
 import { drainPage } from "./drain.js";
 import { maintenanceBanners } from "./overview.js";
 import { nodeTag } from "./picture.js";
 
 const DENSE_FROM = 7;
+
+const inSiteOrder = (status) => [...nodesBySite(status).values()].flat();
 
 function describeLink(item) {
   const silence = item.for_s ? ` (${formatDuration(item.for_s)})` : "";
@@ -53,6 +56,7 @@ function nodeTable(cluster) {
     h("a", { href: `${link(cluster, "groups")}?host=${encodeURIComponent(name)}` }, groupsOn(status, name).length);
   const columns = [
     [t("Node"), (name) => [name, " ", nodeTag(status, name)]],
+    hasSites(status) && [t("Site"), (name) => siteOf(status, name)],
     [t("State"), (name) => state(liveNodeState(cluster, name))],
     [t("Groups"), groupCount],
     !status.manager && [t("Version"), (name) => status.nodes[name].version || "–"],
@@ -60,14 +64,14 @@ function nodeTable(cluster) {
     [t("Actions"), (name) => nodeActions(cluster, name)],
   ].filter(Boolean);
   return table(t("Nodes"), columns.map(([head]) => head),
-    Object.keys(status.nodes).map((name) => row(name, ...columns.map(([, cell]) => cell(name)))));
+    inSiteOrder(status).map((name) => row(name, ...columns.map(([, cell]) => cell(name)))));
 }
 
 /** With `node`, shows that node's drain. */
 export function hosts(cluster, node) {
   if (node) return drainPage(cluster, node);
   const { status } = cluster;
-  const names = Object.keys(status.nodes);
+  const names = inSiteOrder(status);
   const single = status.mode === "single";
   const adding = (label, add) =>
     !single && hasRight(cluster, "configure") && actionButton(cluster, "apply", label, () => add(cluster));

@@ -12,6 +12,7 @@ import { firstGroupCard } from "../wizards/wizards.js";
 import { incidentTable } from "./incidents.js";
 import { picture } from "./picture.js";
 import { noticeCard, problemCard } from "./problems.js";
+import { remoteCopyCard } from "./replicas.js";
 
 const isDrain = (status, { scope }) => Boolean(scope.node && drainOf(status, scope.node));
 
@@ -41,6 +42,7 @@ export function overview(cluster) {
     h("div.stack", maintenanceBanners(cluster)),
     firstGroupCard(cluster),
     card(t("Nodes and groups"), commandLine("status"), picture(cluster)),
+    remoteCopyCard(cluster),
     asks && card(t("Latest incidents"), null,
       renderReply(query(cluster, "incidents", { lines: 3 }), (answer) => incidentTable(cluster, answer.incidents))),
   ];

@@ -7,6 +7,7 @@ import { isSilent, liveGroupState, liveNodeState, nodesOf, ownerOf } from "../ba
 import { translate, t } from "../base/language.js";
 import { query } from "../base/query.js";
 import { link } from "../base/route.js";
+import { hasSites, nodesBySite } from "../base/sites.js";
 import { state, toneOf } from "../base/widgets.js";
 
 const ICONS = {
@@ -149,13 +150,16 @@ export function picture(cluster) {
     h("div.host-head", icon("node"), h("h3", name), nodeTag(status, name), state(liveNodeState(cluster, name))),
     h("div.chips", chips.get(name).length ? chips.get(name) : noGroups(name))),
     wiring(rails, states.get(name), status.nodes[name].state === "up"));
+  const hosts = (names) => h("div.hosts", names.map(host));
+  const site = ([name, names]) => h("fieldset.site", { key: name, class: names.length > 1 ? "several" : "" },
+    h("legend", h("span.muted", t("Site")), " ", h("strong", name)), hosts(names));
   const props = {
     class: dense ? "dense" : "",
     ondragstart: (event) => { dragged = event.target.dataset?.group; },
     ondragend: () => { dragged = null; },
   };
   return h("div.picture", props,
-    h("div.hosts", Object.keys(status.nodes).map(host)),
+    hasSites(status) ? h("div.sites", [...nodesBySite(status)].map(site)) : hosts(Object.keys(status.nodes)),
     chips.get(null).length > 0 && h("div.homeless", h("h3", elsewhere), h("div.chips", chips.get(null))),
     votes(cluster));
 }

@@ -3,8 +3,10 @@ import { comparisonTable, discardButton, replicaButtons } from "../actions/repli
 import { h } from "../base/dom.js";
 import { formatBytes, formatDuration, formatTime, translate, t } from "../base/language.js";
 import { query } from "../base/query.js";
+import { link } from "../base/route.js";
+import { hasSites, siteOf } from "../base/sites.js";
 import { card, commandLine, renderReply, row, state, table } from "../base/widgets.js";
-import { drillCell } from "./drills.js";
+import { drillCell, drillResult } from "./drills.js";
 
 /** The label and tone of each condition that a coordinator reports. */
 const CONDITIONS = {
@@ -23,11 +25,13 @@ function condition(copy) {
   return state(...CONDITIONS[copy.condition] ?? ["unknown", "idle"]);
 }
 
+const latestReplica = (cluster, name) =>
+  query(cluster, "replicas")?.replicas?.find(({ group }) => group === name) ?? cluster.status.groups[name].replica;
+
 /** Returns the state of each standby, for the table of groups. */
 export function replicaSummary(cluster, name) {
-  const known = cluster.status.groups[name].replica;
-  if (!known) return "–";
-  const replica = query(cluster, "replicas")?.replicas?.find(({ group }) => group === name) ?? known;
+  if (!cluster.status.groups[name].replica) return "–";
+  const replica = latestReplica(cluster, name);
   return [replica.paused && h("p", state("paused", "held")),
     Object.entries(replica.copies).filter(([node]) => node !== replica.source).map(([node, copy]) =>
       h("p", { key: node }, node, " ", condition(copy),
@@ -46,7 +50,8 @@ function fullCopy(node, { sent_bytes: sent, total_bytes: total }) {
 
 function copyTable(cluster, replica) {
   return table(t("Copies"), [t("Node"), t("State"), t("Lag"), t("Unsent"), t("Last drill")],
-    Object.entries(replica.copies).map(([node, copy]) => row(node, node,
+    Object.entries(replica.copies).map(([node, copy]) => row(node,
+      [node, siteOf(cluster.status, node) && [" ", h("span.tag", siteOf(cluster.status, node))]],
       [condition(copy), copy.full_copy && fullCopy(node, copy.full_copy),
         copy.cause
           && [h("p", translate(copy.cause.detail || copy.cause.code)), h("p.muted", translate(copy.cause.remedy))]],
@@ -83,4 +88,21 @@ export function replicaCard(cluster, name) {
     renderReply(query(cluster, "replicas", { group: name }),
       ({ replicas }) => replicas.map((replica) => details(cluster, replica))),
     commandLine("replica", "list", name));
+}
+
+/** Returns the copies that are not at their group's site, or nothing if there are none. */
+export function remoteCopyCard(cluster) {
+  const { status } = cluster;
+  const linesOf = ([name, group]) => {
+    const replica = latestReplica(cluster, name);
+    const home = siteOf(status, replica.source ?? group.owner);
+    return Object.entries(replica.copies).filter(([node]) => siteOf(status, node) !== home).map(([node, copy]) =>
+      row(`${name} ${node}`, h("a", { href: link(cluster, "groups", name) }, name), siteOf(status, node), node,
+        [replica.paused && h("p", state("paused", "held")), condition(copy)],
+        formatLag(copy.lag_s), drillResult(group.drills?.[node] ?? {})));
+  };
+  if (!hasSites(status)) return null;
+  const lines = Object.entries(status.groups).filter(([, group]) => group.replica).flatMap(linesOf);
+  return lines.length > 0 && card(t("Remote copies"), commandLine("replica", "list"),
+    table(t("Copies"), [t("Group"), t("Site"), t("Node"), t("State"), t("Lag"), t("Last drill")], lines));
 }
