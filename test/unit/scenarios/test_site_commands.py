@@ -263,6 +263,31 @@ def test_takeover_loses_no_more_than_was_confirmed(tmp_path, monkeypatch):
     run_on_two_sites(tmp_path, scene)
 
 
+def test_takeover_leaves_the_groups_of_a_third_site_alone(tmp_path):
+    async def scene(cluster):
+        assert (await cluster["n2"].sundog("group", "move", "web", "--node", "n3")).status == 0
+        cluster["n1"].power_off()
+        await cluster.site("takeover", "west", "--yes")
+        assert cluster.owners() == ["n2", "n2", "n3"]
+
+    run_on_two_sites(tmp_path, scene, WITH_MAJORITY_IN_THE_WEST.replace("3], site: west", "3], site: north"))
+
+
+def test_takeover_starts_a_manual_group_after_the_only_survivor_has_rebooted(tmp_path):
+    async def scene(cluster):
+        assert (await cluster["n2"].sundog("group", "online", "idle")).status == 0
+        assert (await cluster["n2"].sundog("group", "offline", "web")).status == 0
+        await asyncio.sleep(1)
+        for machine in cluster.machines:
+            machine.power_off()
+        cluster.boot_node(cluster["n2"])
+        await cluster["n2"].status()
+        await cluster.site("takeover", "west", "--yes")
+        assert cluster["n2"].active_groups() == ["cache", "db", "idle"]
+
+    run_on_two_sites(tmp_path, scene)
+
+
 def test_a_switchover_needs_the_right_to_manage_the_whole_cluster():
     check_permission("ann", Rights(read=True), "site-plan", {"site": "west"})
     with pytest.raises(Denied):
