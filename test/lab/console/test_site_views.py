@@ -5,6 +5,7 @@ from playwright.sync_api import expect
 
 from lab.console.fake_coordinator import fake_coordinator_at, healthy_status
 from lab.console.window import DESKTOP, PHONE
+from sundog.console.builder.membership_edits import change_member
 from unit.console.console_server import serve
 
 SOURCE = """\
@@ -74,3 +75,9 @@ def test_the_builder_edits_and_keeps_the_keys_for_sites(window):
     window.enter("Name of nodes.n3", "far")
     edited = SOURCE.replace("30s", "45s").replace("1.110", "1.111").replace("n3", "far")
     expect(window.field("cluster.yaml")).to_have_value(edited)
+
+
+@pytest.mark.parametrize(("site", "address", "without_vote"), [("east", "10.0.0.4", 1), ("west", "172.16.1.4", 2)])
+def test_an_added_node_gets_no_vote_at_a_standby_site(site, address, without_vote):
+    changed = change_member({"cluster.yaml": SOURCE}, "node", "n4", {"addresses": [address], "site": site})
+    assert changed["source"].count("votes: 0") == without_vote

@@ -24,12 +24,20 @@ def change_member(draft: drafts.Draft, kind: str, name: str, value: Any) -> dict
     elif name in present:
         raise CannotEdit(f"{name} is already in the cluster", "choose another name")
     else:
+        if kind == "node" and isinstance(value, dict) and _is_standby_site(before["values"], value.get("site")):
+            value = {**value, "votes": value.get("votes", "0")}
         source = yaml_editor.with_value(draft[FILE], [*SECTION_PATHS[kind], name], value)
     after = _require_valid({**draft, FILE: source})
     return {
         "source": source,
         "warnings": [text for text in _format_problems(after) if text not in _format_problems(before)],
     }
+
+
+def _is_standby_site(values: dict[str, Any], site: Any) -> bool:
+    """Return whether a vote at this site would make the main site's quorum depend on the WAN."""
+    voting = [node.get("site") for node in values.get("nodes", {}).values() if node.get("votes") != "0"]
+    return bool(site) and site not in voting and values.get("site_failover", "manual") == "manual"
 
 
 def _require_valid(draft: drafts.Draft) -> dict[str, Any]:
