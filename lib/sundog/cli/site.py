@@ -25,7 +25,7 @@ def command() -> None:
 
     \b
     Examples:
-      sundog site list
+      sundog site list --json
       sundog site switchover west
       sundog site takeover west --dry-run
     """

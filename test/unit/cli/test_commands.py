@@ -402,6 +402,7 @@ def test_usage_error_is_json_with_the_json_option(
         *((name,) for name in SUBCOMMANDS),
         *(("node", name) for name in ("list", "add", "remove", "replace")),
         ("link", "list"),
+        *(("site", name) for name in ("list", "switchover", "takeover")),
         *(("replica", name) for name in ("list", "sync", "verify", "pause", "resume", "discard")),
         *(("fence", name) for name in ("off", "confirm", "list", "test")),
         *(("group", name) for name in ("list", "online", "offline", "move", "clear", "accept")),
