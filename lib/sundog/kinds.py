@@ -44,6 +44,7 @@ class Permit(NamedTuple):
     known: Mapping[str, str] = {}
     replica: Mapping[str, Any] = {}
     may_finish_later: bool = False
+    shared_replicas: tuple[str, ...] = ()  # the replicated datasets on the shared pools that the group has or uses
 
 
 class Condition(Enum):

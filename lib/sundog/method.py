@@ -144,6 +144,7 @@ class MethodCall:
                 reply.get("known") or {},
                 reply.get("replica") or {},
                 reply.get("may_finish_later") is True,
+                tuple(reply.get("shared_replicas") or ()),
             )
             resource_type = load_type(self.type_name)
             params = build_params(resource_type.Params, self.raw_params)

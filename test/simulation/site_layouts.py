@@ -55,6 +55,13 @@ def set_wan_route(world: World, route: ReplicaRoute) -> None:
     world.cluster = replace(world.cluster, groups=groups)
 
 
+def _share_pool(world: World, nodes: tuple[str, ...]) -> None:
+    """Put the replicas on a pool that these nodes share, if a configuration could say so."""
+    replicated = [group for group in world.cluster.groups.values() if group.replica is not None]
+    if replicated and all(group.nodes[:2] == nodes != group.nodes for group in replicated):
+        world.share_pool(*nodes)
+
+
 def populate(world: World, draw: Random) -> World:
     """Give an empty world a random layout, groups and fence devices."""
     layout = LAYOUTS[draw.choice(list(LAYOUTS))]
@@ -75,6 +82,8 @@ def populate(world: World, draw: Random) -> World:
         groups = world.cluster.groups
         groups = resolve_rules({**groups, "g1": replace(groups["g1"], rules=relation)})
         world.cluster = replace(world.cluster, groups=groups)
+    if world.seed % 3 == 2:
+        _share_pool(world, names[:2])
     world.sites(layout.sites, layout.failover, timeout_s * draw.choice((0.005, 0.02)))
     every, max_loss = draw.choice(((0.5, 3.0), (2.0, 10.0), (4.0, 30.0)))
     set_wan_route(world, ReplicaRoute(every * timeout_s, max_loss * timeout_s, is_distant=True))

@@ -24,6 +24,7 @@ from simulation.world_builder import with_replica
 from simulation.world_view import WorldView
 from sundog.config.diff import diff, resources_to_stop
 from sundog.config.model import Cluster
+from sundog.config.shared_pools import link_groups
 from sundog.core.group import exclusive_resources
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import OFFLINE, Ledger
@@ -71,6 +72,13 @@ class World(WorldView):
         """Give a group a replicated dataset in place of its pool. The data is on its first node, or on `data_on`."""
         self.cluster = with_replica(self.cluster, group, max_loss_s, every_s)
         self.replication.create(f"tank/{group}", data_on or self.cluster.groups[group].nodes[0])
+        return self
+
+    def share_pool(self, *nodes: str) -> "World":
+        """Let these nodes share the pool of all replicas, in the group `tank`. The data is on that pool."""
+        self.group("tank", nodes=nodes)
+        self.cluster = replace(self.cluster, groups=link_groups(self.cluster.groups))
+        self.replication.share_pool(nodes)
         return self
 
     def settle(self, within_s: float = 60.0) -> "World":

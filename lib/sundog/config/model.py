@@ -396,6 +396,10 @@ class Group:
     manual_nodes: tuple[str, ...] = field(default=(), compare=False, repr=False)  # they take over only on request
     # The site of every node of the cluster, if the group has several sites and changes between them only on request.
     node_sites: Mapping[str, str] = field(default_factory=dict, compare=False, repr=False)
+    # If the replicated dataset is on a shared pool: the group of that pool, and its nodes. Other nodes have their own.
+    pool_group: str = field(default="", compare=False, repr=False)
+    pool_nodes: tuple[str, ...] = field(default=(), compare=False, repr=False)
+    pool_users: tuple[str, ...] = field(default=(), compare=False, repr=False)  # the groups whose `pool_group` this is
 
     @cached_property
     def has_manual_standbys(self) -> bool:

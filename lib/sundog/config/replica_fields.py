@@ -36,10 +36,6 @@ class ReplicatedDataset(Field):
     def pool(self) -> str:
         return self.partition("/")[0]
 
-    @property
-    def beneath(self) -> tuple[tuple[str, str], ...]:
-        return (("pool", self.pool),)
-
     def contains(self, name: str) -> bool:
         """Return whether `name` is this dataset or one of its descendants."""
         return f"{name}/".startswith(f"{self}/")

@@ -7,6 +7,7 @@ resource's parameters, so that they can change while the group is online.
 from dataclasses import replace
 from typing import Iterator, NamedTuple, Optional
 
+from sundog.config import shared_pools
 from sundog.config.fields import quoted
 from sundog.config.model import (
     LEDGER_ROOM_GROUPS,
@@ -157,18 +158,13 @@ def _check_against_earlier(
 
 
 def _check_other_storage(top: ParsedSection, replica: ConfiguredReplica, report: ProblemCollector) -> None:
-    """Check that the replica is not on storage that moves between hosts, and that no other group uses a part of it."""
+    """Check a pool that moves between hosts under the replica, and that no other group uses a part of the dataset."""
     dataset = replica.dataset
     for group, spec in top.record("groups").records():
         for resource, keys in spec.record("resources").records():
             pool, other = keys.value("pool"), keys.value("dataset")
             if getattr(pool, "exclusive", "") and pool == dataset.pool:
-                report.say(
-                    replica.mark,
-                    f"{replica.name} is on pool {pool}, which {group}.{resource} moves between hosts, but a replica "
-                    "needs a local pool on each host",
-                    "remove one of the two resources",
-                )
+                shared_pools.check(top.record("groups"), replica.group, group, pool, replica.mark, report)
             if not getattr(other, "exclusive", "") or is_replica(keys) or other == dataset:
                 continue
             if dataset.startswith(f"{other}/") or (dataset.contains(other) and group != replica.group):

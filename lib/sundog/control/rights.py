@@ -171,6 +171,8 @@ def check_affected_groups(user: str, rights: Rights, fields: Mapping[str, Any], 
         return
     affected = [fields["group"]] if fields["group"] in groups else []
     for name in affected:
+        tied = (*groups[name].pool_users, groups[name].pool_group if "together" in rules else "")
+        affected += [other for other in tied if other and other not in affected]
         for rule in rules:
             affected += [other for other in getattr(groups[name].rules, rule) if other not in affected]
     others = sorted(set(affected) - rights.groups)

@@ -8,7 +8,7 @@ from sundog.core.messages import events
 from sundog.core.messages.effects import SetReplicaOrders
 from sundog.core.messages.replicas import ReplicaBeat, ReplicaOrder, ReplicaStatus
 from sundog.core.node_state import NodeState
-from sundog.core.replica import data_placement
+from sundog.core.replica import data_placement, shared_copy
 from sundog.core.replica.local_replica import LocalReplica
 
 
@@ -28,7 +28,8 @@ class ReplicaHandlers:
         self._orders: Optional[tuple[ReplicaOrder, ...]] = None
 
     def on_replicas_reported(self, now: float, event: events.ReplicasReported) -> None:
-        self._statuses = {status.group: status for status in event.statuses}
+        without_pool = {name for name, replica in self._replicas.items() if replica.lacks_pool}
+        self._statuses = {status.group: status for status in event.statuses if status.group not in without_pool}
         self.not_ready = {
             status.group: f"pool {status.dataset.partition('/')[0]} is suspended"
             for status in event.statuses
@@ -102,7 +103,19 @@ class ReplicaHandlers:
                 local_state = "stopped" if agent.has_adopted and not self._may_be_active(name) else "unknown"
             has_stopped = local is not None and local.epoch == state.ledger.groups[name].epoch
             nodes = state.cluster.groups[name].nodes
+            replica.lacks_pool = self._lacks_pool(name)
+            if replica.lacks_pool:
+                replica.record_status(now, None)
             replica.follow(now, state.ledger, nodes, local_state, has_stopped, state.timing.timeout_s)
+
+    def _lacks_pool(self, name: str) -> bool:
+        state = self._state
+        group = state.cluster.groups[name]
+        record = state.ledger.groups[name].replica
+        if record is None or not shared_copy.uses_shared_pool(group, record, state.name):
+            return False
+        pool = state.agent.local.get(group.pool_group)
+        return pool is None or pool.state != "online" or state.name in record.sharers
 
     def _may_be_active(self, group: str) -> bool:
         """Return whether an earlier run of the coordinator may have started the group without our knowledge."""

@@ -12,12 +12,14 @@ import os
 import signal
 import sys
 import traceback
+from dataclasses import replace
 from typing import Any, Mapping, Optional
 
 from sundog import platforms, resource, runtime
 from sundog.alert.syslog import Syslog
 from sundog.config.install import restrict_permissions, write_atomically
 from sundog.config.model import Cluster
+from sundog.config.shared_pools import has_own_pool
 from sundog.core.ledger import formats, incarnation
 from sundog.core.member.join import is_member
 from sundog.core.messages.events import Boot
@@ -284,8 +286,11 @@ class DaemonRun:
         """
         if is_member(self.name, self.boot.boot_id, self.node.ledger):
             return {}
+        cluster = self.cluster
+        groups = {name: group for name, group in cluster.groups.items() if not has_own_pool(cluster, group, self.name)}
         return dict.fromkeys(
-            await self.loop.run_in_executor(self.slow_pool, self.host.came_up, self.cluster), "partial"
+            await self.loop.run_in_executor(self.slow_pool, self.host.came_up, replace(cluster, groups=groups)),
+            "partial",
         )
 
     def _lay_out(self) -> None:

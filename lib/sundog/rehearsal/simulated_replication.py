@@ -30,7 +30,7 @@ class RehearsedReplication:
         self._standbys: dict[str, dict[str, AcknowledgedRound]] = {}  # by group
 
     def take_orders(self, orders: tuple[ReplicaOrder, ...]) -> None:
-        self._orders = orders
+        orders = self._orders = tuple(order for order in orders if not order.lacks_pool)
         self._site.later(_ROUND_S, self._run_rounds, orders)
 
     def _run_rounds(self, orders: tuple[ReplicaOrder, ...]) -> None:

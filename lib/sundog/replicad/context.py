@@ -73,6 +73,7 @@ class DatasetCopy:
         self.lock = threading.Lock()
         self.guard = ReceiveGuard(dataset, context.settings.directory)
         self.report = CopyReport()
+        self.is_shared = False  # as in DutyList.shared
         self.removed_standbys = RemovedStandbyBases()
         self._context = context
         self._intent_logs = IntentLogs(dataset, context.settings.directory)
@@ -80,7 +81,7 @@ class DatasetCopy:
         self._measured_trees: dict[str, list[Dataset]] = {}  # each kept tree as it was when its size was read
 
     def read(self) -> PoolView:
-        """Read the copy, and update `report`. The pool is imported if necessary. Raises FaultError."""
+        """Read the copy, and update `report`. A local pool is imported if necessary. Raises FaultError."""
         read_at = now()
         try:
             view = self._read_importing()
@@ -101,7 +102,7 @@ class DatasetCopy:
         try:
             return read_view(zfs, self.dataset)
         except ZfsError as error:
-            if error.failure is not ZfsFailure.NOT_FOUND:
+            if error.failure is not ZfsFailure.NOT_FOUND or self.is_shared:
                 raise
         node = self._context.duties.node
         pool = pool_of(self.dataset)

@@ -11,11 +11,14 @@ from sundog.replicad.pool_watch import PoolWatch
 from sundog.replicad.source_role import SourceRole
 from sundog.replicad.standby_role import StandbyRole
 from sundog.replication.duties import CopyState, Duty, ReplicaReport, ReplicaRole, StandbyReport
+from sundog.replication.receive_guard import CopyInUse
+from sundog.replication.shared_pool import pool_guard
 
 #: How often a copy is read while the cluster waits for it to be created or taken over.
 UNDECIDED_INTERVAL_S = 1.0
 #: How often an import is tried again. Each try reads the labels of all disks.
 NO_POOL_INTERVALS_S = (1.0, 2.0, 5.0, 10.0, 30.0)
+_GUARD_RETRY_S = 0.2
 
 ActiveRole = Union[SourceRole, StandbyRole]
 
@@ -44,7 +47,7 @@ class ReplicaWorker:
         self._role: Optional[ActiveRole] = None
         self._pool_watch = PoolWatch(context, copy, self._next_round_at)
         start_thread(self._pool_watch.run)
-        start_thread(self._run)
+        start_thread(self._run_on_shared_pool if copy.is_shared else self._run)
 
     def assign(self, duty: Optional[Duty]) -> None:
         """Change the duty, or stop the worker. Transfers that the new duty forbids are cancelled at once."""
@@ -103,6 +106,18 @@ class ReplicaWorker:
             self._role.stop()
         self._role = None
 
+    def _run_on_shared_pool(self) -> None:
+        """Hold the pool's guard until the last job has ended, so that an export waits for it."""
+        guard = pool_guard(self.copy.dataset, self._context.settings.directory)
+        while self._wanted is not None:
+            try:
+                with guard.receiving(0):
+                    self._run()
+                    with self.copy.lock:
+                        return
+            except (CopyInUse, OSError):
+                time.sleep(_GUARD_RETRY_S)
+
     def _run(self) -> None:
         while True:
             self._wakeup.clear()
@@ -149,5 +164,5 @@ class ReplicaWorker:
         self._read_at = time.monotonic()
         self._read_failures = self._read_failures + 1 if report.state is CopyState.UNKNOWN else 0
         self._log.note(report.fault)
-        if not self._read_failures:
+        if not self._read_failures and not self.copy.is_shared:
             self._on_pool(self.copy.dataset)

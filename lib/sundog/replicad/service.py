@@ -74,7 +74,11 @@ class ReplicationService:
             self._listen()
             wanted = {duty.group: duty for duty in duties.duties}
             for group, worker in list(self._workers.items()):
-                if group not in wanted or wanted[group].dataset != worker.copy.dataset:
+                if (
+                    group not in wanted
+                    or wanted[group].dataset != worker.copy.dataset
+                    or worker.copy.is_shared != (worker.copy.dataset in duties.shared)
+                ):
                     self._workers.pop(group).assign(None)
             for group, duty in wanted.items():
                 if group in self._workers:
@@ -114,6 +118,7 @@ class ReplicationService:
     def _copy_of(self, dataset: str) -> DatasetCopy:
         if dataset not in self._copies:
             self._copies[dataset] = DatasetCopy(self._context, dataset)
+        self._copies[dataset].is_shared = dataset in self._context.duties.shared
         return self._copies[dataset]
 
     def _mount_rest_of_pool(self, dataset: str) -> None:

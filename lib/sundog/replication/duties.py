@@ -126,6 +126,7 @@ class DutyList:
     duties: tuple[Duty, ...] = ()
     tasks: tuple[ReplicaTask, ...] = ()
     is_waiting: bool = False  # the coordinator has just started and knows no duties yet, so the earlier ones remain
+    shared: tuple[str, ...] = ()  # the datasets on shared pools, which the service must never import
 
 
 class FaultCode(str, Enum):

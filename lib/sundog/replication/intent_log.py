@@ -16,6 +16,7 @@ from sundog.replication.execution import confirm_writes
 from sundog.replication.model import Dataset, PoolView
 from sundog.replication.planning.copies import may_have_unreplayed_writes
 from sundog.replication.planning.source import without_unfinished_receives
+from sundog.replication.shared_pool import replay_marker
 from sundog.replication.zfs.interface import Zfs
 from sundog.replication.zfs.mount_guard import MountState, read_mount_states
 from sundog.solaris.storage import comstar, mnttab
@@ -33,7 +34,7 @@ class IntentLogs:
 
     def __init__(self, dataset: str, directory: str) -> None:
         stem = dataset.replace("/", "+")
-        self._done_path = os.path.join(directory, "replayed", stem)
+        self._done_path = replay_marker(dataset, directory)
         self._place = os.path.join(directory, "replay", stem)
 
     @property

@@ -40,6 +40,7 @@ def take_over(
     received: Sequence[Sequence[int]] = (),
     zfs: Optional[Zfs] = None,
     directory: str = receive_guard.DIRECTORY,
+    may_import: bool = True,
 ) -> None:
     """Make the local copy the source: import its pool, end all receives, and roll back to the last complete round.
 
@@ -49,7 +50,8 @@ def take_over(
     the errors of an import.
     """
     zfs = zfs or open_zfs()
-    zfs.import_pool(pool_of(dataset))
+    if may_import:
+        zfs.import_pool(pool_of(dataset))
     token = new_token()
     guard = ReceiveGuard(dataset, directory)
 

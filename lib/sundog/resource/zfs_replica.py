@@ -39,7 +39,9 @@ CARRIES = True
 class Params(NamedTuple):
     """Only `dataset` reaches these functions. The other keys are in `Group.replica` (config/replicas.py)."""
 
-    dataset: Annotated[ReplicatedDataset, "the dataset, with all below it; each node has a local pool of that name"]
+    dataset: Annotated[
+        ReplicatedDataset, "the dataset, with all below it; each node has a pool of that name, local or shared"
+    ]
     every: Annotated[Optional[RoundInterval], "the interval between rounds", "`1s`"] = None
     max_loss: Annotated[
         Optional[MaxLoss],
@@ -82,6 +84,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
         may_adopt=terms["is_original"],
         required_round=terms["base"] if terms["basis"] == "final" else 0,
         received=terms.get("received", ()),
+        may_import=dataset not in permit.shared_replicas,
     )
     replica_pool.keep_from_boot(host, dataset)
     if zpool.has_encryption(host.run, dataset.pool):

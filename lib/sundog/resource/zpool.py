@@ -3,6 +3,8 @@
 The pool is imported only with a permit, and by force only if the permit allows that. From its first successful import
 on, it is identified by its GUID (`Permit.known`), so another pool of the same name is never mistaken for it. A mirrored
 pool is not imported from stale devices alone (resource/parts/pool_stale_check.py).
+
+A replicated dataset on the pool may be a stale copy. Only its own resource mounts it.
 """
 
 import contextlib
@@ -28,7 +30,7 @@ STARTING = "is being imported"
 STOPPING = "is being exported"
 CARRIES = CLUSTER_WIDE = True
 USES_METHOD_SERVER = True
-LATE_IMPORTS = ("sundog.resource.parts.pool_stale_check",)
+LATE_IMPORTS = ("sundog.resource.parts.pool_stale_check", "sundog.replication.shared_pool")
 
 #: An import may wait for the activity check of multihost (25 s a pool and more) and mount a thousand file systems.
 IMPORT_TIMEOUT_S = 1700.0
@@ -83,10 +85,18 @@ def start(host: Host, params: Params, permit: Permit) -> None:
         verify_and_mount(prefetched, params, permit)
 
 
+def list_replicas(params: Params, permit: Permit) -> list[str]:
+    return [dataset for dataset in permit.shared_replicas if dataset.startswith(f"{params.pool}/")]
+
+
 def ensure_imported(host: Host, params: Params, permit: Permit) -> None:
     guid = permit.known.get(identity_key(params), "")
     imported = zpool.list_imported(host.run).get(params.pool)
     if imported is None:
+        for dataset in list_replicas(params, permit):
+            from sundog.replication.shared_pool import prepare_import  # imported late: most pools have no replica
+
+            prepare_import(dataset)
         import_from_known_disks(host, params, permit, guid)
     elif guid and imported.guid not in ("", guid):
         raise wrong_guid_error(params, imported.guid, guid)
@@ -103,7 +113,7 @@ def verify_and_mount(host: Host, params: Params, permit: Permit) -> None:
     if check is not None:
         check.verify_imported()
     load_encryption_keys(host, params)
-    mount_all(host, params)
+    mount_all(host, params, list_replicas(params, permit))
 
 
 def load_encryption_keys(host: Host, params: Params) -> bool:
@@ -115,8 +125,8 @@ def load_encryption_keys(host: Host, params: Params) -> bool:
     return pool_keys.load_keys(host, params.pool)
 
 
-def mount_all(host: Host, params: Params) -> None:
-    pool_mounting.mount_and_share(host.run, params.pool)
+def mount_all(host: Host, params: Params, replicas: Sequence[str] = ()) -> None:
+    pool_mounting.mount_and_share(host.run, params.pool, replicas)
 
 
 def import_from_known_disks(host: Host, params: Params, permit: Permit, guid: str) -> None:
@@ -124,10 +134,17 @@ def import_from_known_disks(host: Host, params: Params, permit: Permit, guid: st
     known_disks = pool_disk_cache.link_directory(guid)
     check = make_device_check(host, params, permit.known)
     pool_disk_cache.forget_raw_devices(params.pool)
+    mounts = not list_replicas(params, permit)
     if known_disks and (check is None or check.is_complete_in(known_disks)):
         try:
             zpool.import_pool(
-                host.run, params.pool, force=permit.force, timeout_s=IMPORT_TIMEOUT_S, guid=guid, folder=known_disks
+                host.run,
+                params.pool,
+                force=permit.force,
+                timeout_s=IMPORT_TIMEOUT_S,
+                guid=guid,
+                folder=known_disks,
+                mounts=mounts,
             )
             pool_disk_cache.mark_imported(guid)
             return
@@ -138,9 +155,11 @@ def import_from_known_disks(host: Host, params: Params, permit: Permit, guid: st
                 raise
     try:
         if check is None:
-            zpool.import_pool(host.run, params.pool, force=permit.force, timeout_s=IMPORT_TIMEOUT_S, guid=guid)
+            zpool.import_pool(
+                host.run, params.pool, force=permit.force, timeout_s=IMPORT_TIMEOUT_S, guid=guid, mounts=mounts
+            )
         else:
-            check.import_pool(permit.force, IMPORT_TIMEOUT_S)
+            check.import_pool(permit.force, IMPORT_TIMEOUT_S, mounts)
     except zpool.PoolNotFound:
         other = (
             next((entry for entry in zpool.list_importable(host.run) if entry.name == params.pool), None)
@@ -197,7 +216,14 @@ def stop(host: Host, params: Params) -> None:
         return
     if is_suspended(host, params, zpool.find_unhealthy(host.run)) or health == "SUSPENDED":
         refuse_broken(params.pool, "SUSPENDED")
+    from sundog.replication.shared_pool import excluding_replication  # imported late: a start does not need it
+
     deadline = time.monotonic() + EXPORT_TIMEOUT_S
+    with excluding_replication(params.pool):
+        export_when_idle(host, params, deadline)
+
+
+def export_when_idle(host: Host, params: Params, deadline: float) -> None:
     for pause_s in (*BUSY_RETRY_DELAYS_S, None):
         try:
             zpool.export_pool(host.run, params.pool, timeout_s=deadline - time.monotonic())

@@ -412,7 +412,9 @@ class Invariants:
             group is not None
             and entry.cause.code == codes.DRAINED
             and any(
-                other in group.rules.together and one.owner == entry.owner and one.cause.code == codes.STOP_ABORTED
+                other in (*group.rules.together, group.pool_group)
+                and one.owner == entry.owner
+                and one.cause.code == codes.STOP_ABORTED
                 for other, one in ledger.groups.items()
             )
         )

@@ -10,6 +10,10 @@ from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, GroupEntry, Led
 def violated_rule(cluster: Cluster, ledger: Ledger, name: str, node: str) -> str:
     """Return the rule that the group would violate on this node, or ""."""
     rules = cluster.groups[name].rules
+    if node in cluster.groups[name].pool_nodes:
+        pool = ledger.groups.get(cluster.groups[name].pool_group, GroupEntry())
+        if pool.owner != node or pool.state in (OFFLINE, STARTING):
+            return "shared pool"
     if rules.is_independent:
         return ""
     hosts = {other: entry.owner for other, entry in ledger.groups.items() if entry.state != OFFLINE and other != name}

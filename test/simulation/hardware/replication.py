@@ -143,6 +143,8 @@ class SimulatedReplicad:
             order = sender.order
             if order.role != replicas.SOURCE or self._replication.pools.is_stalled(self.machine.key):
                 continue
+            if not self._replication.has_pool(self.machine):
+                continue
             if order.final_token and order.final_token != sender.final_token:
                 sender.final_token = order.final_token
                 sender.final_results = {}
@@ -204,7 +206,7 @@ class SimulatedReplicad:
         self._report()
 
     def _report(self) -> None:
-        is_readable = self.machine.key not in self._replication.pools.dead
+        is_readable = self.machine.key not in self._replication.pools.dead and self._replication.has_pool(self.machine)
         statuses = tuple(
             ReplicaStatus(
                 group,
@@ -240,14 +242,38 @@ class Replication:
         self._copies: dict[tuple[str, str], Copy] = {}
         self._orders: dict[str, tuple[int, tuple[ReplicaOrder, ...]]] = {}  # with the run of the coordinator
         self._guids = count(1)
+        self.pool_nodes: tuple[str, ...] = ()  # the hosts that share the pool `tank`; the others have their own
+        self.exports_in_use = 0  # how often it was exported under a mounted replica
+
+    def share_pool(self, nodes: tuple[str, ...]) -> None:
+        self.pool_nodes = nodes
+        self._copies = {(nodes[0], dataset): copy for (_, dataset), copy in self._copies.items()}
+
+    def _disks_of(self, key: str) -> str:
+        return self.pool_nodes[0] if key in self.pool_nodes else key
+
+    def has_pool(self, machine: "Machine") -> bool:
+        if machine.key not in self.pool_nodes:
+            return True
+        pool = self.world.pools["tank"]
+        is_imported = not pool.exported and (pool.importer, pool.importer_boot) == (machine, machine.boot)
+        return is_imported and machine.can_write
+
+    def note_pool_change(self, machine: "Machine", pool: str, is_export: bool) -> None:
+        """An export unmounts the replicas on the pool, and an import mounts none."""
+        for dataset in self.histories if pool == "tank" and machine.can_write else ():
+            copy = self.copy(machine.key, dataset)
+            self.exports_in_use += is_export and copy.mounted is not None
+            copy.mounted = None
 
     def create(self, dataset: str, key: str) -> None:
         """Put data under the dataset's name on one host, as an operator does before the first start."""
         history = self.histories.setdefault(dataset, WriteHistory(self.world, dataset))
         original = history.tenures[0]
-        self._copies[key, dataset] = Copy({original: original.last})
+        self._copies[self._disks_of(key), dataset] = Copy({original: original.last})
 
     def copy(self, key: str, dataset: str) -> Copy:
+        key = self._disks_of(key)
         if (key, dataset) not in self._copies:
             self._copies[key, dataset] = Copy()
         return self._copies[key, dataset]
@@ -264,7 +290,7 @@ class Replication:
     # ---- the services
 
     def give_orders(self, machine: "Machine", orders: tuple[ReplicaOrder, ...]) -> None:
-        self._orders[machine.key] = machine.run, orders
+        self._orders[machine.key] = machine.run, tuple(order for order in orders if not order.lacks_pool)
         service = self.services.get(machine.key)
         if service is None or service.boot != machine.boot:
             service = self.restart_service(machine)
@@ -316,6 +342,8 @@ class Replication:
             or copy.takeovers != takeovers  # a takeover ends every receive
         ):
             return "refused"
+        if not self.has_pool(source) or not self.has_pool(peer):
+            return "no-pool"
         if peer.key in self.full:
             return "no-space"
         if self.pools.damaged & {source.key, peer.key}:
@@ -341,6 +369,8 @@ class Replication:
         allowed = permit.replica
         if allowed is None or allowed.dataset != dataset:
             return "the permit does not cover the dataset"
+        if not self.has_pool(machine):
+            return "no such pool"
         if machine.key in self.pools.dead or (machine.key in self.pools.damaged and not copy.was_source):
             return "I/O error"
         if copy.round is None and not copy.was_source and not (copy.exists and allowed.is_original):
@@ -372,7 +402,8 @@ class Replication:
     def unmount(self, machine: "Machine", dataset: str) -> None:
         copy = self.copy(machine.key, dataset)
         self._write(machine, copy)
-        copy.mounted = None
+        if self.has_pool(machine):
+            copy.mounted = None
 
     def _keep_writing(self, machine: "Machine", copy: Copy, takeovers: int) -> None:
         if copy.mounted is not None and copy.takeovers == takeovers:
@@ -380,7 +411,12 @@ class Replication:
             machine.later(_TICK_S / 2, self._keep_writing, machine, copy, takeovers)
 
     def _write(self, machine: "Machine", copy: Copy) -> None:
-        if copy.mounted is not None and copy.mounted[0] == machine.boot and machine.can_write:
+        if (
+            copy.mounted is not None
+            and copy.mounted[0] == machine.boot
+            and machine.can_write
+            and self.has_pool(machine)
+        ):
             tenure = copy.mounted[1]
             if machine.key in self.pools.dead:
                 tenure.suspended_s = running_s(machine) - tenure.last
@@ -417,7 +453,7 @@ class Replication:
         if record is None:
             return []
         member = self.world.invariants.latest.members.get(record.source)
-        is_source_lost = member is None or not member.joined
+        is_source_lost = (member is None or not member.joined) and not record.is_shared(record.source)
         return [node for node in nodes if record.has_every_write(node) or (is_source_lost and node in record.in_step)]
 
     def groups_without_source(self) -> list[str]:
@@ -454,5 +490,9 @@ class Replication:
             entry = self.world.entry(name)
             if entry.replica is not None and entry.state == ONLINE:
                 listed = entry.replica.in_step if self.can_fail_over(name) else entry.replica.following
-                lagging += [f"{name} lags on {node}" for node in group.nodes if node not in (entry.owner, *listed)]
+                lagging += [
+                    f"{name} lags on {node}"
+                    for node in entry.replica.copy_nodes(group.nodes)
+                    if node not in (entry.owner, *listed)
+                ]
         return lagging

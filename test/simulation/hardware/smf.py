@@ -457,6 +457,7 @@ class SimulatedSmf:
             if refusal is None:
                 world.invariants.check_pool_import(self.machine, pool, permit)
                 pool.imported(self.machine)
+                world.replication.note_pool_change(self.machine, pool.name, is_export=False)
                 if mirror is not None:
                     mirror.imported(self.machine, instance.name)
             else:
@@ -533,6 +534,7 @@ class SimulatedSmf:
             self.machine.world.replication.unmount(self.machine, resource.params[0])
         if resource.type == "zpool" and self.machine.world.pools[resource.params[0]].importer is self.machine:
             self.machine.world.pools[resource.params[0]].export()
+            self.machine.world.replication.note_pool_change(self.machine, resource.params[0], is_export=True)
 
     def _is_supervised(self, instance: SmfGroup) -> bool:
         """Return whether the coordinator run that gave the order is still alive."""

@@ -21,7 +21,11 @@ MUTATIONS: tuple[Mutation, ...] = (
     *of(
         "replica/data_placement",
         ("if node in record.in_step and not is_source_able:", "if not is_source_able:"),
-        ("return sorted(order, key=lambda node: (node != record.source, node not in record.final))", "return order"),
+        (
+            "return sorted(order, key=lambda node: (record.keeper_of(node) != record.source, "
+            "not record.has_every_write(node)))",
+            "return order",
+        ),
     ),
     *of("placement/scheduler", ("or data_placement.awaits_final(entry, node)", "")),
     *of(

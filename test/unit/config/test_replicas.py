@@ -75,7 +75,7 @@ def test_the_settings_change_without_a_restart_and_the_dataset_does_not():
         (config(f"{SHOP}/db", other=SHOP), "are nested"),
         (config(SHOP, other="type: dataset, dataset: tank/shop/db"), "overlaps the replicated dataset"),
         (config(f"{SHOP}/db", "type: dataset, dataset: tank/shop"), "overlaps the replicated dataset"),
-        (config(SHOP, other="type: zpool, pool: tank"), "needs a local pool"),
+        (config(SHOP, other="type: zpool, pool: tank"), "has no standby"),
         (config(f"{SHOP}, link: privat"), "did you mean 'private'"),
         (config(f"{SHOP}, link: line"), "not a network"),
         (config(f"{SHOP}, link: half"), "node n2 has no address"),

@@ -48,7 +48,10 @@ class FakeDaemon:
         self.host_services = SimpleNamespace(catch_up=lambda: asyncio.sleep(0))
         self.now = {**status(web=group(), payroll=group()), "node": name, "arbiter": {}}
         self.cluster = SimpleNamespace(
-            groups={one: SimpleNamespace(resources=(), rules=Rules()) for one in self.now["groups"]}
+            groups={
+                one: SimpleNamespace(resources=(), rules=Rules(), pool_group="", pool_users=())
+                for one in self.now["groups"]
+            }
         )
         self.node = SimpleNamespace(ledger=SimpleNamespace(maintenance={}))
         self.requests = []

@@ -5,6 +5,7 @@ from dataclasses import replace
 from graphlib import CycleError, TopologicalSorter
 from typing import Iterable, Mapping, Sequence
 
+from sundog.config import shared_pools
 from sundog.config.fields import BYTES, Field, Name, Size, Word, quoted
 from sundog.config.model import Cluster, Group, Rules
 from sundog.config.schema_shapes import (
@@ -322,7 +323,7 @@ def resolve_rules(groups: Mapping[str, Group]) -> dict[str, Group]:
                 depth=depth[name],
             ),
         )
-    return result
+    return shared_pools.link_groups(result)
 
 
 def _reverse_edges(edges: Mapping[str, Sequence[str]]) -> dict[str, list[str]]:

@@ -20,7 +20,10 @@ def without_copies_of(node: str, ledger: Ledger) -> Ledger:
         if entry.removed_replica is not None and entry.removed_replica.source == node:
             entry = entries[name] = replace(entry, removed_replica=None)
         record = entry.replica
-        if record is not None:
+        if record is not None and record.is_shared(node):
+            if node not in record.sharers:
+                entries[name] = replace(entry, replica=record.with_keeper(min(record.sharers)))
+        elif record is not None:
             record = replace(record.without_standby(node), former_source="")
             if record.source == node or (not record.source and entry.epoch):
                 record = replace(record, source="", basis=replicas.SOURCE_GONE, is_original=False)
@@ -40,7 +43,9 @@ def after_forced_quorum(entry: GroupEntry, runs_on: bool) -> GroupEntry:
     if runs_on:
         return replace(entry, replica=replace(record, in_step=(), following=(), carried=(), fallback=()))
     basis = record.basis if record.basis == replicas.SOURCE_GONE else ""
-    unknown = ReplicaRecord(record.dataset, record.max_loss_s, basis=basis, paused=record.paused)
+    unknown = ReplicaRecord(
+        record.dataset, record.max_loss_s, basis=basis, paused=record.paused, sharers=record.sharers
+    )
     return replace(state_transitions.begin_stop(entry, Cause(codes.SOURCE_UNKNOWN)), replica=unknown, graceful=False)
 
 
@@ -63,4 +68,5 @@ def sole_source_groups(node: str, ledger: Ledger) -> list[str]:
         and entry.replica is not None
         and (entry.replica.source or entry.owner) == node
         and not entry.replica.final
+        and not entry.replica.is_shared(node)
     ]

@@ -52,6 +52,7 @@ from sundog.core.placement import (
     manual_standbys,
     manual_start,
     pending_restart_marks,
+    pool_ties,
     state_transitions,
 )
 from sundog.core.placement.node_load import LoadIndex
@@ -133,6 +134,7 @@ def make_plan(
         draft.ledger = manual_start.hold_manual_groups(view.cluster, draft.ledger, interrupted)
         start_and_retry_groups.start_due_groups(view, draft, data_loss_consent.without_preflight(nodes, draft.ledger))
         _move_groups(view, draft, nodes)
+    draft.ledger = dependent_stops.stop_users_without_pool(view.cluster.groups, draft.ledger)
     draft.ledger = dependent_stops.order_stops(view.cluster.groups, ledger, draft.ledger)
     replica_standbys.update_standbys(view, draft, ledger)
     draft.wake_at = min(draft.wake_at, view.now + _next_plan_delay_s(view, draft))
@@ -487,7 +489,9 @@ def _move_groups(view: LeaderView, draft: PlanDraft, nodes: group_placement.Node
         entry = draft.entry(group.name)
         if entry.state == STARTING and entry.cause.code != codes.FINAL_ROUND_FAILED:
             view.in_use_backoff.forget([group.name])  # the group did stop, so it is no longer in use
-        if not view.in_use_backoff.is_waiting(view.now, group.name):
+        tied = pool_ties.list_tied_groups(group, groups)
+        is_kept = any(name in draft.stop_aborted or view.in_use_backoff.is_waiting(view.now, name) for name in tied)
+        if not is_kept and not view.in_use_backoff.is_waiting(view.now, group.name):
             _vacate_group(draft, group, nodes)
             failback.fail_back(view, draft, group, nodes)
         draft.ledger = dependent_stops.propagate_stops(groups, before, draft.ledger)

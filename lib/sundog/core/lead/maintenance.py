@@ -13,7 +13,16 @@ from sundog.core.cause.codes import Cause
 from sundog.core.lead.operator_requests import RequestOutcome
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger import formats, state_change_causes
-from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, STOPPING, GroupEntry, Ledger, truncate_reason
+from sundog.core.ledger.ledger import (
+    NEW_ENTRY,
+    OFFLINE,
+    ONLINE,
+    STARTING,
+    STOPPING,
+    GroupEntry,
+    Ledger,
+    truncate_reason,
+)
 from sundog.core.ledger.maintenance import (
     CLUSTER,
     describe_state,
@@ -24,7 +33,7 @@ from sundog.core.ledger.maintenance import (
     record_key,
 )
 from sundog.core.messages.requests import BeginMaintenance, EndMaintenance
-from sundog.core.placement import group_placement, state_transitions
+from sundog.core.placement import group_placement, pool_ties, state_transitions
 
 VERSION_REFUSAL = (
     "not every node is known to run a version of Sundog that supports maintenance",
@@ -198,6 +207,10 @@ def move_next_group(
         and name in cluster.groups
         and find_suspension(ledger.maintenance, name) is None
         and not any(map(in_use, (name, *cluster.groups[name].rules.together)))
+        and not any(
+            in_use(tied) or ledger.groups.get(tied, NEW_ENTRY).state == STARTING
+            for tied in pool_ties.list_tied_groups(cluster.groups[name], cluster.groups)
+        )
     ]
     for group in group_placement.drain_order(here, node, cluster):
         target = group_placement.place_group(group, nodes, ledger).node

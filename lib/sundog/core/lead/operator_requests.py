@@ -367,7 +367,7 @@ def _switch_over(
 ) -> RequestOutcome:
     graceful = not request.force
     if (
-        group.rules.together
+        (group.rules.together or group.pool_group or group.pool_users)
         and graceful
         and entry.state == STOPPING
         and entry.target

@@ -16,7 +16,7 @@ from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger
 from sundog.core.ledger.replicas import RemovedReplica, ReplicaRecord
 from sundog.core.messages.effects import JournalMessage
 from sundog.core.messages.replicas import FOREIGN, INCOMPLETE, MISSING, LocalCopy, ReplicaBeat
-from sundog.core.replica import data_placement, final_round
+from sundog.core.replica import data_placement, final_round, shared_copy
 
 #: This bounds the ledger's size. Beyond it, a rollback finds the source by a comparison of the copies.
 _MAX_REMOVED_REPLICAS = 16
@@ -32,6 +32,7 @@ def update_records(view: LeaderView, draft: PlanDraft) -> None:
         _follow_configuration(view, draft)
     for name, entry in draft.ledger.groups.items():
         if entry.replica is not None:
+            _follow_shared_pool(view, draft, name)
             _drop_lost_copies(view, draft, name)
             if entry.state == OFFLINE:
                 _choose_source(view, draft, name)
@@ -64,6 +65,9 @@ def member_beat(view: LeaderView, ledger: Ledger, node: str, group: str) -> Opti
     peer = view.peers.peers.get(node)
     member = ledger.members.get(node)
     if peer is None or peer.beat is None or member is None or not member.joined or peer.beat.boot_id != member.boot_id:
+        return None
+    record = ledger.groups[group].replica
+    if record is not None and node in record.sharers:
         return None
     beat = peer.beat.replicas.get(group)
     return beat if beat is not None and beat.epoch == ledger.groups[group].epoch else None
@@ -163,6 +167,14 @@ def _with_settings(record: ReplicaRecord, group: Group) -> ReplicaRecord:
     return record
 
 
+def _follow_shared_pool(view: LeaderView, draft: PlanDraft, name: str) -> None:
+    group = view.cluster.groups.get(name)
+    entry = draft.entry(name)
+    if group is not None and draft.ledger.format >= formats.FOURTH and data_placement.record_of(group, entry):
+        is_config_active = view.cluster.digest == draft.ledger.config_digest
+        put_record(draft, name, shared_copy.follow_pool(group, entry, draft.ledger, is_config_active).replica)
+
+
 def _drop_lost_copies(view: LeaderView, draft: PlanDraft, name: str) -> None:
     """Stop counting on a standby that reports that its copy is gone."""
     record = draft.entry(name).replica
@@ -183,9 +195,8 @@ def _choose_source(view: LeaderView, draft: PlanDraft, name: str) -> None:
     if group is None or view.cluster.digest != draft.ledger.config_digest:
         return
     copies = reported_copies(view, draft.ledger, name)
-    if any(
-        member.joined and node in group.nodes and node not in copies for node, member in draft.ledger.members.items()
-    ):
+    keepers = record.copy_nodes(group.nodes)
+    if any(member.joined and node in keepers and node not in copies for node, member in draft.ledger.members.items()):
         return
     source = data_placement.find_source(group, entry, copies)
     if source is not None:
@@ -234,7 +245,8 @@ def _record_final_round(view: LeaderView, draft: PlanDraft, name: str) -> None:
     if beat.is_unused:
         record = record.after_unused_start()
     if beat.final:
-        record = replace(record, final={**record.final, **beat.final}, is_original=False, fallback=())
+        final = {node: beat.final[node] for node in record.copy_nodes(beat.final)}
+        record = replace(record, final={**record.final, **final}, is_original=False, fallback=())
         record = replace(record, outdated=tuple(node for node in record.outdated if node not in beat.final))
     if beat.is_final_over and not record.is_final_over:
         _end_final_round(view, draft, name, record, beat.final_fault)

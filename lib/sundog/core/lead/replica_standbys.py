@@ -107,6 +107,8 @@ def _describe_changes(
     group = view.cluster.groups.get(name)
     if new is None or group is None or new.in_step == old.in_step:
         return []
+    for keeper in set(new.sharers.values()):
+        old = old.with_keeper(keeper)  # a copy that has moved with its pool has not fallen behind
     report = None if beat is None else beat.replicas.get(name)
     lags = {} if report is None else report.lags
     messages = []

@@ -63,8 +63,11 @@ def plan_takeover(
 
 
 def _in_start_order(cluster: Cluster) -> list[Group]:
-    """Among equals, replicated groups go first, because their copies decide where their partners run."""
-    return sorted(cluster.groups.values(), key=lambda each: (-each.rules.priority, each.rules.depth, not each.replica))
+    """Among equals, replicated groups and their pools go first, because they decide where their partners run."""
+    return sorted(
+        cluster.groups.values(),
+        key=lambda each: (-each.rules.priority, each.rules.depth, not each.pool_users, not each.replica),
+    )
 
 
 def _assume(ledger: Ledger, entries: Mapping[str, GroupEntry]) -> Ledger:

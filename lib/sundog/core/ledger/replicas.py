@@ -2,10 +2,13 @@
 
 The record changes when a group starts or stops, and when a standby falls behind or catches up; never with each round. A
 round is identified by the GUID of its snapshot, and 0 means none.
+
+Nodes that share a pool have one copy between them. The record lists it under its *keeper*, the node that owns the pool
+or owned it last.
 """
 
 from dataclasses import field, replace
-from typing import Final, Mapping
+from typing import Final, Iterable, Mapping
 
 from sundog.core.ledger import formats
 from sundog.records import dataclass
@@ -61,9 +64,51 @@ class ReplicaRecord:
     def max_loss_of(self, node: str) -> float:
         return self.bounds_s.get(node, self.max_loss_s)
 
+    # The nodes of a shared pool other than its keeper, each with the keeper.
+    sharers: Mapping[str, str] = field(default_factory=dict, metadata=formats.IN_FOURTH)
+
+    def keeper_of(self, node: str) -> str:
+        """Return the node under which the record lists the copy that `node` would use."""
+        return self.sharers.get(node, node)
+
+    def copy_nodes(self, nodes: Iterable[str]) -> tuple[str, ...]:
+        """Return those of the nodes that have a copy now."""
+        return tuple(node for node in nodes if node not in self.sharers)
+
+    def is_shared(self, node: str) -> bool:
+        """Return whether another node can reach the copy that `node` would use."""
+        return self.keeper_of(node) in self.sharers.values()
+
+    def with_keeper(self, node: str) -> "ReplicaRecord":
+        """Return the record after the shared pool has moved to `node`. A consent does not move with it."""
+        old = self.keeper_of(node)
+        if old == node:
+            return self
+        record = self.without_standby(node)
+
+        def rename(name: str) -> str:
+            return node if name == old else name
+
+        def rename_all(names: Iterable[str]) -> tuple[str, ...]:
+            return tuple(sorted(map(rename, names)))
+
+        return replace(
+            record,
+            source=rename(record.source),
+            former_source=rename(record.former_source),
+            in_step=rename_all(record.in_step),
+            following=rename_all(record.following),
+            carried=rename_all(record.carried),
+            fallback=rename_all(record.fallback),
+            outdated=rename_all(record.outdated),
+            final={rename(name): guid for name, guid in record.final.items()},
+            bounds_s={rename(name): bound_s for name, bound_s in record.bounds_s.items() if name != node},
+            sharers=dict.fromkeys(sorted({*self.sharers, old} - {node}), node),
+        )
+
     def has_every_write(self, node: str) -> bool:
         """Return whether the node can start the offline group without any loss."""
-        return node == self.source or node in self.final
+        return self.keeper_of(node) in (self.source, *self.final)
 
     def without_standby(self, node: str) -> "ReplicaRecord":
         """Return the record in which the node's copy counts for nothing."""

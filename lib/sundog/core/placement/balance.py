@@ -95,6 +95,7 @@ class _Balancer:
             for unit in units
             if unit
             and sized == any(member.rules.uses for member in unit)
+            and not any(member.pool_group or member.pool_users for member in unit)
             and all(member.failback == "manual" and member.name in here for member in unit)
         ]
 

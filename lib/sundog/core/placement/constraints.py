@@ -11,9 +11,9 @@ from typing import Mapping, Optional, Sequence
 from sundog.config.model import Group
 from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
-from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, STOPPING, GroupEntry, Ledger
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger
 from sundog.core.ledger.maintenance import find_suspension
-from sundog.core.placement import manual_standbys
+from sundog.core.placement import manual_standbys, pool_ties
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.recovery import failure_records
 from sundog.core.replica import data_placement
@@ -58,7 +58,7 @@ def node_objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledge
     entry = ledger.groups.get(group.name, NEW_ENTRY)
     return (
         _host_objection(group, node, nodes, entry)
-        or replica_objection(group, node, nodes, entry)
+        or storage_objection(group, node, nodes, ledger)
         or manual_objection(group, node, nodes, entry)
     )
 
@@ -88,6 +88,65 @@ def _host_objection(group: Group, node: str, nodes: NodeConditions, entry: Group
         or stray_objection(entry, node)
         or nodes.not_ready.get(node, _NONE).get(group.name)
     )
+
+
+def storage_objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
+    """Return why a replicated dataset, or the shared pool under one, keeps the group off the node, or None."""
+    entry = ledger.groups.get(group.name, NEW_ENTRY)
+    if group.pool_users and entry.state in (STARTING, ONLINE) and entry.owner != node:
+        return _follower_objection(pool_ties.list_present_users(group, ledger), node, nodes, ledger)
+    reason = _pool_objection(group, node, nodes, ledger) if node in group.pool_nodes else None
+    if reason or entry.replica is None or entry.replica.source not in group.pool_nodes:
+        return reason or replica_objection(group, node, nodes, entry)
+    is_source_able = any(
+        not _host_objection(group, other, nodes, entry)
+        and not _pool_objection(group, other, nodes, ledger)
+        and not manual_objection(group, other, nodes, entry)
+        for other in group.pool_nodes
+    )
+    copies = nodes.copies.get(group.name, {})
+    return data_placement.data_objection(group, entry, node, is_source_able, copies, nodes.down)
+
+
+def _pool_objection(user: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
+    """Return why the group's shared pool cannot be on this node of the pool's group, or None."""
+    name = user.pool_group
+    entry = ledger.groups.get(user.name, NEW_ENTRY)
+    if ledger.groups.get(name, NEW_ENTRY).wanted != ONLINE:
+        return f"it starts after {name}, which is down"
+    location = pool_ties.locate_pool(user, ledger)
+    if node == location or nodes.load is None:
+        return None
+    pool = nodes.load.groups[name]
+    others = [other for other in pool_ties.list_present_users(pool, ledger) if other != user.name] if location else []
+    if entry.state != OFFLINE:
+        may_fetch = pool_ties.is_on_pool(user, entry)
+    else:
+        # Other users are interrupted only for a group that cannot run beside them, and has not failed repeatedly.
+        may_fetch = not others or (
+            len(failure_records.counted_failures(entry)) < 2
+            and _host_objection(user, location or "", nodes, entry) is not None
+        )
+    if not may_fetch:
+        if location is None:
+            return f"it starts after {name}, which is down"
+        return f"its pool is on {location}; run 'sundog group move {name} --node {node}' first"
+    return _follower_objection([name, *others], node, nodes, ledger) or constraint_objection(pool, node, nodes, ledger)
+
+
+def _follower_objection(names: Sequence[str], node: str, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
+    """Return why one of these groups, which a shared pool ties together, cannot move to the node, or None."""
+    for group in (nodes.load.groups[name] for name in names) if nodes.load is not None else ():
+        entry = ledger.groups.get(group.name, NEW_ENTRY)
+        reason = (
+            _host_objection(group, node, nodes, entry)
+            or manual_objection(group, node, nodes, entry)
+            or ("it is suspended" if find_suspension(ledger.maintenance, group.name) else None)
+            or ("its stop has failed" if entry.state == STOP_FAILED else None)
+        )
+        if reason:
+            return f"it runs together with {group.name}: {reason}"
+    return None
 
 
 def replica_objection(group: Group, node: str, nodes: NodeConditions, entry: GroupEntry) -> Optional[str]:

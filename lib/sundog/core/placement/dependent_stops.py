@@ -11,7 +11,7 @@ from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, STARTING, STOPPING, GroupEntry, Ledger
 from sundog.core.ledger.maintenance import find_suspension
-from sundog.core.placement import constraints, pending_restart_marks, state_transitions
+from sundog.core.placement import constraints, pending_restart_marks, pool_ties, state_transitions
 
 
 def propagate_stops(groups: Mapping[str, Group], before: Ledger, ledger: Ledger) -> Ledger:
@@ -21,13 +21,16 @@ def propagate_stops(groups: Mapping[str, Group], before: Ledger, ledger: Ledger)
     todo = [
         name
         for name, group in groups.items()
-        if (group.rules.together or group.rules.before)
+        if (group.rules.together or group.rules.before or group.pool_group or group.pool_users)
         and _begins_to_stop(before.groups.get(name, NEW_ENTRY), ledger.groups.get(name, NEW_ENTRY))
     ]
     while todo:
         name = todo.pop()
         rules = groups[name].rules
         entry = ledger.groups[name]
+        for other, new in pool_ties.follow_stop(groups[name], ledger).items():
+            ledger = ledger.with_group(other, new)
+            todo.append(other)
         for other in (*rules.together, *rules.before):
             old = ledger.groups.get(other, NEW_ENTRY)
             if old.state not in (STARTING, ONLINE) or find_suspension(ledger.maintenance, other) is not None:
@@ -52,6 +55,11 @@ def propagate_stops(groups: Mapping[str, Group], before: Ledger, ledger: Ledger)
     return ledger
 
 
+def stop_users_without_pool(groups: Mapping[str, Group], ledger: Ledger) -> Ledger:
+    """Return the ledger in which the groups that lose their shared pool stop, with their partners."""
+    return propagate_stops(groups, ledger, pool_ties.stop_users_without_pool(groups, ledger))
+
+
 def _begins_to_stop(old: GroupEntry, new: GroupEntry) -> bool:
     return new.state == STOPPING and old.state in (STARTING, ONLINE)
 
@@ -63,7 +71,13 @@ def order_stops(groups: Mapping[str, Group], before: Ledger, ledger: Ledger) -> 
         for name, entry in ledger.groups.items()
         if entry.state == STOPPING
         and name in groups
-        and (entry.waits_for or (groups[name].rules.before and before.groups.get(name, NEW_ENTRY).state == ONLINE))
+        and (
+            entry.waits_for
+            or (
+                (groups[name].rules.before or groups[name].pool_users)
+                and before.groups.get(name, NEW_ENTRY).state == ONLINE
+            )
+        )
     ]
     for name in sorted(names, key=lambda name: -groups[name].rules.depth):
         entry = ledger.groups[name]
@@ -82,7 +96,7 @@ def order_stops(groups: Mapping[str, Group], before: Ledger, ledger: Ledger) -> 
 
 
 def _stopping_dependents(group: Group, ledger: Ledger) -> list[str]:
-    return [
+    return pool_ties.stop_waits_for(group, ledger) + [
         name
         for name in group.rules.before
         if ledger.groups.get(name, NEW_ENTRY).state == STOPPING

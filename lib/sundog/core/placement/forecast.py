@@ -7,9 +7,9 @@ from typing import Mapping, Optional
 
 from sundog.config.model import Cluster
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, STOPPING, GroupState, Ledger, Member
-from sundog.core.placement import manual_standbys, manual_start, scheduler
+from sundog.core.placement import dependent_stops, manual_standbys, manual_start, scheduler
 from sundog.core.placement.constraints import NodeConditions
-from sundog.core.replica import data_placement
+from sundog.core.replica import data_placement, shared_copy
 
 _COMPLETED_STATE: dict[GroupState, GroupState] = {STARTING: ONLINE, STOPPING: OFFLINE}
 
@@ -62,6 +62,7 @@ def run_forecast_with_stops(
             ):
                 placed[name] = decision.reason  # a start on a reserved node keeps the reason of the reservation
         ledger = ledger.with_groups({name: decision.entry for name, decision in decisions.items()})
+        ledger = dependent_stops.stop_users_without_pool(cluster.groups, ledger)
         if ledger.groups == before.groups:
             break
     return ledger, stopped, placed
@@ -71,7 +72,9 @@ def _with_rounds_completed(cluster: Cluster, nodes: NodeConditions, ledger: Ledg
     up = [node for node in cluster.nodes if node not in nodes.down]
     return ledger.with_groups(
         {
-            name: data_placement.with_forecast_record(group, ledger.groups[name], up)
+            name: shared_copy.follow_pool(
+                group, data_placement.with_forecast_record(group, ledger.groups[name], up), ledger
+            )
             for name, group in cluster.groups.items()
             if group.replica is not None
         }

@@ -10,7 +10,7 @@ from sundog.config.model import Cluster, Group
 from sundog.core.cause.truncation import join_reasons
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, GroupEntry, Ledger
 from sundog.core.ledger.maintenance import find_failover_block
-from sundog.core.placement import constraints, manual_standbys, ranking
+from sundog.core.placement import constraints, manual_standbys, pool_ties, ranking
 from sundog.core.placement.constraints import NodeConditions as NodeConditions
 from sundog.core.placement.constraints import objection as objection
 from sundog.core.placement.node_load import LoadIndex
@@ -182,6 +182,7 @@ def choose_retry_node(group: Group, nodes: NodeConditions, ledger: Ledger) -> Op
             if objection(group, node, nodes, without_failures) is None
             and not data_placement.awaits_final(entry, node)
             and not data_placement.awaits_source(entry, node)
+            and not pool_ties.start_waits_for(group, node, ledger)
         ),
         None,
     )

@@ -69,7 +69,7 @@ def find_cut_standbys(
         entry = ledger.groups.get(name, NEW_ENTRY)
         if group.replica is None or entry.state not in (STARTING, ONLINE) or entry.owner in down:
             continue
-        for node in group.nodes:
+        for node in entry.replica.copy_nodes(group.nodes) if entry.replica else group.nodes:
             route = group.replica.route(entry.owner or "", node)
             links = [route.link] if route.link else lans
             paths = [(link, f"{entry.owner}:{link}", f"{node}:{link}") for link in links]

@@ -14,7 +14,7 @@ from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, Ledger
 from sundog.core.ledger.maintenance import find_suspension
-from sundog.core.placement import constraints, manual_standbys
+from sundog.core.placement import constraints, manual_standbys, pool_ties
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.recovery import failure_records
@@ -65,6 +65,13 @@ def choose_node(group: Group, nodes: NodeConditions, ledger: Ledger) -> Optional
     if entry.target is not None and entry.target in order:
         order = [entry.target, *order]
     order = data_placement.rank_by_history(entry, order, nodes.copies.get(group.name, {}))
+    if group.pool_group:
+        order = pool_ties.rank_by_pool(group, order, ledger)
+        pool = ledger.groups.get(group.pool_group, NEW_ENTRY)
+        is_kept = pool.cause.code == codes.STOP_ABORTED and pool.owner == entry.owner and pool.owner in nodes.drained
+        if is_kept and entry.state == OFFLINE and entry.cause.code == codes.DRAINED:
+            # A drain must not force the stop of a pool that is in use, so the group returns to it.
+            nodes = replace(nodes, down={node: reason for node, reason in nodes.down.items() if node != pool.owner})
     if entry.state == OFFLINE and nodes.load is not None and not group.rules.is_independent:
         chosen = _choose_with_constraints(group, order, nodes, nodes.load.update(ledger.groups), ledger)
     else:
@@ -86,7 +93,7 @@ def choose_node(group: Group, nodes: NodeConditions, ledger: Ledger) -> Optional
                 if node not in nodes.down
                 and constraints.manual_objection(group, node, nodes, entry) is None
                 and constraints.stray_objection(entry, node) is None
-                and constraints.replica_objection(group, node, nodes, entry) is None
+                and constraints.storage_objection(group, node, nodes, ledger) is None
                 and constraints.constraint_objection(group, node, nodes, ledger) is None
             ),
             None,

@@ -13,7 +13,7 @@ from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
 from sundog.core.ledger import state_change_causes
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Ledger
-from sundog.core.placement import constraints, group_placement, manual_standbys, ranking, state_transitions
+from sundog.core.placement import constraints, group_placement, manual_standbys, pool_ties, ranking, state_transitions
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.replica import data_placement
@@ -74,6 +74,8 @@ class _Placer:
         chosen = ranking.choose_node(group, nodes, ledger)
         if name in self._barred:
             self._mark_unplaced(name, self._barred[name])
+        elif group.pool_group and pool_ties.is_stopped_with_pool(group, ledger):
+            self._put(name, entry, entry.reason)
         elif chosen is not None and not ranking.should_wait_for_node(group, chosen, nodes, ledger):
             newcomers = (node for node in nodes.newcomers if not manual_standbys.is_manual_standby(group, entry, node))
             if not data_placement.awaits_standby_report(entry, chosen.node, nodes.copies.get(name, {}), newcomers):
@@ -114,8 +116,16 @@ class _Placer:
                 )
             elif not constraints.is_owner_lost(entries[name], self._ledger):
                 self._stop(name, Cause(codes.FOLLOWS_PARTNER, group=group.name), node)
+        if node in group.pool_nodes:
+            pool = entries[group.pool_group]
+            if pool.state == ONLINE and pool.owner != node and not constraints.is_owner_lost(pool, self._ledger):
+                self._stop(group.pool_group, Cause(codes.FOLLOWS_PARTNER, group=group.name), node)
         entry = self._redirected(group.name, entries[group.name], node)
-        waits_for = (*constraints.groups_to_wait_for(group, self._ledger), *leaving)
+        waits_for = (
+            *constraints.groups_to_wait_for(group, self._ledger),
+            *pool_ties.start_waits_for(group, node, self._ledger),
+            *leaving,
+        )
         if waits_for or data_placement.awaits_final(entry, node) or data_placement.awaits_source(entry, node):
             entry = replace(_reserve_node(entry, node), waits_for=waits_for)
         else:

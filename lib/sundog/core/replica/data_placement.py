@@ -30,7 +30,7 @@ def record_of(group: Group, entry: GroupEntry) -> Optional[ReplicaRecord]:
 def awaits_final(entry: GroupEntry, node: str) -> bool:
     """Return whether the start of an offline group on this node has to wait for the final round (rule 19)."""
     record = entry.replica
-    if record is None or record.source in ("", node) or record.is_final_over:
+    if record is None or record.source in ("", record.keeper_of(node)) or record.is_final_over:
         return False
     return node not in record.final or record.repeats > 0
 
@@ -60,7 +60,7 @@ def find_source(group: Group, entry: GroupEntry, copies: Copies) -> Optional[str
         return former
     if entry.owner and entry.owner not in group.nodes:
         return None
-    return copy_comparison.newest_copy(group.nodes, copies)
+    return copy_comparison.newest_copy(entry.replica.copy_nodes(group.nodes), copies)
 
 
 def _is_still_newest(source: str, copies: Copies) -> bool:
@@ -78,7 +78,7 @@ def awaits_reports(group: Group, entry: GroupEntry, node: str, copies: Copies, d
         return False
     if record.source or record.final or record.in_step:
         return False
-    silent = [name for name in group.nodes if name not in copies]
+    silent = [name for name in record.copy_nodes(group.nodes) if name not in copies]
     return bool(silent) and not any(name in down for name in silent)
 
 
@@ -93,6 +93,10 @@ def data_objection(
     record = record_of(group, entry)
     if record is None:
         return "the cluster has not recorded its replica yet: every node must be up once with this version of Sundog"
+    if node in record.sharers:
+        copies = {node if name == record.keeper_of(node) else name: copy for name, copy in copies.items()}
+        record = record.with_keeper(node)
+        entry = replace(entry, replica=record)
     if has_lost_data(record, copies.get(record.source)):
         is_source_able = False
         if node == record.source != record.accepted:
@@ -137,7 +141,7 @@ def _reached_by_start(group: Group, entry: GroupEntry, up: Container[str]) -> li
 def failover_objection(entry: GroupEntry, node: str) -> Optional[str]:
     """Return why the node could not take a running group over if its owner failed now, or None."""
     record = entry.replica
-    if record is None or node == record.source or node in record.in_step:
+    if record is None or record.keeper_of(node) in (record.source, *record.in_step):
         return None
     return f"its replica is not within max_loss ({record.max_loss_of(node):g} s)"
 
@@ -179,13 +183,13 @@ def rank_by_data(entry: GroupEntry, order: Sequence[str]) -> Sequence[str]:
     record = entry.replica
     if record is None or entry.state != OFFLINE:
         return order
-    return sorted(order, key=lambda node: (node != record.source, node not in record.final))
+    return sorted(order, key=lambda node: (record.keeper_of(node) != record.source, not record.has_every_write(node)))
 
 
 def is_lossy_failover(entry: GroupEntry, node: str) -> bool:
     """Return whether the group would start on this standby without a final round, and no operator has named it."""
     record = entry.replica
-    if record is None or entry.state != OFFLINE or node not in record.in_step:
+    if record is None or entry.state != OFFLINE or record.keeper_of(node) not in record.in_step:
         return False
     is_named = node == record.accepted or (node == entry.target and entry.cause.code == codes.ONLINE_REQUESTED)
     return not (is_named or record.has_every_write(node) or awaits_final(entry, node))
@@ -240,7 +244,7 @@ def _describe_stale(group: str, record: ReplicaRecord, node: str, copy: Optional
 
 def _describe_unknown_source(group: Group, entry: GroupEntry, record: ReplicaRecord, node: str, copies: Copies) -> str:
     holders = copy_comparison.nodes_with_data(copies)
-    silent = copy_comparison.unreported_nodes(group.nodes, copies)
+    silent = copy_comparison.unreported_nodes(record.copy_nodes(group.nodes), copies)
     if not silent and not holders:
         if entry.owner and entry.owner not in group.nodes:
             return f"no node has the dataset {record.dataset}; add the last owner, {entry.owner}, to the group's nodes"

@@ -47,6 +47,7 @@ class LocalReplica:
 
     def __init__(self, node: str, run: str, group: str, spec: ReplicaSpec) -> None:
         self.spec = spec
+        self.lacks_pool = False  # as in ReplicaOrder
         self._node = node
         self._run = run
         self._group = group
@@ -87,6 +88,7 @@ class LocalReplica:
         assert entry.replica is not None
         record = self._record = entry.replica
         self._format = ledger.format
+        nodes = record.copy_nodes(nodes)
         self._peers = tuple(node for node in dict.fromkeys((*nodes, record.source)) if node not in ("", self._node))
         term = f"{ledger.generation}.{entry.epoch}"
         if term != self._term:
@@ -127,6 +129,10 @@ class LocalReplica:
     def build_order(self) -> ReplicaOrder:
         """Return the order for the service."""
         record = self._record
+        if self.lacks_pool:
+            return ReplicaOrder(
+                self._group, replicas.NO_ROLE, record.source, self._entry.epoch, self._peers, lacks_pool=True
+            )
         role = role_of(self._node, record.source, self._has_taken_over)
         order = ReplicaOrder(self._group, role, record.source, self._entry.epoch, self._peers, record.base)
         if role != replicas.SOURCE:
@@ -204,6 +210,8 @@ class LocalReplica:
             if status is not None and status.copy.state != replicas.UNKNOWN:
                 self._end_without_takeover(final, status.copy, is_fresh)
             return
+        if record.is_shared(self._node) and record.keeper_of(self._entry.target or "") == self._node:
+            return  # the group is about to start on this same copy
         lacking = [node for node in self._list_due(final) if node in ledger.members and ledger.members[node].joined]
         urgent = [node for node in lacking if not self._route(node).is_distant]
         if not final.is_over:

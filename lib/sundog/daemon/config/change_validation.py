@@ -3,7 +3,7 @@
 from dataclasses import replace
 from typing import Optional
 
-from sundog.config import size_limits
+from sundog.config import shared_pools, size_limits
 from sundog.config.diff import ConfigDiff
 from sundog.config.model import Cluster
 from sundog.config.sections.placement import uses_placement_rules
@@ -53,6 +53,7 @@ def validate_change(
     _check_smf_value_lengths(new, active)
     check_size_limits(new, active, ledger)
     check_readable_by_all_nodes(new, ledger, active)
+    shared_pools.check_change(active, new)
     check_heartbeat_change(active, new, change, ledger, link_states)
     _check_ledger_format(new, ledger)
     _check_quorum_device_names(active, new, ledger)

@@ -96,5 +96,7 @@ def _format_4_keys(cluster: Cluster) -> Iterator[str]:
             yield f"groups.{group.name}.manual_nodes"
         if group.replica is not None and group.replica.standbys:
             yield f"groups.{group.name}.resources.{group.replica.resource}.standbys"
+        if group.pool_group:
+            yield f"groups.{group.name} (zfs-replica, zpool)"
         if group.drill is not None:
             yield f"groups.{group.name}.drill"

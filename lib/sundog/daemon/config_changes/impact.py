@@ -52,6 +52,11 @@ def running_dependents(cluster: Cluster, ledger: Ledger, groups: Collection[str]
     closure = set(groups)
     while True:
         more = {name for name, group in cluster.groups.items() if closure.intersection(group.rules.after)} - closure
+        more |= {
+            name
+            for name, group in cluster.groups.items()
+            if group.pool_group in closure and owner(ledger, name) in group.pool_nodes
+        } - closure
         if not more:
             return [name for name in cluster.groups if name in closure and name not in groups and owner(ledger, name)]
         closure |= more

@@ -114,6 +114,10 @@ class DrillController:
         group = self._daemon.cluster.groups.get(name)
         return group is not None and group.replica is not None and self._daemon.name in group.nodes
 
+    def _lacks_pool(self, group: Group) -> bool:
+        pool = self._daemon.node.ledger.groups.get(group.pool_group, NEW_ENTRY)
+        return self._daemon.name in group.pool_nodes and (pool.state, pool.owner) != (ONLINE, self._daemon.name)
+
     def _find_conflict(self, drill: DrillProgress) -> str:
         """Return the reason why the drill must not run now, or ""."""
         daemon = self._daemon
@@ -123,6 +127,8 @@ class DrillController:
         if entry.target == daemon.name or (entry.state != OFFLINE and entry.owner == daemon.name):
             return f"group {drill.group} is assigned to {daemon.name}"
         if not self._has_copy(drill.group) or entry.replica is None or drill.source in ("", daemon.name):
+            return f"{daemon.name} is not a standby of group {drill.group}"
+        if self._lacks_pool(daemon.cluster.groups[drill.group]):
             return f"{daemon.name} is not a standby of group {drill.group}"
         if entry.replica.source != drill.source:
             # The new source may lack the round that the clones pin.
@@ -227,5 +233,6 @@ class DrillController:
             and daemon.node.leader is not None
             and entry.state == ONLINE
             and entry.owner != daemon.name
+            and not self._lacks_pool(group)
             and not any(key in ledger.maintenance for key in keys)
         )

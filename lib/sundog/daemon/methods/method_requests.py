@@ -41,6 +41,7 @@ async def grant_permit(daemon: MethodRequestContext, group: str, resource: str) 
     daemon.execution.record_permit(group, resource)
     daemon.durations.record_begin(group, resource)
     daemon.health_tracker.record_start(group, resource)
+    shared = _list_shared_replicas(daemon, group)
     return {
         "ok": True,
         "epoch": permit.epoch,
@@ -49,6 +50,7 @@ async def grant_permit(daemon: MethodRequestContext, group: str, resource: str) 
         "known": dict(permit.identities),
         **({} if permit.replica is None else {"replica": dataclasses.asdict(permit.replica)}),
         **({"may_finish_later": True} if _may_finish_later(daemon, group, resource) else {}),
+        **({"shared_replicas": shared} if shared else {}),
     }
 
 
@@ -56,6 +58,19 @@ def _may_finish_later(daemon: MethodRequestContext, group: str, resource: str) -
     track = daemon.execution.tracks.get(group)
     resources = track.group.resources if track is not None else ()
     return any(one.name == resource and one.watch.on and trait(one.type, "MAY_FINISH_LATER") for one in resources)
+
+
+def _list_shared_replicas(daemon: MethodRequestContext, name: str) -> list[str]:
+    """Return the replicated datasets on the shared pools that the group has or uses here."""
+    group = daemon.cluster.groups.get(name)
+    if group is None:
+        return []
+    if group.replica is not None and daemon.name in group.pool_nodes:
+        return [group.replica.dataset]
+    # Either of the two may be ahead of the other.
+    datasets = {each.replica.dataset for each in daemon.cluster.groups.values() if each.replica}
+    datasets.update(each.replica.dataset for each in daemon.node.ledger.groups.values() if each.replica)
+    return sorted(dataset for dataset in datasets if dataset.partition("/")[0] in group.pools)
 
 
 def record_outcome(

@@ -67,7 +67,7 @@ def _require_group(call: ClientCall, name: str, node: str) -> Group:
 def _choose_standby(call: ClientCall, group: Group) -> str:
     """Return the first standby that is up, preferably one that is in step, or else one with a complete copy."""
     copies = call.daemon.replication.status(group.name)["copies"]
-    standbys = [node for node in group.nodes if copies[node]["role"] == "standby" and node in call.daemon.members()]
+    standbys = [node for node in copies if copies[node]["role"] == "standby" and node in call.daemon.members()]
     if not standbys:
         raise NotPermitted(f"group {group.name} has no standby that is up", f"see 'sundog replica list {group.name}'")
     in_step = [node for node in standbys if copies[node]["in_step"]]

@@ -62,7 +62,10 @@ async def run_on_source(
     record = daemon.node.ledger.groups.get(group, NEW_ENTRY).replica
     if record is None or not record.source:
         raise NotPermitted(f"no node is known to have the data of group {group}", f"see 'sundog explain {group}'")
-    standbys = tuple(other for other in configured.nodes if other != record.source and node in ("", other))
+    node = record.keeper_of(node)
+    standbys = tuple(
+        other for other in record.copy_nodes(configured.nodes) if other != record.source and node in ("", other)
+    )
     if not standbys:
         raise BadRequest(
             f"{node} is the source of group {group}, not a standby" if node else f"group {group} has no standby",

@@ -97,6 +97,7 @@ async def restart_resource(call: ClientCall, group: str, resource: str, wait_s: 
         )
     _require_idle_here(daemon, group, resource)
     affected = _affected_part(_require_group(daemon, group), resource)
+    _refuse_pool_in_use(daemon, affected)
     blockers = await group_request_preview.local_blockers(daemon, affected)
     if blockers:
         raise NotPermitted(
@@ -108,6 +109,15 @@ async def restart_resource(call: ClientCall, group: str, resource: str, wait_s: 
     epoch = daemon.node.ledger.groups[group].epoch
     ended = daemon.requested_restarts.begin(group, epoch, resource, "requested by an operator")
     return await _await_result(daemon, ended, affected, wait_s)
+
+
+def _refuse_pool_in_use(daemon: Daemon, affected: Group) -> None:
+    """Only the stop of a whole group waits for the replicated groups on its pool."""
+    users = [name for name in _require_group(daemon, affected.name).pool_users if name in daemon.execution.active()]
+    if users and affected.pools:
+        raise NotPermitted(
+            f"group {users[0]} runs on the pool of group {affected.name}", f"sundog group offline {users[0]}"
+        )
 
 
 async def switch_resource(
@@ -128,6 +138,8 @@ async def switch_resource(
     _require_settled_here(daemon, group, _owner_of_online_group(daemon, group, resource))
     track = daemon.execution.tracks[group]
     affected = _affected_part(track.group, resource)
+    if is_stop:
+        _refuse_pool_in_use(daemon, affected)
     members = [one for one in affected.resources if is_stop or one.name == resource]
     states = track.resource_states()
     for member in members:

@@ -27,8 +27,9 @@ async def find_loss(
     """
     if group.replica is None or entry.replica is None:
         return node, None
-    unreached = await replication.exchange.fetch(group.nodes)
-    copies = {name: replication.knowledge(group.name, name).copy for name in group.nodes if name not in unreached}
+    keepers = entry.replica.copy_nodes(group.nodes)
+    unreached = await replication.exchange.fetch(keepers)
+    copies = {name: replication.knowledge(group.name, name).copy for name in keepers if name not in unreached}
     candidates = {name: copy for name, copy in copies.items() if node in ("", name)}
     if entry.is_unhealthy:
         candidates.pop(entry.owner or "", None)

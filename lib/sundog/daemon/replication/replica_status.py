@@ -74,10 +74,14 @@ def build_replica_status(
     is_current = record.source not in down and source.age_s is not None and source.age_s <= OUTDATED_AFTER_S
     copies = {
         node: _copy_status(node, spec, record, knowledge_of(group, node, report_of), source if is_current else None)
-        for node in dict.fromkeys(filter(None, (*group.nodes, record.source)))
+        for node in dict.fromkeys(filter(None, (*record.copy_nodes(group.nodes), record.source)))
     }
     if entry.state == OFFLINE and (not is_current or source.copy.state is not CopyState.COMPLETE):
-        reports = {node: knowledge_of(group, node, report_of).copy for node in group.nodes if node not in down}
+        reports = {
+            node: knowledge_of(group, node, report_of).copy
+            for node in record.copy_nodes(group.nodes)
+            if node not in down
+        }
         for node, history in compare_copies(reports).items():
             copies[node]["history"] = history
     standbys = {node: copy for node, copy in copies.items() if node != record.source}

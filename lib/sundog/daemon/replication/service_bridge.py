@@ -12,8 +12,10 @@ from typing import Callable, Iterator, Optional
 
 from sundog import runtime
 from sundog.control.operation_table import BadRequest
+from sundog.core.ledger.ledger import NEW_ENTRY
 from sundog.core.messages import effects, events
 from sundog.core.messages.replicas import NO_ROLE, ReplicaOrder
+from sundog.core.replica.shared_copy import uses_shared_pool
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.replication import translation
 from sundog.daemon.replication.datasets_file import RemovalTimesFile, ReplicatedDatasetsFile
@@ -47,6 +49,7 @@ class ReplicationBridge:
         self._daemon = daemon
         self._set_enabled = set_enabled
         self._datasets = ReplicatedDatasetsFile(path)
+        self._shared = ReplicatedDatasetsFile(f"{path}.shared")  # as DutyList.shared; it outlasts their removal
         self._removals = RemovalTimesFile(f"{path}.removed")
         self._recently_watched: set[str] = set()
         self._failing_since: dict[str, int] = {}  # the removed datasets whose BEGIN has failed, as in `_removals`
@@ -79,7 +82,10 @@ class ReplicationBridge:
         orders = self._reading_orders if self._orders is None else self._orders
         duties = (translation.build_duty(daemon.cluster, daemon.name, order) for order in orders)
         is_waiting = self._awaits_orders and not orders
-        return DutyList(daemon.cluster.name, daemon.name, tuple(filter(None, duties)), tuple(self._tasks), is_waiting)
+        shared = tuple(sorted(self._shared.names | self._list_shared()))
+        return DutyList(
+            daemon.cluster.name, daemon.name, tuple(filter(None, duties)), tuple(self._tasks), is_waiting, shared
+        )
 
     @contextlib.contextmanager
     def subscribe(self, changed: asyncio.Event) -> Iterator[None]:
@@ -124,7 +130,8 @@ class ReplicationBridge:
         deadline = daemon.loop.time() + within_s
         while True:
             copies = {report.group: report.copy for report in self.report.replicas if self.is_reporting}
-            if copies.keys() >= set(names) or daemon.loop.time() >= deadline:
+            elsewhere = {order.group for order in self._orders or () if order.lacks_pool}
+            if copies.keys() >= set(names) - elsewhere or daemon.loop.time() >= deadline:
                 return copies
             if self._orders is None and self.is_reporting and not copies and not self._reading_orders:
                 self._reading_orders = tuple(ReplicaOrder(name, NO_ROLE, "", 0) for name in names)
@@ -159,19 +166,42 @@ class ReplicationBridge:
             if group.replica is not None and (daemon.name in group.nodes or group.name in ordered)
         }
 
+    def _list_shared(self) -> set[str]:
+        daemon = self._daemon
+        entries = daemon.node.ledger.groups
+        return {
+            group.replica.dataset
+            for name, group in daemon.cluster.groups.items()
+            if group.replica and uses_shared_pool(group, entries.get(name, NEW_ENTRY).replica, daemon.name)
+        }
+
+    def _remember_datasets(self) -> None:
+        """Note what to release after a removal. Of the nodes that share a pool, only its keeper does that."""
+        daemon = self._daemon
+        shared = self._list_shared()
+        local = self.configured_datasets() - shared
+        self._datasets.names |= local
+        if shared:
+            self._datasets.names |= {duty.dataset for duty in self.duty_list().duties}
+            records = (entry.replica for entry in daemon.node.ledger.groups.values())
+            self._datasets.names -= {each.dataset for each in records if each and daemon.name in each.sharers}
+        self._shared.names = ((self._shared.names & self._datasets.names) - local) | shared
+
     async def run(self) -> None:
         """Keep the service enabled while it has work, and release the datasets that are no longer replicated."""
         is_enabled = False
         while True:
             self._needs_upkeep.clear()
-            self._datasets.names |= self.configured_datasets()
+            self._remember_datasets()
             self._release_removed()
-            is_needed = bool(self._datasets.names)
+            is_needed = bool(self._datasets.names or self._shared.names)
             try:
                 if is_needed != is_enabled:
                     await in_thread(self._daemon.loop, partial(self._set_enabled, is_needed))
                     is_enabled = is_needed
                     self.started_at = self._daemon.loop.time()
+                if self._shared.has_changes:
+                    await in_thread(self._daemon.loop, partial(self._shared.save, set(self._shared.names)))
                 if self._datasets.has_changes:
                     await in_thread(self._daemon.loop, partial(self._datasets.save, set(self._datasets.names)))
                 if self._removals.has_changes:

@@ -24,9 +24,9 @@ _CATCH_UP_EVERY_S = 0.05
 
 
 def build_duty(cluster: Cluster, node: str, order: replicas.ReplicaOrder) -> Optional[Duty]:
-    """Return the duty for an order, or None if the group is no longer replicated."""
+    """Return the duty for an order, or None if the group is no longer replicated or its pool is elsewhere."""
     group = cluster.groups.get(order.group)
-    if group is None or group.replica is None or node not in cluster.nodes:
+    if group is None or group.replica is None or node not in cluster.nodes or order.lacks_pool:
         return None
     spec = group.replica
     port = service_port(cluster, spec)

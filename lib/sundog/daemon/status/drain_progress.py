@@ -119,6 +119,8 @@ def _needs_copy_on(group: Group, entry: GroupEntry, node: str) -> bool:
     record = entry.replica
     if group.replica is None or record is None or node not in (*group.nodes, record.source):
         return False
+    if record.is_shared(node):
+        return False  # the pool's group is a hazard for as long as it is on the node
     return not {record.source, *record.final} - {"", node}
 
 

@@ -11,6 +11,7 @@ from itertools import count
 from typing import Any, Callable, Collection, Coroutine, Iterable, Optional, Protocol
 
 from sundog.config.model import Group, Resource
+from sundog.config.shared_pools import has_own_pool
 from sundog.core.group import pool_device_records
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE
 from sundog.core.messages.events import StraysFound
@@ -157,6 +158,10 @@ class StrayScanner:
     def _is_checked(self, group: Group, one: Resource) -> bool:
         if self._daemon.name in group.nodes:
             return has_activity_check(one) or bool(probe_command(one))
+        if one.exclusive_names("pool") and has_own_pool(self._daemon.cluster, group, self._daemon.name):
+            # Only the GUID tells the shared pool from this host's own.
+            identities = self._daemon.node.ledger.groups.get(group.name, NEW_ENTRY).identities
+            return all(key in identities for key in one.holds)
         # Before its first start a pool is known only by name, and a local pool of this host may have the same name.
         has_run = bool(self._daemon.node.ledger.groups.get(group.name, NEW_ENTRY).epoch)
         return has_run and has_activity_check(one) and bool(trait(one.type, "CLUSTER_WIDE"))

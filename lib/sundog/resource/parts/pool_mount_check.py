@@ -13,6 +13,7 @@ import json
 import os
 from typing import NamedTuple, Optional, Sequence
 
+from sundog.replication.store import is_in_copy, store_name
 from sundog.solaris.storage import mnttab, pool_disk_cache, zfs
 from sundog.system.run import Run
 
@@ -55,9 +56,12 @@ def check_mounts(run: Run, pool: str) -> MountHealth:
     if recorded is not None and _is_met(run, recorded):
         return MountHealth()
     file_systems = zfs.list_file_systems(run, pool)
+    names = {entry.name for entry in file_systems}
+    replicas = [name for name in names if store_name(name) in names]  # their own resources mount and check them
+    file_systems = [entry for entry in file_systems if not is_in_copy(entry.name, replicas)]
     unmounted = [entry.name for entry in zfs.find_unmounted(run, file_systems)]
     mounted = [entry.name for entry in file_systems if entry.wanted and entry.mounted]
-    shares = zfs.list_configured_shares(run, pool)
+    shares = [share for share in zfs.list_configured_shares(run, pool) if not is_in_copy(share.name, replicas)]
     if recorded is not None:
         unmounted = [name for name in unmounted if name in recorded.mounts]
     current = ExpectedMounts(sorted([*mounted, *unmounted]), shares)

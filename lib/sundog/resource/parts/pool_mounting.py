@@ -6,6 +6,7 @@ The parameter `pool` may also be the top of a replicated dataset tree.
 from typing import Sequence
 
 from sundog.errors import ConfigProblem, SundogError
+from sundog.replication.store import is_in_copy
 from sundog.resource.parts import pool_mount_check
 from sundog.solaris.storage import mnttab, zfs
 from sundog.solaris.storage.dataset_trees import describe_tree
@@ -23,12 +24,12 @@ class MountpointNotEmpty(ConfigProblem):
     """The mount point is not empty. ZFS refuses a mount that would hide its contents."""
 
 
-def mount_and_share(run: Run, pool: str) -> None:
-    """Mount and share the pool's file systems. A failed share is only logged, because the data is still available."""
+def mount_and_share(run: Run, pool: str, replicas: Sequence[str] = ()) -> None:
+    """Mount and share the pool's file systems, except `replicas`. A failed share is only logged: the data is there."""
     pool_mount_check.delete_expected(pool)
-    mounted = mount_missing(run, pool)
+    mounted = mount_missing(run, pool, replicas)
     try:
-        wanted = zfs.list_configured_shares(run, pool)
+        wanted = [share for share in zfs.list_configured_shares(run, pool) if not is_in_copy(share.name, replicas)]
         pool_mount_check.save_expected(pool, pool_mount_check.ExpectedMounts(mounted, wanted))
         errors = zfs.share_missing(run, wanted)
     except SundogError as error:
@@ -37,12 +38,12 @@ def mount_and_share(run: Run, pool: str) -> None:
         log(f"sundog: {describe_tree(pool)} is mounted, but not all of its file systems are shared: {text}")
 
 
-def mount_missing(run: Run, pool: str) -> list[str]:
+def mount_missing(run: Run, pool: str, replicas: Sequence[str] = ()) -> list[str]:
     """Mount the file systems that the import should have mounted. Return the sorted names of all that are mounted.
 
     Raises MountpointNotEmpty, CommandFailed.
     """
-    file_systems = zfs.list_file_systems(run, pool)
+    file_systems = [entry for entry in zfs.list_file_systems(run, pool) if not is_in_copy(entry.name, replicas)]
     mounted = {entry.name for entry in file_systems if entry.wanted and entry.mounted}
     missing = zfs.find_unmounted(run, file_systems)
     if not missing:

@@ -129,7 +129,7 @@ def instance_definitions(group: Group, separator: str = fmris.COMMA) -> dict[str
         definitions[fmris.fmri_of(resource.unit(group.name), separator)] = InstanceDefinition(
             common.property_groups + extra.property_groups, [*common.lines, *extra.lines, allowed]
         )
-    if group.rules.before or group.rules.together:
+    if group.rules.before or group.rules.together or group.pool_group or group.pool_users:
         # Stopping or moving this group affects other groups, and SMF cannot require authorisations for several.
         allowed = authorisation_line([AUTHORISATIONS[MANAGE], AUTHORISATIONS[CONFIGURE]])
     common = base_definition({"group": group.name, "resource": ""}, list(definitions))

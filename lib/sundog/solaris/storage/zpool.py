@@ -151,7 +151,9 @@ def read_effective_health(run: Run, pool: str) -> Optional[str]:
     return "SUSPENDED" if listed_health is not None and pool in list_suspended(run) else listed_health
 
 
-def import_pool(run: Run, pool: str, *, force: bool, timeout_s: float, guid: str = "", folder: str = "") -> bool:
+def import_pool(
+    run: Run, pool: str, *, force: bool, timeout_s: float, guid: str = "", folder: str = "", mounts: bool = True
+) -> bool:
     """Import a pool without recording it in the host's cache file, so that a reboot does not import it again.
 
     `force` passes -f, and requires proof that the previous owner can no longer write (`Permit.force`). `guid` selects
@@ -165,6 +167,7 @@ def import_pool(run: Run, pool: str, *, force: bool, timeout_s: float, guid: str
     Raises PoolInUse, PoolNotFound, PoolForeign, CommandFailed.
     """
     options = ["-o", "cachefile=none", *(["-d", folder] if folder else []), *(["-f"] if force else [])]
+    options += [] if mounts else ["-N"]
     # Pass the name too, so that the pool gets this name even if it was renamed in the meantime.
     result = run([ZPOOL, "import", *options, *([guid] if guid else []), pool], timeout_s=timeout_s)
     incomplete = "cannot mount" in result.said or "cannot share" in result.said
