@@ -3,6 +3,7 @@
 import pytest
 
 from simulation.hardware.health_checks import ResourceFault
+from simulation.hardware.smf_group import DEAD, STARTING
 from simulation.world import World
 from sundog.config.model import Steps
 from sundog.core.ledger.maintenance import MaintenanceRecord
@@ -219,3 +220,14 @@ def test_failed_start_does_not_undo_the_failover_that_was_counted_on_that_node()
     owner = world.boot("n2").boot("n3").run(until=lambda: world.online("web")).run(3).online("web")
     make_unhealthy(world, host=owner, resource="data").run(20)
     assert world.online("web") == owner and world.entry("web").is_unhealthy
+
+
+def test_dead_pool_is_exported_although_its_new_start_is_refused(world: World) -> None:
+    smf = world.smf("n1")
+    instance = smf.groups["web"]
+    pool = next(one for one in instance.resources if one.type == "zpool")
+    instance.states[pool.name] = DEAD
+    world.kill_daemon("n1", 0.1).run(until=lambda: instance.states[pool.name] == STARTING, within_s=5)
+    world.ask("offline-anyway", "web")
+    world.run(until=lambda: world.entry("web").state == "offline", within_s=10)
+    assert world.codes["PERMIT-REFUSED"] and world.pools[pool.params[0]].exported

@@ -480,7 +480,8 @@ class SimulatedSmf:
             self._check_devices(instance, resource)
             if self.machine.world.resource_faults.active:
                 self.machine.world.resource_faults.started(self.machine.key, instance.name, resource.name)
-        elif acted and self.random.random() < _LEFT:
+        elif self.random.random() < _LEFT if acted else resource.name in instance.active:
+            # A refused start changes nothing, so a dead resource still needs its stop.
             instance.states[resource.name] = BROKEN
             instance.leftovers.add(resource.name)
         else:

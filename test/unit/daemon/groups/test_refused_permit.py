@@ -139,3 +139,12 @@ def test_pool_whose_start_is_refused_after_the_stop_request_is_stopped_again() -
     assert track.handle_poll(1, failed) == []
     assert track.handle_poll(3, failed) == [Disable((DATA,), "")]
     assert track.handle_poll(4, DOWN) == [Deactivated("web", 3, True)]
+
+
+def test_adopted_failed_resource_is_stopped_after_its_new_start_is_refused() -> None:
+    track = GroupStateMachine(WEB)
+    track.adopt(states("online", "maintenance"))
+    track.activate(3)
+    track.deactivate(3)
+    refuse(track)
+    assert directly_stopped(track) == ["app"]
