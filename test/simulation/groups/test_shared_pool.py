@@ -2,11 +2,13 @@
 
 import pytest
 
+from simulation.hardware.health_checks import ResourceFault
 from simulation.world import World
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.messages.events import PreflightChecked
 from sundog.core.messages.requests import BeginMaintenance, QueryStandbys
 from sundog.core.placement import forecast
+from sundog.kinds import RESTART
 
 
 def cluster(*groups):
@@ -123,3 +125,26 @@ def test_a_failback_that_the_pool_refuses_is_not_repeated_at_once():
     epoch = world.entry("db").epoch
     arrive(world.boot("n1").run(60), tank="n2", db="n2")
     assert epoch < world.entry("db").epoch <= epoch + 3
+
+
+def make_pool_unhealthy(world):
+    pool = next(one.name for one in world.cluster.groups["tank"].resources if one.type == "zpool")
+    world.resource_faults.begin(ResourceFault(RESTART, "tank", pool, "n1", True, False))
+    return world
+
+
+def test_an_unhealthy_pool_fails_over_instead_of_restarting_under_its_user():
+    assert_no_loss(arrive(make_pool_unhealthy(cluster()), tank="n2", db="n2"))
+
+
+def test_an_unhealthy_pool_without_a_standby_restarts_once_its_user_has_stopped():
+    world = make_pool_unhealthy(cluster().power_off("n2").run(5)).run(15)
+    assert world.online("db") == "n1" and "RESTARTING" not in world.codes
+    ask(world, "offline", "db").run(until=lambda: not world.resource_faults.active, within_s=15)
+    assert_no_loss(world)
+
+
+def test_an_unhealthy_pool_without_a_standby_restarts_if_its_user_has_lost_the_dataset_too():
+    world = make_pool_unhealthy(cluster().power_off("n2").power_off("n3").run(10))
+    world.resource_faults.begin(ResourceFault(RESTART, "db", "data", "n1", False, False))
+    world.run(until=lambda: len(world.resource_faults.active) == 1, within_s=30)

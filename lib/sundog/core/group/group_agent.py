@@ -405,7 +405,12 @@ class GroupAgent:
             if ledger.format >= formats.THIRD:  # an earlier report has no cause, and would start a failover
                 self._recovery.report_failures(group)
         decision = self._recovery.decide(
-            now, configured, may_restart, entry.is_unhealthy, suspended_parts(ledger.maintenance, group)
+            now,
+            configured,
+            may_restart,
+            entry.is_unhealthy,
+            suspended_parts(ledger.maintenance, group),
+            keeps_pools=any(map(self._is_using_replica, configured.pool_users)),
         )
         # Earlier versions would treat a request for a reset as a failure that a stop can resolve.
         withhold = decision.action == RESET and ledger.format < formats.SECOND
@@ -431,6 +436,12 @@ class GroupAgent:
             JournalMessage("RESTARTING", "notice", text, group, self.name, decision.restart_cause),
             Restart(group, record.epoch, decision.restart, reason, decision.restart_cause.monitor),
         ]
+
+    def _is_using_replica(self, group: str) -> bool:
+        """Return whether an export of the shared pool would take a working dataset from this group."""
+        replica = self._cluster.groups[group].replica
+        is_active = group in self.local and self.local[group].state != "stopped"
+        return is_active and replica is not None and not self._recovery.has_failed(group, replica.resource)
 
     def _track_external_fault(self, now: float, group: str, is_certain: bool, is_possible: bool = False) -> None:
         """Track whether a fault outside the group explains its failures.

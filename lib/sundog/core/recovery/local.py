@@ -150,6 +150,9 @@ class LocalRecovery:
         """Return the resources whose health check reports a fault of this host, which a restart cannot fix."""
         return [name for name, failure in self._failures.get(group, {}).items() if failure.result.action != RESTART]
 
+    def has_failed(self, group: str, resource: str) -> bool:
+        return resource in self._failures.get(group, {})
+
     def has_only_monitor_failures(self, group: str) -> bool:
         return all(failure.monitor for failure in self._failures.get(group, {}).values())
 
@@ -215,12 +218,18 @@ class LocalRecovery:
     # ---- decisions
 
     def decide(
-        self, now: float, group: Group, may_restart: bool, stays: bool, suspended: AbstractSet[str] = frozenset()
+        self,
+        now: float,
+        group: Group,
+        may_restart: bool,
+        stays: bool,
+        suspended: AbstractSet[str] = frozenset(),
+        keeps_pools: bool = False,
     ) -> RecoveryDecision:
         """Decide which resource of the group to restart now, and which failure to report.
 
         `stays` means that the leader has decided against a failover. Failures of the resources and monitors in
-        `suspended` start no recovery.
+        `suspended` start no recovery. With `keeps_pools`, a failure is reported if its restart would export a pool.
         """
         failures = self._failures.get(group.name, {})
         for name in [
@@ -235,8 +244,10 @@ class LocalRecovery:
             if resource.name not in suspended
             if resource.name in failures and not transitive_dependencies(group, resource).intersection(failures)
         ]
+        # Any restart includes the units that have failed.
+        is_pinned = keeps_pools and not _pools_and_their_dependencies(group).isdisjoint(failures)
         decisions = {
-            resource.name: self._decide_resource(now, group, resource, failures[resource.name], stays)
+            resource.name: self._decide_resource(now, group, resource, failures[resource.name], stays, is_pinned)
             for resource in root_failures
         }
         chosen = next((decision for decision in decisions.values() if decision.restart), None)
@@ -245,7 +256,7 @@ class LocalRecovery:
             self._budgets[group.name, chosen.restart].record_restart(now)
             if (group.name, chosen.restart) in self._unsuccessful_restarts:
                 self._unsuccessful_restarts[group.name, chosen.restart] += 1
-            after = self.decide(now, group, False, stays, suspended)
+            after = self.decide(now, group, False, stays, suspended, keeps_pools)
             return RecoveryDecision(chosen.restart, chosen.restart_cause, after.finding, after.action)
         # A fault of the host may explain the other failures, so it is reported first.
         subject = max(
@@ -258,7 +269,7 @@ class LocalRecovery:
         return RecoveryDecision("", NO_CAUSE, reported.finding, reported.action)
 
     def _decide_resource(
-        self, now: float, group: Group, resource: Resource, failure: ResourceFailure, stays: bool
+        self, now: float, group: Group, resource: Resource, failure: ResourceFailure, stays: bool, is_pinned: bool
     ) -> RecoveryDecision:
         """Decide whether to restart one unhealthy resource, and which recovery action to propose for it."""
         key = group.name, resource.name
@@ -270,7 +281,7 @@ class LocalRecovery:
         if not (exhausted or is_waiting) and self._unsuccessful_restarts.get(key, 0) >= steps.restarts:
             # Slow restarts leave the window as fast as they are made, and would otherwise never reach the limit.
             budget.exhaust(now, steps)
-        can_restart = budget.has_restart(now, steps) and failure.result.action == RESTART
+        can_restart = budget.has_restart(now, steps) and failure.result.action == RESTART and not is_pinned
         if not (exhausted or is_waiting or can_restart):
             failure = self._failures[group.name][resource.name] = replace(failure, is_reported=True, grace_until=None)
         is_verifying = is_waiting or failure.grace_until is not None
@@ -289,6 +300,11 @@ class LocalRecovery:
 
 
 _SEVERITY: dict[str, int] = {WAIT: 0, RESTART: 1, MOVE: 2, RESET: 3}
+
+
+def _pools_and_their_dependencies(group: Group) -> set[str]:
+    pools = [resource for resource in group.resources if resource.exclusive_names("pool")]
+    return {name for pool in pools for name in (pool.name, *transitive_dependencies(group, pool))}
 
 
 def transitive_dependencies(group: Group, resource: Resource) -> set[str]:
