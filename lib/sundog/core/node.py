@@ -339,7 +339,10 @@ class Node:
         self._forward_to_leader(self._asking.add_external(now, OfflineGroup(event.group)))
 
     def on_operator_enabled(self, now: float, event: events.OperatorEnabled) -> None:
-        self._forward_to_leader(self._asking.add_external(now, OnlineGroup(event.group, self.name)))
+        # A script or an `svcadm clear` can cause this too, so it must not count as the decision for a takeover.
+        group = self.cluster.groups.get(event.group)
+        request = OnlineGroup(event.group, self.name, avoids_manual_standby=bool(group and group.has_manual_standbys))
+        self._forward_to_leader(self._asking.add_external(now, request))
 
     def on_requested(self, now: float, event: events.Requested) -> None:
         self._forward_to_leader(

@@ -155,3 +155,11 @@ def test_the_wan_does_not_delay_a_local_failover(layout, has_proof, delay_s):
 
     usual, disturbed = (sum(measure(seed, flag) for seed in range(4)) for flag in (False, True))
     assert disturbed < 1.1 * usual
+
+
+def test_an_enabled_smf_instance_is_no_request_for_a_manual_standby():
+    world = start()
+    world.smf("n3").operator_enables("db")
+    assert world.run(5).online("db") == "n1" and world.codes["REQUEST-REFUSED"] == 1
+    world.smf("n2").operator_enables("db")
+    await_online(world, "n2")

@@ -19,6 +19,10 @@ RECORD = MaintenanceRecord("patch", "ann", 10, 70, True)
 WIRE = [
     (requests.OnlineGroup("web"), b'j["Ask",["n1:1","online","web","","",[],"old"]]'),
     (requests.OnlineGroup("web", "n2", restarter="n3"), b'j["Ask",["n1:1","online","web","n2","n3",[],"old"]]'),
+    (
+        requests.OnlineGroup("web", "n2", avoids_manual_standby=True),
+        b'j["Ask",["n1:1","online-unless-manual","web","n2","",[],"old"]]',
+    ),
     (requests.OfflineGroup("web", restarter="n3"), b'j["Ask",["n1:1","offline","web","","n3",[],"old"]]'),
     (requests.OfflineGroup("web", force=True), b'j["Ask",["n1:1","offline-anyway","web","","",[],"old"]]'),
     (requests.MoveGroup("web", "n2"), b'j["Ask",["n1:1","move","web","n2","",[],"old"]]'),

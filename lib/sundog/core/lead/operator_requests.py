@@ -85,7 +85,8 @@ def handle_group_request(
 
 def _is_node_named_by_operator(request: Union[OnlineGroup, MoveGroup]) -> bool:
     """A coordinator that restarts a group for a new configuration names the node by itself."""
-    return bool(request.node) and not (isinstance(request, OnlineGroup) and request.restarter)
+    is_automatic = isinstance(request, OnlineGroup) and (request.restarter or request.avoids_manual_standby)
+    return bool(request.node) and not is_automatic
 
 
 def handle_batch(

@@ -157,7 +157,13 @@ def _decode_apply(ask: Ask, changes_members: bool) -> requests.ApplyConfiguratio
 # ---- layouts. The positional fields of Ask are: ask, op, group, node, digest, voters.
 
 _ENCODERS: Mapping[type, Callable[[Any], Ask]] = {
-    requests.OnlineGroup: lambda request: Ask("", "online", request.group, request.node, request.restarter),
+    requests.OnlineGroup: lambda request: Ask(
+        "",
+        "online-unless-manual" if request.avoids_manual_standby else "online",
+        request.group,
+        request.node,
+        request.restarter,
+    ),
     requests.OfflineGroup: lambda request: Ask(
         "", "offline-anyway" if request.force else "offline", request.group, digest=request.restarter
     ),
@@ -247,6 +253,7 @@ _ENCODERS: Mapping[type, Callable[[Any], Ask]] = {
 
 _DECODERS: Mapping[str, Callable[[Ask], LeaderRequest]] = {
     "online": lambda ask: requests.OnlineGroup(ask.group, ask.node, restarter=ask.digest),
+    "online-unless-manual": lambda ask: requests.OnlineGroup(ask.group, ask.node, avoids_manual_standby=True),
     "offline": lambda ask: requests.OfflineGroup(ask.group, restarter=ask.digest),
     "offline-anyway": lambda ask: requests.OfflineGroup(ask.group, force=True, restarter=ask.digest),
     "move": lambda ask: requests.MoveGroup(ask.group, ask.node),

@@ -21,6 +21,7 @@ class OnlineGroup:
     group: str
     node: str = ""  # empty: placement chooses
     restarter: str = ""  # the node whose restart for a configuration change this request ends
+    avoids_manual_standby: bool = False  # refuse it if `node` is a manual standby; needs format 4
 
 
 @dataclass(frozen=True)
