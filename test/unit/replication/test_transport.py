@@ -1,6 +1,7 @@
 """The connections between replication services: authentication, limits, frames and streams."""
 
 import contextlib
+import errno
 import os
 import queue
 import socket
@@ -241,3 +242,46 @@ def test_the_limit_spaces_frames_and_credits_only_a_short_pause():
     assert limiter.frame_bytes(frames.MAX_DATA_BYTES) <= 100
     limiter.limit = 0
     assert limiter.reserve(1 << 30) == 0
+
+
+class IllumosSocket:
+    """Buffer sizes as in tcp_opt_data.c. The window scale is chosen when the socket connects."""
+
+    def __init__(self, recv_buf, max_buf):
+        self.sizes = {socket.SO_RCVBUF: recv_buf, socket.SO_SNDBUF: 49152}
+        self.max_buf = max_buf
+
+    def getsockopt(self, level, option):
+        return self.sizes[option]
+
+    def setsockopt(self, level, option, size):
+        if size > self.max_buf:
+            raise OSError(errno.ENOBUFS, "No buffer space available")
+        self.sizes[option] = size
+
+    def connect(self, endpoint):
+        raise ConnectionRefusedError
+
+    def settimeout(self, seconds):
+        pass
+
+    def close(self):
+        pass
+
+
+@pytest.mark.parametrize(
+    ("platform", "recv_buf", "max_buf", "window"),
+    [
+        ("sunos5", 128000, 1 << 20, 1 << 20),
+        ("sunos5", 4 << 20, 8 << 20, 4 << 20),
+        ("sunos5", 128000, 1 << 18, 128000),
+        ("linux", 128000, 1 << 20, 128000),
+    ],
+)
+def test_the_window_is_widened_before_connecting(monkeypatch, platform, recv_buf, max_buf, window):
+    connection = IllumosSocket(recv_buf, max_buf)
+    with monkeypatch.context() as patch, pytest.raises(ChannelBroken) as broken:
+        patch.setattr("sys.platform", platform)
+        patch.setattr(socket, "socket", lambda *_: connection)
+        handshake.connect("127.0.0.1", 1, KEY)
+    assert connection.sizes[socket.SO_RCVBUF] == window and "buffer" not in str(broken.value)

@@ -4,8 +4,10 @@ The steps are those of net/tcp/node_tls.py. The proofs have their own labels, so
 During a key rotation, a proof made with either key is accepted.
 """
 
+import contextlib
 import socket
 import ssl
+import sys
 import time
 from functools import lru_cache
 
@@ -16,6 +18,8 @@ from sundog.replication.transport.channel import ChannelBroken, describe_socket_
 CONNECT_TIMEOUT_S = 3.0
 #: The limit for each part of the handshake as a whole, so that a slow trickle of bytes does not extend it.
 HANDSHAKE_TIMEOUT_S = 5.0
+#: The most that illumos allows by default (the TCP property max_buf).
+_BUFFER_BYTES = 1 << 20
 _REQUEST = b"replication request"
 _SERVER = b"replication server"
 _CLIENT = b"replication client"
@@ -28,6 +32,7 @@ def connect(address: str, port: int, key: bytes) -> ssl.SSLSocket:
     connection = socket.socket(address_family(address), socket.SOCK_STREAM)
     try:
         connection.settimeout(CONNECT_TIMEOUT_S)
+        _enlarge_buffers(connection)  # the window scale is chosen when it connects
         connection.connect((address, port))
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         challenge = _read_proof(connection)
@@ -49,6 +54,7 @@ def accept(connection: socket.socket, certificate: TemporaryCertificate, key: by
     try:
         connection.settimeout(HANDSHAKE_TIMEOUT_S)
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        _enlarge_buffers(connection)
         challenge = build_challenge(key)
         connection.sendall(challenge)
         _require(is_valid_proof(_read_proof(connection), key, _REQUEST, challenge))
@@ -64,6 +70,19 @@ def accept(connection: socket.socket, certificate: TemporaryCertificate, key: by
 
 def address_family(address: str) -> socket.AddressFamily:
     return socket.AF_INET6 if ":" in address else socket.AF_INET
+
+
+def _enlarge_buffers(connection: socket.socket) -> None:
+    """A stream carries one window in each round trip, and illumos never grows its 128,000 bytes (tcp_impl.h).
+
+    Linux does grow a buffer, unless its size is set.
+    """
+    if not sys.platform.startswith("sunos"):
+        return
+    for option in (socket.SO_RCVBUF, socket.SO_SNDBUF):
+        with contextlib.suppress(OSError):  # max_buf has been lowered
+            if connection.getsockopt(socket.SOL_SOCKET, option) < _BUFFER_BYTES:
+                connection.setsockopt(socket.SOL_SOCKET, option, _BUFFER_BYTES)
 
 
 def _require(is_authentic: bool) -> None:
