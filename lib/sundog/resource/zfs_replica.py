@@ -256,6 +256,6 @@ def leaves(params: Params) -> Problem:
         f"{dataset} is no longer replicated: each node keeps its copy, unmounted, and does not import pool "
         f"{dataset.pool} at boot",
         f"to use the data, run this on the last owner: zfs mount {dataset}, and likewise for each dataset below it; if "
-        "the pool has no other replica, also: "
+        "the pool is not shared and has no other replica, also: "
         f'zpool set cachefile="" {dataset.pool}',
     )

@@ -8,7 +8,7 @@ from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.config.version_compatibility import check_readable_by_all_nodes
 from sundog.errors import ConfigProblem
-from sundog.resource import parameters
+from sundog.resource import parameters, zfs_replica
 
 STORAGE = "storage: {nodes: [n1, n2], resources: {pool: {type: zpool, pool: tank}}}"
 TEXT = f"""cluster: shop
@@ -56,3 +56,8 @@ def test_no_change_lets_a_node_take_the_shared_pool_for_its_own():
         with pytest.raises(ConfigProblem):
             shared_pools.check_change(old, read(text).cluster)
         shared_pools.check_change(old, read(text.replace("[n1, n2, n3]", "[n1, n3]")).cluster)
+
+
+def test_the_advice_after_a_removal_never_has_a_shared_pool_imported_at_boot():
+    (resource,) = read(TEXT).cluster.groups["db"].resources
+    assert "if the pool is not shared" in zfs_replica.leaves(resource.params).remedy
