@@ -52,6 +52,7 @@ nav:
       - examples/linked-web-tier.md
       - examples/replicated-zone.md
       - examples/replicated-database.md
+      - examples/two-sites.md
   - Operation:
       - tasks.md
       - looking.md

@@ -3,7 +3,7 @@
 import re
 import shutil
 from pathlib import Path
-from typing import Iterator
+from typing import Iterator, Optional
 
 from lab.site import Site
 
@@ -19,10 +19,10 @@ PASSWORD = "open-sesame"
 class Example:
     """An example. Labs are isolated from each other, so a test gives its hosts the example's own addresses."""
 
-    def __init__(self, name: str) -> None:
+    def __init__(self, name: str, page: Optional[Path] = None) -> None:
         self.name = name
         self.folder = TOP / "examples" / name
-        self.page = TOP / "docs/examples" / f"{name}.md"
+        self.page = page or TOP / "docs/examples" / f"{name}.md"
 
     def copy_to(self, site: Site, node: str) -> None:
         """Copy the example's folder to /root on a node, where its page expects it."""

@@ -1,4 +1,4 @@
-"""Runs verbatim the sections of docs/disaster-recovery.md on a lost quorum disk and a lost site."""
+"""Runs verbatim the sections of docs/disaster-recovery.md on a lost quorum disk and a lost majority."""
 
 import re
 from pathlib import Path
@@ -69,7 +69,7 @@ def test_quorum_disk_is_replaced_and_quorum_is_forced_after_a_site_loss(keeper: 
     site.lab.kill("n1")
     site.start("n2")
     site.until("n2 answers", lambda: site.status("n2"), PATIENCE_S)
-    type_section(site, "A lost site")
+    type_section(site, "A lost majority")
     site.until("the group is online on n2", lambda: site.owner("n2") == "n2", PATIENCE_S)
     pid = server_pid(site)
 
