@@ -53,3 +53,4 @@ class SiteReportReply(Reply):
 
     not_ready: Annotated[dict[str, str], "The groups that it cannot start, each with the reason."]
     copies: Annotated[dict[str, str], "The encoded report on each copy, by group."]
+    source_clocks: Annotated[dict[str, float], "For a takeover, by group: the earliest time on the source's clock."]

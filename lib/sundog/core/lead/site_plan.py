@@ -102,6 +102,7 @@ class _SitePlanner:
         self._site = site
         self._members = cluster.sites[site]
         self._nodes = replace(nodes, load=LoadIndex(cluster))
+        self._initial = ledger
         self._ledger = ledger
 
     def switch_over(self, group: Group, before: Ledger) -> SiteStep:
@@ -123,6 +124,7 @@ class _SitePlanner:
         for node in self._candidates(group):
             if entry.state == OFFLINE and self._lacks_writes(group, node):
                 refusals.append(f"the copy on {node} may lack writes")
+                refusals.append(f"to start it there, run 'sundog group online {name} --node {node} --accept-loss'")
                 continue
             refusal = self._request_online(group, node)
             if not refusal:
@@ -197,6 +199,8 @@ class _SitePlanner:
         """Return why the group cannot start on the node's copy, or an empty string."""
         name = group.name
         if node not in self._nodes.down and not self._has_copy(name, node):
+            if node in group.pool_nodes and self._initial.groups.get(group.pool_group, NEW_ENTRY).state != ONLINE:
+                return f"its copy cannot be read until {group.pool_group} is online, so it needs a second takeover"
             return f"{node} reports no complete copy"
         copies = {other: copy for other, copy in self._nodes.copies.get(name, {}).items() if other in self._members}
         if copy_order.unordered_nodes(copies):

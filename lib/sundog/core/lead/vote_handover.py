@@ -8,6 +8,7 @@ quorum that it needs for an orderly stop.
 
 from typing import Iterable, Mapping
 
+from sundog.config.model import Group
 from sundog.core.lead.operator_requests import RequestOutcome
 from sundog.core.lead.planning_types import LeaderView
 from sundog.core.ledger.ledger import OFFLINE, STOP_FAILED, STOPPING, Ledger
@@ -15,6 +16,7 @@ from sundog.core.member.membership import Membership
 from sundog.core.messages.effects import Effect, JournalMessage
 from sundog.core.messages.frames import SHUTDOWN_MARK
 from sundog.core.messages.requests import QueryShutdown
+from sundog.core.replica import data_placement
 from sundog.core.vote import voter_changes, voters
 
 #: The reason why a node that shuts down takes no group. Heartbeats carry it for each group and under MARK, which also
@@ -26,6 +28,8 @@ MARK = SHUTDOWN_MARK
 TOGETHER_S = 3.0
 #: Seconds that a node may take to stop its groups before it counts as a node that keeps serving.
 _PATIENCE_S = 60.0
+#: Seconds after the start of a source's shutdown for which a final round to a distant standby may delay it.
+_DISTANT_ROUND_S = 60.0
 
 
 def track_shutdowns(now: float, peers: Membership, before: Mapping[str, float]) -> dict[str, float]:
@@ -86,6 +90,25 @@ def pending_final_rounds(node: str, ledger: Ledger) -> list[str]:
     ]
 
 
+def pending_distant_rounds(node: str, groups: Mapping[str, Group], ledger: Ledger) -> dict[str, str]:
+    """Return the source of each of the node's offline groups whose final round is on its way to a distant standby.
+
+    No start waits for that round. But when a whole site shuts down, the distant copy is the only one that remains.
+    """
+    joined = {name for name, member in ledger.members.items() if member.joined}
+    return {
+        name: entry.replica.source
+        for name, entry in ledger.groups.items()
+        if entry.state == OFFLINE
+        and entry.replica is not None
+        and entry.replica.source in joined
+        and not entry.replica.outdated
+        and name in groups
+        and node in groups[name].nodes
+        and joined.intersection(data_placement.served_later(groups[name], entry.replica))
+    }
+
+
 def answer_shutdown_query(
     request: QueryShutdown, view: LeaderView, ledger: Ledger, present: voter_changes.VoterPresence
 ) -> RequestOutcome:
@@ -98,6 +121,11 @@ def answer_shutdown_query(
     ):
         return RequestOutcome(ledger, True, f"{request.node} has just been assigned a group")
     unsent = pending_final_rounds(request.node, ledger)
+    unsent += [
+        name
+        for name, source in pending_distant_rounds(request.node, view.cluster.groups, ledger).items()
+        if source in going and view.now < view.leaving.get(source, view.now) + _DISTANT_ROUND_S
+    ]
     if unsent:
         return RequestOutcome(ledger, True, f"the final round of group {unsent[0]} has not been sent yet")
     if not others:

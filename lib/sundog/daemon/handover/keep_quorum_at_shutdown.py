@@ -11,7 +11,7 @@ node of a later round sees that the earlier ones are silent.
 import asyncio
 from typing import AbstractSet, Callable, NamedTuple, Optional, Sequence
 
-from sundog.core.lead.vote_handover import pending_final_rounds
+from sundog.core.lead.vote_handover import pending_distant_rounds, pending_final_rounds
 from sundog.core.ledger.ledger import OFFLINE
 from sundog.core.messages.requests import QueryShutdown
 from sundog.core.vote import voters
@@ -67,7 +67,9 @@ async def keep_voting_while_needed(daemon: HandoverContext) -> None:
     until = daemon.loop.time() + daemon.cluster.protection.shutdown_s / 2
     logged = False
     while (
-        _shutdown_view(daemon).owners or pending_final_rounds(daemon.name, daemon.node.ledger)
+        _shutdown_view(daemon).owners
+        or pending_final_rounds(daemon.name, daemon.node.ledger)
+        or pending_distant_rounds(daemon.name, daemon.cluster.groups, daemon.node.ledger)
     ) and daemon.loop.time() < until:
         await hand_over_groups(daemon)  # a group may just have been assigned to this node
         try:

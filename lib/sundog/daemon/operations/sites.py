@@ -25,6 +25,8 @@ from sundog.replication.duties import CopyReport, decode_message, encode_message
 #: The time that a replication service gets to read its copies, for which it may have to import a pool.
 _READ_COPIES_S = 20.0
 _POLL_S = 0.1
+#: If a source's clock is known to be further ahead of this node's, the age of its rounds is unknown.
+_MAX_SKEW_S = 2.0
 
 
 async def plan_for_site(call: ClientCall, site: str, request: str) -> Answer:
@@ -67,24 +69,30 @@ async def _build_report(daemon: Daemon, request: str) -> Answer:
     if request == "takeover":
         copies = await daemon.replication.bridge.read_copies(_READ_COPIES_S)
         encoded = {name: json.dumps(encode_message(copy)) for name, copy in copies.items()}
-        return {"ok": True, "not_ready": dict(daemon.node.not_ready), "copies": encoded}
+        clocks = daemon.replication.bridge.estimate_source_clocks()
+        return {"ok": True, "not_ready": dict(daemon.node.not_ready), "copies": encoded, "source_clocks": clocks}
     cluster = daemon.rollout.cluster
     active = daemon.execution.active()
     groups = [group for group in cluster.groups.values() if daemon.name in group.nodes and group.name not in active]
     problems = await node_checks.dry_start(daemon, cluster, groups)
-    return {"ok": True, "not_ready": {name: "; ".join(each) for name, each in problems.items() if each}, "copies": {}}
+    not_ready = {name: "; ".join(each) for name, each in problems.items() if each}
+    return {"ok": True, "not_ready": not_ready, "copies": {}, "source_clocks": {}}
 
 
-async def _gather_conditions(daemon: Daemon, request: str, names: Collection[str], has_quorum: bool) -> NodeConditions:
-    """Return what these nodes and the leader know. All other nodes count as down."""
+async def _gather_reports(daemon: Daemon, request: str, names: Collection[str]) -> dict[str, Answer]:
     replies = await daemon.peers.ask_all(
         {"op": "site-report", "request": request}, names, 2 * node_checks.CHECK_TIMEOUT_S
     )
     if daemon.name in names:
         replies[daemon.name] = await _build_report(daemon, request)
-    fitness = await daemon.request(QueryFitness()) if has_quorum else {"verdicts": {}, "unfit": {}}
+    return replies
+
+
+async def _gather_conditions(daemon: Daemon, replies: Mapping[str, Answer], asks_leader: bool) -> NodeConditions:
+    """Return what these nodes and the leader know. All other nodes count as down."""
+    fitness = await daemon.request(QueryFitness()) if asks_leader else {"verdicts": {}, "unfit": {}}
     cluster = daemon.cluster
-    down = {name: "it is not in the cluster now" for name in cluster.nodes if name not in names}
+    down = {name: "it is not in the cluster now" for name in cluster.nodes if name not in replies}
     down.update(maintenance.unavailable_nodes(daemon.node.ledger, cluster.nodes))
     not_ready = {}
     reports: dict[str, dict[str, CopyReport]] = {}
@@ -121,7 +129,8 @@ async def _plan_switchover(daemon: Daemon, site: str) -> SitePlan:
         if ledger.groups.get(name, NEW_ENTRY).owner not in members and set(group.nodes) & set(members)
     ]
     blockers = await group_request_preview.blockers_by_group(daemon, daemon.cluster, ledger, leaving)
-    nodes = await _gather_conditions(daemon, "switchover", [name for name in daemon.members() if name in members], True)
+    replies = await _gather_reports(daemon, "switchover", [name for name in daemon.members() if name in members])
+    nodes = await _gather_conditions(daemon, replies, asks_leader=True)
     _require_site(daemon, site)
     steps = [
         replace(step, action=BLOCKED, target=None, reason="; ".join(blockers[step.group]))
@@ -129,7 +138,7 @@ async def _plan_switchover(daemon: Daemon, site: str) -> SitePlan:
         else step
         for step in await asyncio.to_thread(site_plan.plan_switchover, daemon.cluster, site, nodes, daemon.node.ledger)
     ]
-    return {"site": site, "lost_nodes": [], "needs_force": False, "groups": _describe_steps(daemon, steps)}
+    return {"site": site, "lost_nodes": [], "needs_force": False, "groups": _describe_steps(daemon, steps, replies)}
 
 
 # ---- takeover
@@ -143,7 +152,9 @@ async def _plan_takeover(daemon: Daemon, site: str) -> SitePlan:
     if site in lost_sites:
         raise NotPermitted(f"no node of site {site} answers", "name the site that has survived", code="site-down")
     has_quorum = daemon.node.leader is not None
-    nodes = await _gather_conditions(daemon, "takeover", sorted(answering), has_quorum)
+    # Without a lost site nothing starts, so no reply is awaited from nodes that may be heard but not reached.
+    replies = await _gather_reports(daemon, "takeover", sorted(answering)) if lost_sites else {}
+    nodes = await _gather_conditions(daemon, replies, asks_leader=has_quorum and bool(lost_sites))
     steps = await asyncio.to_thread(site_plan.plan_takeover, cluster, site, nodes, daemon.node.ledger, lost, has_quorum)
     members = set(cluster.sites[site])
     actions = {step.action for step in steps if members.intersection(cluster.groups[step.group].nodes)} - {LEFT_OFFLINE}
@@ -156,7 +167,8 @@ async def _plan_takeover(daemon: Daemon, site: str) -> SitePlan:
             else "to continue with these nodes, run 'sundog quorum force'",
             code="site-answers",
         )
-    return {"site": site, "lost_nodes": lost, "needs_force": not has_quorum, "groups": _describe_steps(daemon, steps)}
+    rows = _describe_steps(daemon, steps, replies)
+    return {"site": site, "lost_nodes": lost, "needs_force": not has_quorum, "groups": rows}
 
 
 async def _find_answering_nodes(daemon: Daemon) -> set[str]:
@@ -177,7 +189,7 @@ async def _find_answering_nodes(daemon: Daemon) -> set[str]:
 # ---- the reply
 
 
-def _describe_steps(daemon: Daemon, steps: Sequence[SiteStep]) -> list[SiteGroupPlan]:
+def _describe_steps(daemon: Daemon, steps: Sequence[SiteStep], replies: Mapping[str, Answer]) -> list[SiteGroupPlan]:
     return [
         {
             "group": step.group,
@@ -186,22 +198,25 @@ def _describe_steps(daemon: Daemon, steps: Sequence[SiteStep]) -> list[SiteGroup
             "target": step.target,
             "reason": step.reason,
             "replicated": daemon.node.ledger.groups.get(step.group, NEW_ENTRY).replica is not None,
-            "loss": _describe_loss(daemon, step),
+            "loss": _describe_loss(daemon, step, replies.get(step.target or "", {})),
         }
         for step in steps
     ]
 
 
-def _describe_loss(daemon: Daemon, step: SiteStep) -> Optional[SiteLoss]:
-    """The source may have been writing until now. A round from the future shows that the clocks cannot be compared."""
+def _describe_loss(daemon: Daemon, step: SiteStep, report: Answer) -> Optional[SiteLoss]:
+    """The source may have been writing until now. A round that arrived before its time shows that clocks differ."""
     record = daemon.node.ledger.groups.get(step.group, NEW_ENTRY).replica
     if step.loses_after is None or record is None:
         return None
-    age_s = runtime.current().time() - step.loses_after
+    now = runtime.current().time()
+    source_now = max(now, report.get("source_clocks", {}).get(step.group, now))
+    age_s = source_now - step.loses_after
+    is_known = step.loses_after and age_s > 0 and source_now - now <= _MAX_SKEW_S
     return {
         "dataset": record.dataset,
         "last_round": format_utc(step.loses_after) if step.loses_after else None,
-        "at_most_s": float(math.ceil(age_s)) if step.loses_after and age_s > 0 else None,
+        "at_most_s": float(math.ceil(age_s)) if is_known else None,
     }
 
 

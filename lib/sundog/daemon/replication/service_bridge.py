@@ -57,6 +57,7 @@ class ReplicationBridge:
         self._reading_orders: tuple[ReplicaOrder, ...] = ()  # until the first orders; see `read_copies`
         self._tasks: dict[ReplicaTask, "asyncio.Future[TaskResult]"] = {}
         self._task_count = 0
+        self._round_seen_at: dict[tuple[str, int], float] = {}  # by group and `CopyReport.created`
         self._subscribers: set[asyncio.Event] = set()
         self._needs_upkeep = asyncio.Event()
         self.started_at = daemon.loop.time()
@@ -109,6 +110,8 @@ class ReplicationBridge:
         except (ValueError, RecursionError) as error:
             raise BadRequest(f"the report is malformed: {error}") from error
         self.reported_at = self._daemon.loop.time()
+        rounds = [(report.group, report.copy.created) for report in self.report.replicas if report.copy.created]
+        self._round_seen_at = {key: self._round_seen_at.get(key, self.reported_at) for key in rounds}
         self._daemon.submit(events.ReplicasReported(tuple(map(translation.report_for_core, self.report.replicas))))
         results = {result.id: result for result in self.report.results}
         for task in [task for task in self._tasks if task.id in results]:
@@ -118,6 +121,11 @@ class ReplicationBridge:
     @property
     def is_reporting(self) -> bool:
         return self.reported_at is not None and self._daemon.loop.time() < self.reported_at + SILENT_AFTER_S
+
+    def estimate_source_clocks(self) -> dict[str, float]:
+        """Return by group the earliest time that the clock which stamped this node's last round can show now."""
+        now = self._daemon.loop.time()
+        return {group: created + now - seen_at for (group, created), seen_at in self._round_seen_at.items()}
 
     async def read_copies(self, within_s: float) -> dict[str, CopyReport]:
         """Return this node's copies by group, as far as the service reports them in time.
