@@ -67,6 +67,7 @@ async def check_all_nodes(daemon: NodeCheckContext, new: Cluster) -> dict[str, N
         for node in new.nodes
     }
     _refuse_unstartable_groups(daemon, new, results)
+    _report_unready_copies(daemon, new, results)
     _report_missing_data(daemon, new, results)
     remaining = _leftovers(new)
     for text, group in _leftovers(daemon.rollout.cluster).items():
@@ -265,6 +266,26 @@ def _refuse_unstartable_groups(daemon: NodeCheckContext, new: Cluster, results: 
                 first["lacks"].get(name, []) if "lacks" in first else legacy.warnings_about(name, first["warnings"])
             )
             first["errors"].append(f"group {name} could start on none of its nodes: {'; '.join(missing)}")
+
+
+def _report_unready_copies(daemon: NodeCheckContext, new: Cluster, results: Mapping[str, NodeCheckResult]) -> None:
+    """Report each node for which a running group would wait. A new replica starts once every pool has been read."""
+    known = {group.replica.dataset for group in daemon.rollout.cluster.groups.values() if group.replica}
+    for name, group in new.groups.items():
+        is_running = daemon.node.ledger.groups.get(name, NEW_ENTRY).state != OFFLINE
+        if not is_running or group.replica is None or group.replica.dataset in known:
+            continue
+        for node in group.nodes:
+            result = results[node]
+            has_pool = node in group.pool_nodes or name in result.get("missing_data", {})
+            if has_pool:
+                continue
+            effect = f"group {name} would stop, and may stay offline until {node} is ready for its copy"
+            if not result["checked"]:
+                result["warnings"].append(effect)
+            for problem in result.get("lacks", {}).get(name, ()):
+                if problem.partition(": ")[0] == group.replica.resource:
+                    result["errors"].append(f"{effect}; {problem}")
 
 
 def _report_missing_data(daemon: NodeCheckContext, new: Cluster, results: Mapping[str, NodeCheckResult]) -> None:

@@ -110,3 +110,26 @@ def test_a_new_group_whose_pool_was_imported_by_hand_is_not_refused(monkeypatch:
     assert not node_checks.format_errors(
         check_results(OLD, new, preflight={"new": ["data: pool made is imported here"]})
     )
+
+
+REPLICATED = OLD.replace("type: zpool, pool: tank", "type: zfs-replica, dataset: tank/db")
+NO_POOL = {"db": ["data: this host has no pool tank"]}
+
+
+@pytest.mark.parametrize(
+    ("old", "preflight", "is_refused"),
+    [(OLD, NO_POOL, True), (OLD, {"db": ["app: this host has no /opt/app"]}, False), (REPLICATED, NO_POOL, False)],
+    ids=["new replica", "other resource", "known replica"],
+)
+def test_running_group_gets_no_replica_while_a_standby_lacks_the_pool(
+    monkeypatch: pytest.MonkeyPatch, old: str, preflight: Mapping[str, list[str]], is_refused: bool
+) -> None:
+    monkeypatch.setattr(config_change_checks, "check_planned_resources", lambda *_: [])
+    errors = node_checks.format_errors(check_results(old, REPLICATED, preflight=preflight))
+    assert ("n2: group db would stop" in errors) == is_refused
+
+
+def test_new_replica_warns_of_a_standby_that_was_not_checked(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(node_checks, "check_local_node", AsyncMock(return_value=None))
+    found = check_results(OLD, REPLICATED)
+    assert "group db would stop" in found["n2"]["warnings"][-1] and not node_checks.format_errors(found)
