@@ -97,7 +97,7 @@ def switchover(session: Session, site: str, dry_run: bool, yes: bool, timeout: f
     """
     session.record_change(False)
     plan = site_plans.fetch_plan(session, site, "switchover")
-    site_plans.announce(session, plan)
+    site_plans.announce(session, plan, site_plans.describe_switchover_risks(plan))
     site_plans.require_no_blocked_group(plan)
     targets = {row["group"]: row["target"] for row in rows_with(plan, "move", "start")}
     warn_of_unverified_monitors(session, targets)

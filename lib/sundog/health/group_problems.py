@@ -143,7 +143,10 @@ def _find_outage(name: str, entry: GroupEntry, evidence: Evidence) -> Optional[P
         return Problem("group-in-transition", name, None, message, f"if this lasts, {explain}", name, planned=True)
     if entry.state == OFFLINE:
         up = [node for node in evidence.cluster.nodes if evidence.is_up(node)]
-        takeover = manual_standbys.takeover_remedy(evidence.cluster.groups[name], entry, up)
+        group = evidence.cluster.groups[name]
+        takeover = manual_standbys.takeover_remedy(group, entry, up)
+        if entry.replica and not entry.replica.source and not manual_standbys.is_home_site_lost(group, entry, up):
+            takeover = ""  # the standby may have the oldest copy, or none; `explain` compares them
         remedy = f"{explain}; {takeover}" if takeover and entry.cause.code == codes.NO_NODE else explain
         return Problem("group-down", name, None, message, remedy, name)
     return Problem("group-recovering", name, None, message, f"if this lasts, {explain}", name)

@@ -292,3 +292,25 @@ def test_a_switchover_needs_the_right_to_manage_the_whole_cluster():
     check_permission("ann", Rights(read=True), "site-plan", {"site": "west"})
     with pytest.raises(Denied):
         check_permission("ann", Rights(read=True, groups=frozenset(MOVING)), "site-switchover", {"site": "west"})
+
+
+@pytest.mark.parametrize(("source", "needs_wan"), [(SOURCE, True), (WITH_MAJORITY_IN_THE_WEST, False)], ids=["0", "2"])
+def test_switchover_warns_of_a_site_with_too_few_votes(tmp_path, source, needs_wan):
+    async def scene(cluster):
+        plan = await cluster.site("switchover", "west", "--dry-run")
+        assert any("WAN" in risk for risk in plan["risks"]) == needs_wan
+        assert not (await cluster.site("switchover", "east", "--dry-run"))["risks"]
+
+    run_on_two_sites(tmp_path, scene, source)
+
+
+def test_a_first_start_that_waits_for_a_pool_suggests_no_takeover(tmp_path):
+    async def scene(cluster):
+        cluster.copies["n2"] = CopyReport()
+        await asyncio.sleep(40)
+        problems = (await cluster["n1"].sundog("status", "--json")).json()["problems"]
+        (remedy,) = (one["remedy"] for one in problems if one["code"] == "group-down" and one["group"] == "db")
+        assert "--accept-loss" not in remedy
+        assert "east, west" in (await cluster.site("switchover", "n2", status=1))["remedy"]
+
+    run_cluster(tmp_path, SOURCE, scene, kind=TwoSites)

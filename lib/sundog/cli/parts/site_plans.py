@@ -64,6 +64,15 @@ def announce(session: Session, plan: Plan, risks: Sequence[str] = ()) -> None:
         print_line(session, "\n".join([*notes, ""]))
 
 
+def describe_switchover_risks(plan: Plan) -> list[str]:
+    if not plan["needs_wan"] or not rows_with(plan, "move", "start"):
+        return []
+    return [
+        f"Site {plan['site']} has no quorum alone. If the WAN fails or the other votes are shut down, its nodes that "
+        "run groups reset themselves. For a long stay, move the votes too."
+    ]
+
+
 def describe_loss(row: PlanRow) -> str:
     loss = row["loss"]
     if loss is None:

@@ -33,6 +33,7 @@ class SitePlan(TypedDict):
     site: Annotated[str, "The site to which the groups go."]
     lost_nodes: Annotated[list[str], "In a takeover: the nodes that do not answer."]
     needs_force: Annotated[bool, "True if quorum must be forced first."]
+    needs_wan: Annotated[bool, "True if the configured votes give the site no quorum without the WAN."]
     groups: Annotated[list[SiteGroupPlan], "All groups, in the order of their starts."]
 
 

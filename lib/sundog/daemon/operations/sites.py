@@ -8,6 +8,7 @@ from typing import Collection, Mapping, Optional, Sequence
 
 from sundog import runtime
 from sundog.config.fields import quoted
+from sundog.config.site_loss import forecast_site_losses
 from sundog.control.replies.sites import SiteGroupPlan, SiteLoss, SitePlan
 from sundog.core.lead import maintenance, site_plan
 from sundog.core.lead.site_plan import BLOCKED, LEFT_OFFLINE, MOVE, RUNS, START, STAYS, SiteStep
@@ -58,7 +59,8 @@ async def report_for_site(call: ClientCall, request: str) -> Answer:
 
 def _require_site(daemon: Daemon, site: str) -> None:
     if site not in daemon.cluster.sites:
-        raise SundogError(f"there is no site {quoted(site)}", "see 'sundog site list'", code="unknown-site")
+        remedy = f"sites are {', '.join(daemon.cluster.sites)}" if daemon.cluster.sites else "no sites are configured"
+        raise SundogError(f"there is no site {quoted(site)}", remedy, code="unknown-site")
 
 
 # ---- the nodes' reports
@@ -138,7 +140,7 @@ async def _plan_switchover(daemon: Daemon, site: str) -> SitePlan:
         else step
         for step in await asyncio.to_thread(site_plan.plan_switchover, daemon.cluster, site, nodes, daemon.node.ledger)
     ]
-    return {"site": site, "lost_nodes": [], "needs_force": False, "groups": _describe_steps(daemon, steps, replies)}
+    return _describe_plan(daemon, site, _describe_steps(daemon, steps, replies), [], needs_force=False)
 
 
 # ---- takeover
@@ -167,8 +169,7 @@ async def _plan_takeover(daemon: Daemon, site: str) -> SitePlan:
             else "to continue with these nodes, run 'sundog quorum force'",
             code="site-answers",
         )
-    rows = _describe_steps(daemon, steps, replies)
-    return {"site": site, "lost_nodes": lost, "needs_force": not has_quorum, "groups": rows}
+    return _describe_plan(daemon, site, _describe_steps(daemon, steps, replies), lost, needs_force=not has_quorum)
 
 
 async def _find_answering_nodes(daemon: Daemon) -> set[str]:
@@ -187,6 +188,19 @@ async def _find_answering_nodes(daemon: Daemon) -> set[str]:
 
 
 # ---- the reply
+
+
+def _describe_plan(
+    daemon: Daemon, site: str, rows: list[SiteGroupPlan], lost: list[str], needs_force: bool
+) -> SitePlan:
+    forecast = forecast_site_losses(daemon.cluster)
+    return {
+        "site": site,
+        "lost_nodes": lost,
+        "needs_force": needs_force,
+        "needs_wan": forecast is not None and site not in forecast.wan.continues,
+        "groups": rows,
+    }
 
 
 def _describe_steps(daemon: Daemon, steps: Sequence[SiteStep], replies: Mapping[str, Answer]) -> list[SiteGroupPlan]:
