@@ -34,8 +34,9 @@ def excluding_replication(pool: str, directory: str = DIRECTORY) -> Iterator[Non
         stems = os.listdir(os.path.join(directory, "shared", "lock"))
     except OSError:
         stems = []
+    datasets = [stem.replace("+", "/") for stem in stems if stem.startswith(f"{pool}+")]
     with contextlib.ExitStack() as claims:
-        for dataset in (stem.replace("+", "/") for stem in stems if stem.startswith(f"{pool}+")):
+        for dataset in datasets:
             from sundog.replication.drill_site import evict_drill  # imported late: most pools have no replica
 
             guard = pool_guard(dataset, directory)
@@ -43,3 +44,5 @@ def excluding_replication(pool: str, directory: str = DIRECTORY) -> Iterator[Non
             claims.enter_context(guard.claiming(0))
             evict_drill(dataset)
         yield
+        for dataset in datasets:
+            prepare_import(dataset, directory)  # an operator may do the next import
