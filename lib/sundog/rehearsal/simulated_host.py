@@ -39,6 +39,7 @@ class RehearsalHost:
         self.online: set[str] = set()
         self.starting: dict[str, float] = {}  # group -> when it will be online
         self._orders: dict[str, object] = {}  # the latest operation for each active group
+        self._failures: dict[str, events.Event] = {}  # by group: what its health check keeps reporting
         self._power = True
         self._incarnation = 0
         self._stored = effects.VoteState(store_id=name)
@@ -71,6 +72,8 @@ class RehearsalHost:
                 events.Adopted({name: "online" if name in self.online else "partial" for name in self._orders})
             )
             self.check_network()
+            for failure in list(self._failures.values()):
+                self.submit_event(failure)
             self._ping()
 
     def kill_coordinator(self) -> None:
@@ -104,9 +107,13 @@ class RehearsalHost:
             self._schedule_method(
                 group,
                 resource.watch.every_s * self.site.random.random(),
-                self.submit_event,
+                self._report_failure,
                 events.ResourceUnhealthy(group, resource.name, failed_check("it has failed")),
             )
+
+    def _report_failure(self, failure: events.ResourceUnhealthy) -> None:
+        self._failures[failure.group] = failure
+        self.submit_event(failure)
 
     def submit_event(self, event: events.Event) -> None:
         node = self.node
@@ -238,6 +245,7 @@ class RehearsalHost:
 
     def _mark_offline(self, group: str) -> None:
         self.starting.pop(group, None)
+        self._failures.pop(group, None)
         self.online.discard(group)
         self._serves(group, self.name, False)
 
