@@ -107,9 +107,10 @@ class SiteCluster(VirtualCluster):
         self["n1"].power_off()
         self["n2"].power_off()
 
-    def boot_east(self):
-        self["n1"].boot()
-        self["n2"].boot()
+    def is_in_step(self):
+        """Return whether every node knows that all copies are in step."""
+        records = [self.entry(name, "db").replica for name in self.config.nodes]
+        return all(one and {one.source, *one.in_step, *one.sharers} == set(self.config.nodes) for one in records)
 
     async def apply(self, node, source, *options):
         path = Path(self.tmp_path, "new.yaml")
@@ -125,7 +126,7 @@ class SiteCluster(VirtualCluster):
 def run_on_sites(tmp_path, scene, source=SOURCE):
     async def play(cluster):
         await cluster.until(lambda: cluster.owners() == ["n1"] * 2, 120)
-        await cluster.until(lambda: "n3" in cluster.entry("n3", "db").replica.in_step, 60)
+        await cluster.until(cluster.is_in_step, 60)
         await scene(cluster)
 
     run_cluster(tmp_path, source, play, kind=SiteCluster)

@@ -20,6 +20,7 @@ from sundog.cli.parts.group_request_outcome import (
     awaits_replica_reports,
     find_outcome,
     has_lost_owner,
+    has_progressed,
     is_change,
     placement_failure,
     with_owner,
@@ -616,9 +617,9 @@ def follow_status(
         else:
             answer = lines.next(max(min(deadline, recheck_at) - runtime.current().monotonic(), 0.001))
             latest = find_group(answer["status"], goal) if answer and "status" in answer else now
-        if latest != now:
-            now = latest
+        if has_progressed(now, latest):
             recheck_at = runtime.current().monotonic() + QUIET_S
+        now = latest
 
 
 def describe_step(goal: GroupGoal, now: Optional[Entry]) -> str:

@@ -4,6 +4,10 @@ import asyncio
 
 import pytest
 
+from sundog.alertd.messages import incident_message
+from sundog.config.membership_edits import without_node
+from sundog.incident.correlate import build_incidents
+from sundog.incident.history_files import read_history
 from virtual.two_sites import SOURCE, WITH_SHARED_POOL, run_on_sites
 
 pytestmark = pytest.mark.slow
@@ -97,3 +101,35 @@ def test_groups_return_if_the_wan_breaks_during_a_switchover(tmp_path):
         assert cluster.owners() == ["n1", "n1"]
 
     run_on_sites(tmp_path, scene, WITH_SHARED_POOL)
+
+
+def test_the_preview_of_an_owners_removal_keeps_its_groups_at_the_site(tmp_path):
+    async def scene(cluster):
+        shown = await cluster.apply("n2", without_node(cluster.source, "n1"))
+        assert shown.err.count("n1 -> n2") == 2, shown
+
+    run_on_sites(tmp_path, scene)
+
+
+def test_a_start_that_needs_a_named_node_says_so_while_rounds_change_the_status(tmp_path):
+    async def scene(cluster):
+        await cluster["n2"].sundog("group", "offline", "web")
+        assert (await cluster.apply("n2", without_node(cluster.source, "n1"), "--yes")).status == 0
+        await cluster.until(lambda: cluster["n2"].run.node.leader == "n2")
+        refused = await cluster["n2"].sundog("group", "online", "web", "--timeout", "10s")
+        assert refused.status == 1 and "sundog group online web --node n2" in refused.err, refused
+
+    run_on_sites(tmp_path, scene)
+
+
+def test_the_loss_of_the_remote_node_raises_an_alert(tmp_path):
+    def alerted_kinds(machine):
+        incidents = build_incidents(read_history(machine.paths.var), machine.clock.wall())
+        return {kind for incident in incidents for kind in incident_message("shop", incident, 0).kinds}
+
+    async def scene(cluster):
+        cluster["n3"].power_off()
+        await asyncio.sleep(8)
+        assert "host-lost" in cluster["n1"].coordinator.call(lambda: alerted_kinds(cluster["n1"]))
+
+    run_on_sites(tmp_path, scene)

@@ -132,6 +132,13 @@ def significant_fields(entry: Entry) -> tuple[Any, ...]:
     return tuple(entry.get(key) for key in ("state", "owner", "epoch", "wanted", "why", "since"))
 
 
+def has_progressed(before: Optional[Entry], now: Optional[Entry]) -> bool:
+    """Return whether the group or its replica has changed. In a busy cluster, every status has new ages."""
+    if before is None or now is None:
+        return before is not now
+    return significant_fields(before) != significant_fields(now) or before.get("replica") != now.get("replica")
+
+
 def aborted_stop(goal: GroupGoal, now: Optional[Entry]) -> Optional[GoalOutcome]:
     """Return a failure if the group stayed online because blocking processes aborted its stop, else None."""
     if now is None or now["state"] != "online" or now["epoch"] != goal.before["epoch"] or not is_in_use(now):

@@ -94,7 +94,7 @@ def forecast_impacts(
     )
     unchanged, _ = run_forecast(old, _node_states(old, ledger), ledger)
     later, stop_reasons, placement_reasons = run_forecast_with_stops(
-        new, _node_states(new, ledger), replace(ledger, groups={**entries, **freed})
+        _with_former_sites(old, new, displaced), _node_states(new, ledger), replace(ledger, groups={**entries, **freed})
     )
 
     def impact(name: str) -> ImpactForecast:
@@ -154,6 +154,17 @@ def _partial_restart(old: Cluster, new: Cluster, name: str, node: Optional[str],
     keeps = tuple(resource.name for resource in old.groups[name].resources if resource.name not in stops)
     starts = tuple(resource.name for resource in new.groups[name].resources if resource.name not in keeps)
     return ImpactForecast(name, RESTART, node, node, reason, None, stops, starts, keeps)
+
+
+def _with_former_sites(old: Cluster, new: Cluster, displaced: Collection[str]) -> Cluster:
+    """A group leaves a node before that is removed, so the node's site still decides where it may go."""
+    sites = {name: node.site for name, node in old.nodes.items()}
+    groups = {
+        name: replace(group, node_sites={**sites, **group.node_sites})
+        for name, group in new.groups.items()
+        if name in displaced and group.node_sites
+    }
+    return replace(new, groups={**new.groups, **groups})
 
 
 def _node_states(cluster: Cluster, ledger: Ledger) -> NodeConditions:
