@@ -70,6 +70,7 @@ nav:
       - reference/ocf.md
       - reference/scripts.md
       - reference/placement.md
+      - reference/sites.md
       - reference/monitors.md
       - reference/service-monitors.md
       - reference/host-monitors.md
