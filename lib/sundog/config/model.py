@@ -361,7 +361,7 @@ class ReplicaSpec:
     limit: int = 0  # bytes a second; 0 for no limit
     standbys: tuple[str, ...] = ()  # the names of the entries of that key
     # By source and standby: the routes that differ from the settings above.
-    routes: Mapping[tuple[str, str], ReplicaRoute] = field(default_factory=dict, hash=False)
+    routes: Mapping[tuple[str, str], ReplicaRoute] = field(default_factory=dict)
 
     @cached_property
     def default_route(self) -> ReplicaRoute:

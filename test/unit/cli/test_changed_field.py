@@ -47,6 +47,7 @@ READ_ONLY = {
     "health",
     "schema",
     "simulate",
+    "site list",
     "status",
     "timeline",
     "timeouts show",
@@ -127,6 +128,8 @@ NOT_IN_STEPS = {
     "restore",
     "secret remove",
     "secret set",
+    "site switchover",
+    "site takeover",
     "trial",
     "upgrade",
 }

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from sundog.config.model import FenceLevel
+from sundog.config.model import FenceLevel, NodeSpec
 from sundog.config.sections.fence_agents import Agent
 from sundog.core.messages.effects import Fence
 from sundog.daemon import fencing
@@ -32,7 +32,7 @@ def refusing_world(nodes, kind="ipmi", password="/p"):
     """Return a cluster whose devices share one account, which refuses the login."""
     names = [f"n{number}" for number in range(1, nodes + 1)]
     world = FenceEnvironment(**dict.fromkeys(names, (FenceLevel(kind, Ipmi(SERVER, "u", str(password))),)))
-    world.cluster = replace(world.cluster, nodes=dict.fromkeys(names))
+    world.cluster = replace(world.cluster, nodes={name: NodeSpec(name, ()) for name in names})
     world.broken[SERVER] = (FenceFailed if kind == "agent" else LoginRefused)("refused", "")
     return world
 

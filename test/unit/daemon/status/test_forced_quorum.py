@@ -6,6 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from sundog.cli.parts import forced_quorum
+from sundog.config.model import Group, ReplicaSpec
 from sundog.control.rights import Denied, Rights, check_permission
 from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.operations import forced_quorum as operation_forced_quorum
@@ -24,7 +25,7 @@ async def boot(machine):
 
 @pytest.mark.parametrize(("lost", "outcome"), [("n1", "needs-consent"), ("n3", "starts")])
 def test_replicated_group_needs_consent_if_one_of_its_nodes_is_lost(lost, outcome):
-    group = SimpleNamespace(nodes=("n1", "n2"), replica=object(), rules=SimpleNamespace(start="automatic"))
+    group = Group("db", ("n1", "n2"), (), replica=ReplicaSpec("data", "tank/db", 1.0, 5.0))
     daemon = SimpleNamespace(cluster=SimpleNamespace(groups={"db": group}))
     assert operation_forced_quorum._group_outcomes(daemon, Ledger(), [lost])["db"]["outcome"] == outcome
 
