@@ -74,6 +74,16 @@ def test_partners_stay_together_when_one_is_in_use():
     assert hosts(run_command(world, "move", "db", "n2").run(20)) == ["n1", "n1"]
 
 
+@pytest.mark.parametrize("delay_s", [0.01, 0.02, 0.04])
+def test_drain_does_not_stop_a_group_again_while_it_returns_to_its_busy_partner(delay_s):
+    world = cluster(db={}, web={"together": ["db"]})
+    world.blocked_stops.add(("n1", "web"))
+    world.ask("offline", "web")
+    world.run(delay_s).submit(BeginMaintenance(MaintenanceRecord("patching", "ann", 0), node="n1"))
+    assert hosts(world.run(10)) == ["n1", "n1"]
+    assert world.entry("db").epoch == 2
+
+
 @pytest.mark.parametrize("words", [("stop-cluster",), ("offline", "db"), ("leave", "db")])
 def test_groups_stop_in_the_reverse_order_of_their_start(words):
     world = cluster(web={"after": ["app"]}, app={"after": ["db"]}, db={})
