@@ -45,6 +45,7 @@ class FakeComponents:
     protection = Protection()
     voting = SimpleNamespace(electorate=lambda: ())
     nodes = ("n1",)
+    groups = {}
     handle_answer = None
     handle_reply = None
 
