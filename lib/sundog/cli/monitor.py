@@ -255,7 +255,7 @@ def _parse_check_timeout(context: click.Context, option: click.Parameter, value:
     help="Assume this timeout for each check.",
 )
 @click.option(
-    "--tries", type=click.IntRange(1, 20), help="Assume that this many consecutive failed checks trigger recovery."
+    "--tries", type=click.IntRange(1, 1000), help="Assume that this many consecutive failed checks trigger recovery."
 )
 @click.option(
     "--since",

@@ -177,6 +177,34 @@ class Watch:
     every_s: float = 10.0
     within_s: float = 30.0
     standby: bool = True  # also check the resource on nodes where it is stopped
+    tries: int = field(default=2, repr=False)  # of a resource; a monitor has `Monitor.tries`
+    retry_every_s: Optional[float] = field(default=None, repr=False)  # from a bad result to the next check
+    on_timeout: str = field(default="confirm", repr=False)  # or "retry", "recover", "warn"
+
+    @property
+    def retry_settings(self) -> dict[str, Any]:
+        """The keys for retries and timeouts that differ from their defaults, with their values."""
+        settings = (
+            ("tries", self.tries, Watch.tries),
+            ("retry_every", self.retry_every_s, None),
+            ("on_timeout", self.on_timeout, Watch.on_timeout),
+        )
+        return {key: value for key, value, default in settings if value != default}
+
+    @property
+    def retry_interval_s(self) -> float:
+        """The time between the tries of a check that has `retry_settings`."""
+        return self.retry_every_s or min(5.0, self.every_s)
+
+    def tolerance_s(self, tries: int) -> float:
+        """Return how long `retry_every` tolerates errors, or 0 without that key."""
+        return (tries - 1) * (self.retry_every_s or 0.0)
+
+    def confirmation_s(self, tries: int) -> float:
+        """Return the time within which a lasting error gives this many bad results."""
+        if self.retry_settings:  # a check that is already running may not count
+            return self.every_s + (tries + 1) * self.within_s + tries * self.retry_interval_s
+        return tries * (self.every_s + self.within_s)
 
 
 @dataclass(frozen=True)
@@ -306,6 +334,7 @@ class Monitor:
     compared: bool = False  # a bad result counts only if another node gets a better one
     is_resource_guessed: bool = field(default=False, compare=False)  # neither `resource` nor `zone` has selected it
     site_params: Mapping[str, Any] = field(default_factory=dict, compare=False, repr=False)  # as in `Resource`
+    restart_scope: str = "resource"  # or "group"
 
     def at_site(self, site: str) -> "Monitor":
         params = self.site_params.get(site, next(iter(self.site_params.values()), self.params))

@@ -24,7 +24,7 @@ from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.daemon.monitors.online_run import decisive_checks
 from sundog.daemon.planned_waits import PlannedWait, find_planned_wait
 from sundog.journal.writer import make_entry
-from sundog.scripts.variables import RECONFIGURED, RESOURCE_RESTART, SMF_RESTART
+from sundog.scripts.variables import GROUP_RESTART, RECONFIGURED, RESOURCE_RESTART, SMF_RESTART
 from sundog.system import host_speed
 from sundog.units import FAILED, STOPPED, WAITING
 
@@ -358,7 +358,7 @@ class ServiceEvidence:
 def _describe_restart(resource: str, reason: str) -> _Interruption:
     if reason == SMF_RESTART:
         return _Interruption(_restart_cause(resource))
-    if reason == RESOURCE_RESTART:
+    if reason in (RESOURCE_RESTART, GROUP_RESTART):
         return _Interruption(_failure(resource, _RESTARTING))
     if reason == RECONFIGURED:
         return _Interruption(_CHANGING, is_planned=True)

@@ -49,6 +49,8 @@ if TYPE_CHECKING:
 PATIENT = 6
 #: The code of an unknown result for which the server has sent no byte.
 SILENT = "silent"
+#: The code of any other unknown result that is due to the timeout.
+TIMED_OUT = "timed-out"
 SOLARIS = "solaris"
 
 
@@ -98,7 +100,8 @@ def ask(
             return State(Condition.FAILED, error.what, warning=call.warning)
         if error.tells:
             call.warn(str(error))
-        return State(Condition.UNKNOWN, error.what, warning=call.warning, code=SILENT if error.silent else "")
+        code = TIMED_OUT if call.is_time_up() and not error.tells else ""
+        return State(Condition.UNKNOWN, error.what, warning=call.warning, code=SILENT if error.silent else code)
     except SundogError as error:  # a password file is missing or readable by others
         call.warn(str(error))
         return State(Condition.UNKNOWN, error.what, warning=call.warning)

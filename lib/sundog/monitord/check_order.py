@@ -3,6 +3,7 @@
 from typing import Any, Mapping, NamedTuple, Optional
 
 from sundog.errors import SundogError
+from sundog.monitord.retry_rules import RetryRules
 from sundog.resource import hook, trait
 
 
@@ -28,6 +29,11 @@ class CheckSpec(NamedTuple):
     resource_zone: str = ""
     resource_instance: str = ""
     surroundings: Mapping[str, Any] = {}  # see resource/parts/group_surroundings.py
+    retry_rules: Optional[RetryRules] = None
+
+    @property
+    def confirms_timeouts(self) -> bool:
+        return self.retry_rules is None or self.retry_rules.confirms_timeouts
 
     @property
     def subject(self) -> tuple[str, Mapping[str, str], str]:
@@ -75,13 +81,15 @@ class CheckOrder(NamedTuple):
 def parse_spec(definition: Mapping[str, Any]) -> CheckSpec:
     """Parse the definition of a resource or monitor from the control operation `watched`."""
     wait_s = definition.get("start_wait_s")
+    tries = int(definition.get("tries", 2))
+    retry_s = definition.get("retry_every_s")
     return CheckSpec(
         str(definition["type"]),
         dict(definition["params"]),
         float(definition["every_s"]),
         float(definition["within_s"]),
         tuple(definition["needs"]),
-        int(definition.get("tries", 2)),
+        tries,
         None if wait_s is None else float(wait_s),
         str(definition.get("zone", "")),
         str(definition.get("unit", "")),
@@ -90,4 +98,5 @@ def parse_spec(definition: Mapping[str, Any]) -> CheckSpec:
         str(definition.get("resource_zone", "")),
         str(definition.get("resource_instance", "")),
         dict(definition.get("surroundings", {})),
+        None if retry_s is None else RetryRules(tries, float(retry_s), str(definition["on_timeout"])),
     )

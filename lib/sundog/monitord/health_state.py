@@ -41,6 +41,7 @@ class ProbeResult(NamedTuple):
     `starved` is true if monitord or its host stalled during the check. `settles_s` is the time after its start during
     which the resource may still be coming up. `may_hang` marks an unknown result that calls for an inspection.
     `is_load_independent` marks a result that a stall cannot have caused, so it is never `starved`.
+    `timed_out` marks a result that is not good because the time ran out.
     """
 
     state: str
@@ -51,6 +52,7 @@ class ProbeResult(NamedTuple):
     settles_s: float = 0.0
     may_hang: bool = False
     is_load_independent: bool = False
+    timed_out: bool = False
 
 
 class HealthState(NamedTuple):
@@ -67,6 +69,9 @@ class HealthState(NamedTuple):
     unknown_count: int = 0
     next_check: str = WAIT
     bad_count: int = 0
+    # Only monitord/retry_rules.py uses these times.
+    counted_at: float = float("-inf")  # of the last bad result that counted
+    failing_since: float = float("inf")  # of the first bad result or timeout
 
 
 def clean_text(text: str) -> str:
@@ -81,7 +86,8 @@ def next_health_state(before: HealthState, kind: str, result: ProbeResult, tries
     if result.starved:
         return before._replace(next_check=WAIT)
     if result.state == BAD:
-        bad = max(before.bad_count, 1) + 1 if kind == CONFIRM else 1
+        # A regular check between two confirming ones neither adds to the count nor resets it.
+        bad = max(before.bad_count, 1) + (1 if kind == CONFIRM else 0)
         if kind != SECONDARY and before.state != BAD and bad < tries:
             return before._replace(next_check=CONFIRM, bad_count=bad)
         return HealthState(BAD, result.text, result.action, result.warning)

@@ -23,9 +23,18 @@ def answers(folder: str, name: str, since_s: float, step_s: int) -> Plain:
     }
 
 
-def replayed(folder: str, name: str, since_s: float, settings: list[tuple[float, int]]) -> Plain:
+def replayed(
+    folder: str,
+    name: str,
+    since_s: float,
+    settings: list[tuple[float, int]],
+    retry_every_s: float = 0.0,
+    on_timeout: str = "",
+) -> Plain:
     """Replay a monitor's stored results for each pair of timeout and tries, and return the failures for each pair."""
-    replays = [result_replay.Replay(*one) for one in settings]
+    replays = [result_replay.Replay(within_s, tries, retry_every_s, on_timeout) for within_s, tries in settings]
+    # Earlier versions cannot read `repeats`. They are not members of a cluster that has retry settings.
+    fields = slice(None if retry_every_s else result_replay.ReplayedFailure._fields.index("repeats"))
     count = 0
     first = None
     slowest_s = 0.0
@@ -40,7 +49,7 @@ def replayed(folder: str, name: str, since_s: float, settings: list[tuple[float,
         "answers": count,
         "first": first,
         "slowest_s": round(slowest_s, 4),
-        "failures": [one.failures[-MAX_FAILURES:] for one in replays],
+        "failures": [[failure[fields] for failure in one.failures[-MAX_FAILURES:]] for one in replays],
     }
 
 

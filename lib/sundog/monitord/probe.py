@@ -13,7 +13,7 @@ from sundog import fmris, platforms
 from sundog.errors import SundogError
 from sundog.kinds import MONITORS, Condition
 from sundog.method_args import build_params, parse_args
-from sundog.monitor import SILENT, ask
+from sundog.monitor import SILENT, TIMED_OUT, ask
 from sundog.monitor.parts.connection_pool import ConnectionPool
 from sundog.monitord import hang_inspection
 from sundog.monitord.check_order import CheckOrder, CheckSpec
@@ -134,6 +134,8 @@ def run_check(answers: CommandCache, order: CheckOrder, reserve: Optional[Connec
         result = ProbeResult(UNKNOWN, f"{error.filename or 'the resource cannot be checked'}: {error.strerror}")
     except Exception as error:  # noqa: BLE001  # a defect in one type must not stop the checks of all others
         result = ProbeResult(UNKNOWN, f"the probe of type {order.spec.type} is defective: {error!r}")
+    if host.timed_out and result.state != GOOD:
+        result = result._replace(timed_out=True)
     return ProbeOutcome(result, host.newest, resource_identity)
 
 
@@ -162,7 +164,14 @@ def _run_monitor(order: CheckOrder, reserve: Optional[ConnectionPool]) -> ProbeR
     except Exception as error:  # noqa: BLE001  # a defect in one type must not stop the checks of all others
         return ProbeResult(UNKNOWN, f"the monitor type {spec.type} is defective: {error!r}")
     state = STATE_BY_CONDITION[result.condition]
-    return ProbeResult(state, result.detail, result.cure, result.warning, may_hang=result.code == SILENT)
+    return ProbeResult(
+        state,
+        result.detail,
+        result.cure,
+        result.warning,
+        may_hang=result.code == SILENT,
+        timed_out=result.code in (SILENT, TIMED_OUT),
+    )
 
 
 def _inspect(answers: CommandCache, order: CheckOrder) -> ProbeResult:

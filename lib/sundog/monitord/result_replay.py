@@ -23,6 +23,7 @@ from sundog.monitord.health_state import (
     next_health_state,
 )
 from sundog.monitord.result_history import Sample
+from sundog.monitord.retry_rules import RetryRules
 
 UNDECIDED = "undecided"
 _WORST_LAST = (GOOD, UNKNOWN, BAD)
@@ -33,12 +34,15 @@ class ReplayedFailure(NamedTuple):
     why: str
     decided: bool = True
     node: str = ""
+    repeats: int = 0  # the preceding failures on this node since its last good result
 
 
 class Replay:
     """The replay of one host's results with one timeout and one number of tries."""
 
-    def __init__(self, within_s: float, tries: int) -> None:
+    def __init__(self, within_s: float, tries: int, retry_every_s: float = 0.0, on_timeout: str = "") -> None:
+        self._rules = RetryRules(tries, retry_every_s, on_timeout) if retry_every_s else None
+        self._repeats = 0
         self._within_s = within_s
         self._tries = tries
         self._health = HealthState()
@@ -60,19 +64,36 @@ class Replay:
         kind = SECONDARY if hung else before.next_check or PROBE
         if sample.answer == GOOD and sample.took_s <= self._within_s:
             kind = PROBE
+            self._repeats = 0
+        if self._rules is not None and not self._rules.confirms_timeouts:
+            kind = PROBE
         result = self._to_result(sample, kind)
-        after = self._health = next_health_state(before, kind, result, self._tries)
+        if self._rules is None:
+            after = next_health_state(before, kind, result, self._tries)
+        else:
+            after = self._rules.next_state(before, kind, result, sample.at)
+        self._health = after
         if after.state == BAD and before.state != BAD:
-            self._failures.append(
-                ReplayedFailure(
-                    sample.at, result.text or _describe_bad_results(1 if kind == SECONDARY else self._tries)
-                )
-            )
+            why = result.text or _describe_bad_results(1 if kind == SECONDARY else self._tries)
+            self._failures.append(ReplayedFailure(sample.at, why, repeats=self._repeats))
+            self._repeats += 1
         if after.state == BAD or sample.answer == GOOD:
             self._open = None
-        elif sample.answer == BAD and not sample.flags & (result_history.EXCUSED | result_history.STARVED):
-            seen = f"{sample.took_s:.0f} s of silence" if hung else _describe_bad_results(max(after.bad_count, 1))
+        elif self._may_count(sample, result) and not sample.flags & (result_history.EXCUSED | result_history.STARVED):
+            seen = (
+                f"{sample.took_s:.0f} s of silence"
+                if hung or sample.answer != BAD
+                else _describe_bad_results(max(after.bad_count, 1))
+            )
             self._open = ReplayedFailure(sample.at, f"the record ends after {seen}", False)
+
+    def _may_count(self, sample: Sample, result: ProbeResult) -> bool:
+        """Return whether more results like this one could have become a failure."""
+        if self._rules is None or self._rules.confirms_timeouts:
+            return sample.answer == BAD
+        if result.timed_out or sample.flags & result_history.CUT_OFF:
+            return self._rules.on_timeout != "warn"
+        return sample.answer == BAD
 
     def _to_result(self, sample: Sample, kind: str) -> ProbeResult:
         limit_s = self._within_s * (PATIENT if kind == SECONDARY else 1)
@@ -86,7 +107,9 @@ class Replay:
             text = f"no answer within {limit_s:g} s"
         if state == BAD and sample.flags & result_history.EXCUSED:
             state = UNKNOWN
-        return ProbeResult(state, text, starved=bool(sample.flags & result_history.STARVED))
+        is_hang = sample.answer == BAD and kind == SECONDARY and sample.took_s >= self._within_s
+        timed_out = (bool(text) or is_hang) and not sample.flags & result_history.EXCUSED
+        return ProbeResult(state, text, starved=bool(sample.flags & result_history.STARVED), timed_out=timed_out)
 
 
 def _describe_bad_results(count: int) -> str:
@@ -119,6 +142,8 @@ def predict_actions(
     for failure in sorted(failures):
         moves = [old for old in moves if failure.time < old.time + window_s]
         action = steps.final
+        if failure.repeats == steps.restarts:  # as in core/recovery/local.py, slow restarts reach the limit too
+            budgets[failure.node].exhaust(failure.time, steps)
         if member_of or not failure.decided:
             action = UNDECIDED
         elif budgets[failure.node].take_restart(failure.time, steps):

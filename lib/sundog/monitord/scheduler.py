@@ -39,6 +39,8 @@ from sundog.resource import trait
 
 #: A check that is still running this long after its timeout is blocked by something other than its commands.
 GRACE_S = 3.0
+#: A timer that is this late shows that monitord has stalled, and with it the running checks.
+STALL_S = 1.0
 #: Delay before a failed check is confirmed, for failures that a restart would not fix and for a server's refusal. A
 #: datalink that is being reconfigured, or a server that is briefly out of connections, recovers within this time.
 CONFIRM_DELAY_S = 5.0
@@ -61,6 +63,7 @@ EARLY_S = 0.25
 #: Checks that are spread over time share a command's result, such as the process list, for this fraction of their
 #: interval. A fault that occurs in that time is found one check later.
 SHARED_FRACTION = 0.2
+_NO_RETURN = ProbeResult(UNKNOWN, "the health check does not return", timed_out=True)
 
 
 class ScheduledCheck:
@@ -94,6 +97,7 @@ class ScheduledCheck:
         self.bad_at = float("inf")  # time of the first bad result since the last good one
         self.good_at = float("-inf")  # time of the last good result
         self.confirm_at = float("inf")  # when the failure is to be confirmed
+        self.deadline_at = float("inf")  # when the running check counts as timed out, if `on_timeout` is set
         self.checked_at = float("-inf")  # start of the last check
         self.conclusive_at = float("-inf")  # start of the last conclusive check
 
@@ -203,6 +207,9 @@ class CheckScheduler:
             and existing.spec.subject == wanted.subject
             and (not was_restarted or renewals > MAX_RENEWALS)
         ):
+            if existing.spec.retry_rules != wanted.retry_rules and existing.health.next_check == CONFIRM:
+                existing.confirm_at = now
+                self._schedule(existing, now)
             existing.spec = wanted
             existing.restart_run = again
             if was_restarted:
@@ -250,6 +257,8 @@ class CheckScheduler:
     def run_due(self, now: float) -> None:
         while self._timers and self._timers[0][0] <= now:
             at, _, item = heapq.heappop(self._timers)
+            if item.deadline_at == at and self._is_current(item):
+                self._handle_deadline(item, now)
             if item.wake_at == at and self._is_current(item):
                 self._handle_due(item, now, at)
 
@@ -270,14 +279,42 @@ class CheckScheduler:
         self._abandon_obsolete_check(item, key)
         if key not in self._running:
             back_s = SHARED_FRACTION * item.spec.every_s if item.spec.runs_alone else 0.0
+            if confirms and item.spec.retry_rules is not None:
+                back_s = 0.0  # a retry must not reuse the output that failed the last try
             self._begin_check(item, CONFIRM if confirms else PROBE, now, max(item.urgent_at, min(at, now) - back_s))
+            return
+        if not item.spec.confirms_timeouts:
+            if item.deadline_at == float("inf"):  # the hung check stands for the one that is due
+                self._set_deadline(item, now + item.spec.within_s)
             return
         order = self._running[key][1]
         if not item.spec.is_monitor and item.health.state != BAD:
             self._begin_inspection(item, now)  # the check may be waiting for a server that has been stopped
         if now >= order.at + order.spec.within_s + GRACE_S:
             self._late.add(key)
-            self._evaluate(item, order, now, ProbeResult(UNKNOWN, "the health check does not return"), now)
+            self._evaluate(item, order, now, _NO_RETURN, now)
+
+    def _handle_deadline(self, item: ScheduledCheck, now: float) -> None:
+        """Count a check that does not return as timed out."""
+        if now > item.deadline_at + STALL_S:
+            self._set_deadline(item, now + GRACE_S)
+            return
+        item.deadline_at = float("inf")
+        key = (item.group, item.resource, False)
+        if key not in self._running:
+            return
+        order = self._running[key][1]
+        if key in self._late:
+            order = order._replace(at=now - item.spec.within_s)
+        self._late.add(key)
+        if item.spec.is_monitor:
+            self._record_sample(item, order, now, _NO_RETURN)
+        self._evaluate(item, order, now, _NO_RETURN, now)
+
+    def _set_deadline(self, item: ScheduledCheck, at: float) -> None:
+        self._count += 1
+        item.deadline_at = at
+        heapq.heappush(self._timers, (at, self._count, item))
 
     def _abandon_obsolete_check(self, item: ScheduledCheck, key: tuple[str, str, bool]) -> None:
         """Stop waiting for a check from before a restart. Only one is abandoned, so hung checks do not pile up."""
@@ -288,7 +325,8 @@ class CheckScheduler:
     def _begin_check(self, item: ScheduledCheck, kind: str, now: float, after: float) -> None:
         key = (item.group, item.resource, kind == SECONDARY)
         self._abandon_obsolete_check(item, key)
-        if key in self._running:
+        # A monitor's secondary check only tells a hang from load, which `on_timeout` has decided otherwise.
+        if key in self._running or (kind == SECONDARY and item.spec.is_monitor and not item.spec.confirms_timeouts):
             return
         item.checked_at = now
         # A monitor that is unverified on this host may be running a query that never finishes.
@@ -307,6 +345,8 @@ class CheckScheduler:
         )
         self._running[key] = item, order
         self.orders.append(order)
+        if kind != SECONDARY and not item.spec.confirms_timeouts:
+            self._set_deadline(item, now + item.spec.within_s + GRACE_S)
 
     def _begin_inspection(self, item: ScheduledCheck, now: float) -> None:
         """Begin to look for evidence of a hang, unless the server may still be starting."""
@@ -349,6 +389,13 @@ class CheckScheduler:
         item, _ = self._running.pop(key)
         late = key in self._late
         self._late.discard(key)
+        if order.kind != SECONDARY:
+            item.deadline_at = float("inf")
+        if late and not item.spec.confirms_timeouts:
+            return  # its timeout has been recorded
+        is_inconclusive = probe_result.state == UNKNOWN or (probe_result.state == BAD and order.kind == SECONDARY)
+        if is_inconclusive and now >= order.at + order.spec.within_s:
+            probe_result = probe_result._replace(timed_out=True)
         if not late and self._is_current(item):
             self._report_evidence(item, order, now, probe_result)
         early = order.at == item.early_at
@@ -379,6 +426,7 @@ class CheckScheduler:
             return
         order = order._replace(kind=SECONDARY)
         if item.spec.is_monitor:
+            probe_result = probe_result._replace(timed_out=True)
             self._record_sample(item, order, now, probe_result)
         self._evaluate(item, order, now, probe_result, now)
 
@@ -386,9 +434,9 @@ class CheckScheduler:
         took_s = now - order.at
         patient = order.kind == SECONDARY
         limit_s = order.spec.within_s * (PATIENT if patient else 1)
-        excused = not item.has_been_good and (
-            item.is_new_monitor or now < item.since + self._startup_time_s(item, probe_result)
-        )
+        if probe_result.timed_out and not item.spec.confirms_timeouts:
+            took_s = max(took_s, limit_s)  # a replay recognises a timeout by its duration
+        excused = not item.has_been_good and (item.is_new_monitor or self._is_starting(item, order, now, probe_result))
         flags = {
             result_history.PATIENT: patient,
             result_history.STARVED: probe_result.starved,
@@ -433,15 +481,13 @@ class CheckScheduler:
             item.good_at = now
             if not item.has_been_good:
                 item.has_been_good, self._startup_times[item.group, item.resource] = True, now - item.since
-        if probe_result.state != GOOD and item.is_new_monitor and not item.has_been_good:
-            probe_result = as_unverified(probe_result, bool(item.group))
-        elif (
-            probe_result.state == BAD
-            and not item.has_been_good
-            and now < item.since + self._startup_time_s(item, probe_result)
-        ):
-            probe_result = probe_result._replace(state=UNKNOWN, text=f"it is still starting: {probe_result.text}")
-        item.health = next_health_state(before, order.kind, probe_result, item.spec.tries)
+        probe_result = self._excuse_failure(item, order, now, probe_result)
+        rules = item.spec.retry_rules
+        if rules is None:
+            item.health = next_health_state(before, order.kind, probe_result, item.spec.tries)
+        else:
+            item.health = rules.next_state(before, order.kind, probe_result, now)
+        is_final_timeout = probe_result.timed_out and not item.spec.confirms_timeouts
         if probe_result.starved and item.health.state == GOOD and now > item.good_at + item.spec.every_s + STALE_S:
             text = f"this host is too busy to check it reliably: {probe_result.text}"
             item.health = item.health._replace(state=UNKNOWN, text=text)
@@ -458,24 +504,43 @@ class CheckScheduler:
             item.confirm_at = float("inf")
         waits = item.health.next_check == CONFIRM and confirm_at > now
         item.confirm_at = min(item.confirm_at, confirm_at) if waits else float("inf")
-        if waits:
+        if rules is not None and item.health.next_check == CONFIRM:
+            item.confirm_at = max(now, item.health.counted_at + rules.interval_s)
+            self._schedule(item, item.confirm_at)
+        elif waits:
             self._schedule(item, min(item.wake_at, item.confirm_at))
         elif item.health.next_check:
             self._begin_check(item, item.health.next_check, now, newest)
         elif (
             probe_result.state == GOOD
             or not probe_result.starved
-            and (item.health.state == BAD or order.kind == SECONDARY)
+            and (item.health.state == BAD or order.kind == SECONDARY or is_final_timeout)
         ):
             item.conclusive_at = order.at
         is_undecided = item.health.state == UNKNOWN and item.health.unknown_count < UNKNOWN_LIMIT
-        if is_undecided and probe_result.may_hang and not probe_result.starved:
+        if is_undecided and probe_result.may_hang and not (probe_result.starved or is_final_timeout):
             self._begin_inspection(item, now)
         if order.after < item.urgent_at:
             self._begin_check(item, PROBE, now, item.urgent_at)
         for one in self.groups[item.group].items.values():
             if one is item or one.health.state == BAD:
                 self._report(one, now)
+
+    def _excuse_failure(self, item: ScheduledCheck, order: CheckOrder, now: float, result: ProbeResult) -> ProbeResult:
+        """Return the result as merely unknown if the monitor is unverified, or the resource may still be starting."""
+        if result.state == GOOD or item.has_been_good:
+            return result
+        if item.is_new_monitor:
+            return as_unverified(result, bool(item.group))._replace(timed_out=False)
+        counts = result.state == BAD or (result.timed_out and item.spec.retry_rules is not None)
+        if counts and self._is_starting(item, order, now, result):
+            return result._replace(state=UNKNOWN, text=f"it is still starting: {result.text}", timed_out=False)
+        return result
+
+    def _is_starting(self, item: ScheduledCheck, order: CheckOrder, now: float, result: ProbeResult) -> bool:
+        """Return whether a result falls into the startup time. A timeout that counts by itself dates from its start."""
+        at = order.at if result.timed_out and not item.spec.confirms_timeouts else now
+        return at < item.since + self._startup_time_s(item, result)
 
     def _startup_time_s(self, item: ScheduledCheck, probe_result: ProbeResult) -> float:
         """Return how long the resource may take to come up: the configured time, or else one based on its

@@ -20,6 +20,7 @@ from sundog.version import VERSION
 Variables = dict[str, str]
 
 RESOURCE_RESTART = "resource-restart"  # a recovery action
+GROUP_RESTART = "group-restart"  # a recovery action with `restart_scope: group`
 SMF_RESTART = "smf-restart"  # the processes have exited, or an operator has used svcadm on the resource
 RECONFIGURED = "reconfigured"
 STANDBY_CHECK = "standby-check"  # a health check on a node where the group does not run
@@ -58,6 +59,7 @@ _STOP_FACTORS = {
     **_COMMON_FACTORS,
     **dict.fromkeys(codes.SHUTDOWNS, "SERVERSHUTDOWN"),
     codes.CLUSTER_STOPPED: "CLUSTERSHUTDOWN",
+    GROUP_RESTART: "GROUPRESTART",
     codes.FINAL_STOP: "GROUPSTOP",
     codes.FINAL_RESET: "SERVERSHUTDOWN",
 }

@@ -127,7 +127,7 @@ class SimulatedSmf:
         instance.begin_order(UP, order.epoch, self.machine.run)
         instance.restarts = order.resource
         instance.restarting = with_dependents(instance.resources, order.resource) | {
-            name for name, state in instance.states.items() if state in _MAINTENANCE
+            name for name, state in instance.states.items() if state in _MAINTENANCE or name in order.group_resources
         }
         instance.active.add(_ITSELF)
         self._advance(instance)

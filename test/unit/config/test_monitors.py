@@ -72,7 +72,10 @@ def test_monitor_inherits_unset_keys_from_its_resource() -> None:
         ("page: {type: http, url: 'http://10.0.0.100:99999/'}", "ort out of range"),
         ("page: {type: tcp, port: 70000}", "it is out of range; write it like 8080"),
         ("page: {type: tcp, port: 80, host: '10.0.0.1:80'}", "it has a port, or is not an IPv6 address"),
-        ("page: {type: tcp, port: 80, tries: 0}", "write a whole number from 1 to 20"),
+        ("page: {type: tcp, port: 80, tries: 0}", "write a whole number from 1 to 1000"),
+        ("page: {type: tcp, port: 80, tries: 21}", "more than 20 tries need a retry interval"),
+        ("page: {type: tcp, port: 80, retry_every: 2h}", "from 1s to 1h"),
+        ("page: {type: tcp, port: 80, on_timeout: ignore}", "warn"),
     ],
 )
 def test_invalid_monitor_is_refused_with_its_position(monitors: str, said: str) -> None:

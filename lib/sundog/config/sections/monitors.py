@@ -5,12 +5,12 @@ from typing import Any, Mapping, Sequence
 
 from sundog.config.fields import Command, Duration, Fmri, Name, UnitName, ZoneName, quoted
 from sundog.config.model import Monitor, Resource, Steps, Watch
-from sundog.config.schema_shapes import Integer, Key, ParsedSection, ProblemCollector, Scalar, closest_match
+from sundog.config.schema_shapes import Key, ParsedSection, ProblemCollector, Scalar, closest_match
 from sundog.config.sections import recovery, single_mode
 from sundog.config.validation_errors import WARNING
 from sundog.kinds import MONITORS
 
-MAX_TRIES = 20
+MAX_TRIES = recovery.MAX_TRIES
 
 
 class StartWait(Duration):
@@ -24,12 +24,10 @@ class StartWait(Duration):
 #: The keys that every monitor has.
 KEYS: Mapping[str, Key] = {
     "resource": Key(Scalar(Name)),
-    "every": Key(Scalar(recovery.CheckInterval)),
-    "within": Key(Scalar(recovery.CheckTimeout)),
-    "tries": Key(Integer(1, MAX_TRIES)),
+    **recovery.CHECK_KEYS,
     "start_wait": Key(Scalar(StartWait)),
     "zone": Key(Scalar(ZoneName)),
-    "recovery": Key(recovery.RECOVERY),
+    "recovery": Key(recovery.MONITOR_RECOVERY),
 }
 
 
@@ -69,6 +67,7 @@ def _check_types(monitors: ParsedSection, report: ProblemCollector) -> None:
         )
         if reason:
             report.say(spec.mark, f"monitor {name}: {reason}", f"write it like {kind.EXAMPLE}")
+        recovery.check_tries(spec, report)
         if "of" in spec:
             _check_members(name, spec, monitors, report)
 
@@ -90,7 +89,7 @@ def _check_members(name: str, spec: ParsedSection, monitors: ParsedSection, repo
             report.say(
                 mark, f"the recovery of {member} is not used: it is a member of {name}", f"move it to {name}", WARNING
             )
-    for key in sorted(spec.keys() & {"every", "within", "tries", "start_wait", "zone"}):
+    for key in sorted(spec.keys() & {*recovery.CHECK_KEYS, "start_wait", "zone"}):
         report.say(
             spec[key].key, f"monitor {name} runs no check itself, so it cannot have '{key}'", "set it on the members"
         )
@@ -99,7 +98,8 @@ def _check_members(name: str, spec: ParsedSection, monitors: ParsedSection, repo
 def _check_host_monitors(top: ParsedSection, report: ProblemCollector) -> None:
     for name, spec in top.record("monitors").records():
         steps = spec.record("recovery")
-        if "resource" in spec or steps.value("moves") or steps.value("final") == "stop-group":
+        has_target = "resource" in spec or "restart_scope" in steps
+        if has_target or steps.value("moves") or steps.value("final") == "stop-group":
             report.say(
                 spec.mark,
                 f"monitor {name} is a host monitor, so it cannot act on a resource or group",
@@ -132,9 +132,7 @@ def _build_combination(
     Its default resource is that of its first member. It takes the timing of its slowest member, because it needs that
     long to verify a restart.
     """
-    slowest = max(
-        members, key=lambda member: member.start_wait_s + member.tries * (member.watch.every_s + member.watch.within_s)
-    )
+    slowest = max(members, key=lambda member: member.start_wait_s + member.watch.confirmation_s(member.tries))
     return replace(
         _build_monitor(monitor.name, spec, resources, members[0].resource),
         watch=slowest.watch,
@@ -171,18 +169,20 @@ def _build_monitor(
         resource = selected or default_resource_of(resources)
         resource_name = resource.name
         inherited = replace(resource.steps, restarts=getattr(kind, "RESTARTS", resource.steps.restarts))
+    watch = Watch(True, seconds("every", Monitor.watch.every_s), seconds("within", Monitor.watch.within_s))
     return Monitor(
         name,
         str(spec.value("type")),
         _build_params(spec),
         resource_name,
-        Watch(True, seconds("every", Monitor.watch.every_s), seconds("within", Monitor.watch.within_s)),
+        recovery.add_retry_settings(watch, spec),
         spec.value("tries", Monitor.tries),
         seconds("start_wait", Monitor.start_wait_s),
         zone,
         recovery.build_recovery_policy(spec.record("recovery"), inherited),
         getattr(kind, "COMPARED", False),
         selected is None,
+        restart_scope=str(spec.record("recovery").value("restart_scope", Monitor.restart_scope)),
     )
 
 

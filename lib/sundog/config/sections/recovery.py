@@ -27,6 +27,9 @@ from sundog.config.validation_errors import WARNING
 
 MAX_RESTARTS = 100
 MAX_FAILOVERS = 31
+MAX_TRIES = 1000
+#: More tries than this need `retry_every`.
+MAX_QUICK_TRIES = 20
 
 
 class CheckInterval(Duration):
@@ -45,6 +48,14 @@ class CheckTimeout(Duration):
     example = "30s; from 1s to 10m"
     least_s = 1
     most_s = 600
+
+
+class TimeoutAction(Word):
+    allowed = ("confirm", "retry", "recover", "warn")
+
+
+class RestartScope(Word):
+    allowed = ("resource", "group")
 
 
 class FinalAction(Word):
@@ -79,9 +90,18 @@ STEPS: Mapping[str, Key] = {
     "script_environment": Key(Scalar(ScriptEnvironment)),
 }
 RECOVERY = Section(STEPS)
+MONITOR_RECOVERY = Section({**STEPS, "restart_scope": Key(Scalar(RestartScope))})
+#: The keys that a resource's `watch` and a monitor have in common.
+CHECK_KEYS: Mapping[str, Key] = {
+    "every": Key(Scalar(CheckInterval)),
+    "within": Key(Scalar(CheckTimeout)),
+    "tries": Key(Integer(1, MAX_TRIES)),
+    "retry_every": Key(Scalar(CheckInterval)),
+    "on_timeout": Key(Scalar(TimeoutAction)),
+}
 WATCH: Shape = Switch(
     Section(
-        {"every": Key(Scalar(CheckInterval)), "within": Key(Scalar(CheckTimeout)), "standby": Key(OnOff())},
+        {**CHECK_KEYS, "standby": Key(OnOff())},
         {"interval": "every", "period": "every", "timeout": "within"},
     )
 )
@@ -99,6 +119,7 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
         for resource, params in group.record("resources").records():
             where = f"groups.{name}.resources.{resource}"
             checks = build_check_settings(params)
+            check_tries(params.record("watch"), report)
             resource_recovery = params.record("recovery")
             check_can_fail_over(resource_recovery, f"{where}.recovery", has_one_node, report)
             check_restart_window(
@@ -108,6 +129,11 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
                 checks,
                 report,
             )
+
+
+def check_tries(record: ParsedSection, report: ProblemCollector) -> None:
+    if record.value("tries", 0) > MAX_QUICK_TRIES and "retry_every" not in record.names:
+        report.say(record["tries"].mark, f"more than {MAX_QUICK_TRIES} tries need a retry interval", "set retry_every")
 
 
 def check_can_fail_over(record: ParsedSection, where: str, has_one_node: bool, report: ProblemCollector) -> None:
@@ -165,9 +191,20 @@ def build_check_settings(resource: ParsedSection) -> Watch:
     section = resource.record("watch")
     every = section.value("every")
     within = section.value("within")
-    return Watch(
+    watch = Watch(
         True,
         Watch.every_s if every is None else every.seconds,
         Watch.within_s if within is None else within.seconds,
         section.value("standby") != OFF,
+        section.value("tries", Watch.tries),
+    )
+    return add_retry_settings(watch, section)
+
+
+def add_retry_settings(watch: Watch, section: ParsedSection) -> Watch:
+    interval = section.value("retry_every")
+    return replace(
+        watch,
+        retry_every_s=None if interval is None else float(interval.seconds),
+        on_timeout=str(section.value("on_timeout", Watch.on_timeout)),
     )

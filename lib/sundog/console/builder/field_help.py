@@ -46,6 +46,7 @@ _CATEGORIES = {
 _FAMILIES = {"resource": RESOURCES, "monitor": MONITORS, "fence": FENCES, "alert": ALERTS}
 _TARGETS = {(reference.place.replace("GROUP", "*"), reference.is_key): reference.targets for reference in REFERENCES}
 _HOST_MONITOR = "monitors.*"
+_GROUP_ONLY_PATHS = (f"{_HOST_MONITOR}.resource", f"{_HOST_MONITOR}.recovery.restart_scope")
 _MONITOR_TIMES_S = {
     "every": Monitor.watch.every_s,
     "within": Monitor.watch.within_s,
@@ -134,7 +135,7 @@ def _annotate_key(name: str, key: Key, target: Plain, section: _Place) -> None:
     if "suggest" in entry:
         target["suggest"] = entry["suggest"]
     path = f"{section.path}.{name}".lstrip(".")
-    if entry.get("unused") or path == f"{_HOST_MONITOR}.resource" or _is_foreign_key(name, key, section):
+    if entry.get("unused") or path in _GROUP_ONLY_PATHS or _is_foreign_key(name, key, section):
         target["unused"] = True
     _annotate(key.shape, target, section._replace(path=path, name=entry_name, manual=manual))
 
@@ -162,9 +163,9 @@ def _describe_default(entry_name: str, entry: Plain, key: Key, section: _Place) 
     """Return what applies if the key is left out, or an empty string if nobody has documented that."""
     from_type = section.defaults.get(entry_name)
     is_of_host_monitor = section.path.startswith(_HOST_MONITOR)
-    if section.name.endswith(".recovery") and not is_of_host_monitor:
+    if section.name.endswith(".recovery") and not is_of_host_monitor and entry_name != "recovery.restart_scope":
         return from_type or "inherited"
-    is_host_recovery = key.shape is recovery.RECOVERY and is_of_host_monitor
+    is_host_recovery = key.shape is recovery.MONITOR_RECOVERY and is_of_host_monitor
     documented = "" if is_host_recovery else entry.get("default") or key.without or from_type
     if documented:
         return str(documented)

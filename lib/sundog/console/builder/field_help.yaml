@@ -198,6 +198,11 @@ recovery.restart_window:
   title: Restart window
   meaning: how long each restart counts towards the limit
   default: "`10m`"
+recovery.restart_scope:
+  title: Restart scope
+  meaning: "`resource`: the resource and its dependents; `group`: all resources of the group"
+  default: "`resource`"
+  manual: reference/monitors.html#restart-the-whole-group
 recovery.moves:
   title: Failover limit
   meaning: how often the group fails over when restarts do not help
@@ -371,6 +376,20 @@ resource.watch.within:
   title: Timeout
   meaning: the timeout of one check
   default: "`30s`"
+resource.watch.tries:
+  title: Tries
+  meaning: the number of consecutive bad results that confirm a failure
+  default: "`2`"
+resource.watch.retry_every:
+  title: Retry interval
+  meaning: the time from a bad result to the next check
+  default: up to 5 s
+  manual: reference/monitors.html#retries-and-timeouts
+resource.watch.on_timeout:
+  title: If a check times out
+  meaning: "`confirm`: a secondary check decides; `retry`: one bad result; `recover`: a failure at once; `warn`: only a warning"
+  default: "`confirm`"
+  manual: reference/monitors.html#retries-and-timeouts
 resource.watch.standby:
   title: Check on standbys
   meaning: whether the resource is also checked on nodes where it is stopped
@@ -508,6 +527,16 @@ monitor.tries:
   meaning: the number of consecutive bad results that confirm a failure
   default: "`2`"
   manual: *common
+monitor.retry_every:
+  title: Retry interval
+  meaning: the time from a bad result to the next check
+  default: up to 5 s
+  manual: reference/monitors.html#retries-and-timeouts
+monitor.on_timeout:
+  title: If a check times out
+  meaning: "`confirm`: a secondary check decides; `retry`: one bad result; `recover`: a failure at once; `warn`: only a warning"
+  default: "`confirm`"
+  manual: reference/monitors.html#retries-and-timeouts
 monitor.start_wait:
   title: Wait after a start
   meaning: the time after a start of the resource in which bad results are ignored
@@ -527,11 +556,15 @@ monitor<any>.resource: *first
 monitor<all>.every: &unused {unused: true}
 monitor<all>.within: *unused
 monitor<all>.tries: *unused
+monitor<all>.retry_every: *unused
+monitor<all>.on_timeout: *unused
 monitor<all>.start_wait: *unused
 monitor<all>.zone: *unused
 monitor<any>.every: *unused
 monitor<any>.within: *unused
 monitor<any>.tries: *unused
+monitor<any>.retry_every: *unused
+monitor<any>.on_timeout: *unused
 monitor<any>.start_wait: *unused
 monitor<any>.zone: *unused
 monitor.application: Application

@@ -58,6 +58,8 @@ class CheckSpec(TypedDict):
     type: Annotated[str, "The resource type or monitor type."]
     params: Annotated[dict[str, str], "The parameters; for a resource, those of its SMF instance."]
     every_s: Annotated[float, "The interval in seconds."]
+    retry_every_s: NotRequired[Annotated[float, "The time from a bad result to the next check, in seconds."]]
+    on_timeout: NotRequired[Annotated[str, "With `retry_every_s`: the response to a timeout."]]
     within_s: Annotated[float, "The timeout in seconds."]
     needs: Annotated[list[str], "The resources that it depends on."]
     variables: NotRequired[Annotated[dict[str, str], "The environment variables of an operator's command."]]
@@ -80,6 +82,7 @@ class ResourceCheckSpec(CheckSpec):
     """The health check of a resource."""
 
     unit: Annotated[str, "The name of its SMF instance or systemd unit."]
+    tries: NotRequired[Annotated[int, "With `retry_every_s`: the number of failed checks that confirm a failure."]]
     surroundings: NotRequired[Annotated[CheckSurroundings, "Only for a database or web server."]]
 
 

@@ -432,9 +432,13 @@ class GroupAgent:
             return []
         reason = sentences.render_check_result(decision.restart_cause)
         text = f"{decision.restart} of group {group} is restarted on {self.name}: {reason}"
+        if decision.group_resources:
+            text = f"group {group} is restarted on {self.name}: {reason}"
         return [
             JournalMessage("RESTARTING", "notice", text, group, self.name, decision.restart_cause),
-            Restart(group, record.epoch, decision.restart, reason, decision.restart_cause.monitor),
+            Restart(
+                group, record.epoch, decision.restart, reason, decision.restart_cause.monitor, decision.group_resources
+            ),
         ]
 
     def _is_using_replica(self, group: str) -> bool:

@@ -91,7 +91,10 @@ def definition_checksum(cluster: Cluster, group: Group, resource: str) -> int:
             for item in monitors
         ],
     )
-    return crc32(repr(described).encode(errors="replace"))
+    watches = [item.watch for item in resources] + [item.watch for item in monitors]
+    retries = [watch.retry_settings for watch in watches]
+    # Without these settings, the checksum is the one that earlier versions have stored.
+    return crc32(repr((described, retries) if any(retries) else described).encode(errors="replace"))
 
 
 def _update_failure(view: LeaderView, draft: PlanDraft, chosen: Ledger, group: Group, old: Failure) -> None:

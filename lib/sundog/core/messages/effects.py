@@ -94,6 +94,7 @@ class Restart:
     resource: str
     reason: str
     monitor: str = ""  # the monitor that detected the failure; empty for the resource's own health check
+    group_resources: tuple[str, ...] = ()  # for the restart of the whole group: the resources to include
 
 
 @dataclass(frozen=True)

@@ -19,7 +19,7 @@ _MAX_REASON_LENGTH = 100
 #: The total length of the details of all failures in a ledger. With more, 500 groups would not fit into a quorum disk's
 #: slot.
 _MAX_TOTAL_DETAIL_LENGTH = 20_000
-_CHECK_ROUNDS = 2  # the number of full-length health checks within which a restarted resource is found unhealthy again
+_CHECK_ROUNDS = 2  # the number of health checks that may run after an external fault before a failure counts
 FailureTimes = dict[tuple[str, str, int], float]  # (group, node, count) -> when this leader learned of the failure
 
 
@@ -47,12 +47,12 @@ def recovery_settings(group: Group, resource: str, monitor: str) -> Steps:
 def verification_period_s(group: Group, resource: Resource) -> float:
     """Return the time after a restart within which every health check of the resource has a confirmed result."""
     periods = [
-        monitor.start_wait_s + monitor.tries * (monitor.watch.every_s + monitor.watch.within_s)
+        monitor.start_wait_s + monitor.watch.confirmation_s(monitor.tries)
         for monitor in group.monitors
         if monitor.resource == resource.name
     ]
     if resource.watch.on:
-        periods.append(_CHECK_ROUNDS * (resource.watch.every_s + resource.watch.within_s) + resource.startup_timeout_s)
+        periods.append(resource.watch.confirmation_s(resource.watch.tries) + resource.startup_timeout_s)
     return max(periods, default=0.0)
 
 

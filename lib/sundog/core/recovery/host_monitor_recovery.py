@@ -202,6 +202,7 @@ class HostRecovery:
             self._log("HOST-RESET", "error", monitor.name, f"{attempt.reason}: this host resets itself")
             self._effects.append(ResetHost())
         self._paused_until[monitor.name] = now + monitor.start_wait_s + monitor.watch.every_s + monitor.watch.within_s
+        self._paused_until[monitor.name] += monitor.watch.tolerance_s(monitor.tries)
 
     def _log(self, code: str, severity: str, monitor: str, detail: str) -> None:
         cause = Cause(RESOURCE_FAILED, monitor=monitor, detail=detail)

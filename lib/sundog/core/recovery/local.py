@@ -4,6 +4,9 @@ The owner restarts an unhealthy resource together with its dependents, as often 
 window. When the limit is reached, or a restart cannot help, the owner reports the failure in `GroupReport.finding`, and
 the leader may fail the group over. If the group stays, restarts resume as earlier ones leave the window.
 
+A monitor with `restart_scope: group` extends the restart to the group's other resources. It counts as one restart of
+the monitor's resource.
+
 Only one resource of a group is restarted at a time, and a resource waits while one of its dependencies is unhealthy.
 Times are seconds on this node's clock, and the state is lost when the coordinator restarts. See also
 docs/developer/architecture.md, Recovery.
@@ -55,6 +58,7 @@ class RecoveryDecision(NamedTuple):
     restart_cause: Cause = NO_CAUSE
     finding: Cause = NO_CAUSE
     action: str = ""
+    group_resources: tuple[str, ...] = ()  # as in Restart
 
 
 class LocalRecovery:
@@ -70,6 +74,7 @@ class LocalRecovery:
         # for each resource that has had no good result since it failed, its restarts since then
         self._unsuccessful_restarts: dict[tuple[str, str], int] = {}
         self._restarting: dict[str, str] = {}  # group -> the resource that is being restarted
+        self._group_resources: dict[str, tuple[str, ...]] = {}  # group -> what else that restart includes
         self._reported_groups: set[str] = set()  # the groups for which a failure is reported to the leader
 
     @property
@@ -132,11 +137,12 @@ class LocalRecovery:
         if self._restarting.get(event.group) != event.resource:
             return False
         del self._restarting[event.group]
+        restarted = {event.resource, *self._group_resources.pop(event.group, ())}
         failures = self._failures.get(event.group, {})
         if event.ok and group is not None:
             for resource in group.resources:
                 if resource.name in failures and (
-                    resource.name == event.resource or event.resource in transitive_dependencies(group, resource)
+                    resource.name in restarted or event.resource in transitive_dependencies(group, resource)
                 ):
                     failures[resource.name] = replace(
                         failures[resource.name],
@@ -196,6 +202,7 @@ class LocalRecovery:
             key: count for key, count in self._unsuccessful_restarts.items() if key[0] != group
         }
         self._restarting.pop(group, None)
+        self._group_resources.pop(group, None)
         self._reported_groups.discard(group)
 
     def forget_restarts(self, is_replaced: Callable[[str, str], bool]) -> None:
@@ -257,7 +264,9 @@ class LocalRecovery:
             if (group.name, chosen.restart) in self._unsuccessful_restarts:
                 self._unsuccessful_restarts[group.name, chosen.restart] += 1
             after = self.decide(now, group, False, stays, suspended, keeps_pools)
-            return RecoveryDecision(chosen.restart, chosen.restart_cause, after.finding, after.action)
+            included = self._select_group_resources(group, chosen.restart_cause.monitor, suspended, keeps_pools)
+            self._group_resources[group.name] = included
+            return RecoveryDecision(chosen.restart, chosen.restart_cause, after.finding, after.action, included)
         # A fault of the host may explain the other failures, so it is reported first.
         subject = max(
             (name for name, decision in decisions.items() if decision.finding.resource),
@@ -267,6 +276,21 @@ class LocalRecovery:
         reported = decisions.get(subject, RecoveryDecision())
         (self._reported_groups.add if subject else self._reported_groups.discard)(group.name)
         return RecoveryDecision("", NO_CAUSE, reported.finding, reported.action)
+
+    def _select_group_resources(
+        self, group: Group, monitor: str, suspended: AbstractSet[str], keeps_pools: bool
+    ) -> tuple[str, ...]:
+        """Return the resources to restart if the monitor recovers its whole group, otherwise none.
+
+        A resource that recovery must leave alone, or that could not start again, keeps running with its dependencies.
+        """
+        if not any(item.name == monitor and item.restart_scope == "group" for item in group.monitors):
+            return ()
+        kept = _pools_and_their_dependencies(group) if keeps_pools else set()
+        for resource in group.resources:
+            if resource.name in suspended or resource.name in self.host_faults(group.name):
+                kept |= {resource.name, *transitive_dependencies(group, resource)}
+        return tuple(resource.name for resource in group.resources if resource.name not in kept)
 
     def _decide_resource(
         self, now: float, group: Group, resource: Resource, failure: ResourceFailure, stays: bool, is_pinned: bool

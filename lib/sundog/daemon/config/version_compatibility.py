@@ -82,10 +82,29 @@ def _site_keys(cluster: Cluster) -> Iterator[str]:
         yield "network: [...]"
 
 
+def _check_keys(cluster: Cluster) -> Iterator[str]:
+    """Also search the text, because the model does not show a default that is written out."""
+    monitors = {f"monitors.{monitor.name}": monitor for monitor in cluster.monitors}
+    for group in cluster.groups.values():
+        monitors.update({f"groups.{group.name}.monitors.{monitor.name}": monitor for monitor in group.monitors})
+        for resource in group.resources:
+            for key in resource.watch.retry_settings:
+                yield f"groups.{group.name}.resources.{resource.name}.watch.{key}"
+    for path, monitor in monitors.items():
+        yield from (f"{path}.{key}" for key in monitor.watch.retry_settings if not monitor.members)
+        if monitor.restart_scope != Monitor.restart_scope:
+            yield f"{path}.recovery.restart_scope"
+    text = re.sub(r"(?m)(^|\s)#.*", "", cluster.source)
+    yield from re.findall(r"""\b(on_timeout|restart_scope): *["']?(?:confirm|resource)\b""", text)
+    if re.search(r"(?m)\bwatch: *\{[^}]*\btries:|^( +)watch: *\n(?:\1 .*\n|\n)*\1 +tries:", text):
+        yield "watch.tries"
+
+
 def _format_4_keys(cluster: Cluster) -> Iterator[str]:
     if cluster.unfenced_vms is not None:
         yield "unfenced_vms"
     yield from _site_keys(cluster)
+    yield from _check_keys(cluster)
     for node, levels in cluster.fence.items():
         for level in levels:
             if FENCES.trait(level.type, "HYPERVISOR"):

@@ -12,7 +12,7 @@ from sundog.units import FAILED, RUNNING
 #: The time that a server may take to come up, unless its resource allows more. Also the longest wait for a check's
 #: first run.
 STARTUP_GRACE_S = 60.0
-#: A new monitor fails when it has used up its tries, or has had no good result for this long.
+#: A new monitor fails when it has used up its tries, or has had no good result for this long without `retry_every`.
 _NEW_MONITOR_GRACE_S = 20.0
 
 #: A group's entry in the status of its owner.
@@ -42,6 +42,13 @@ def unknown_checks(status: OwnerStatus) -> set[str]:
     If it was unknown before a change, it says nothing about the change.
     """
     return {name for name, row in _effective_checks(status) if row["state"] == UNKNOWN}
+
+
+def retry_time_s(group: Group) -> float:
+    """Return how long the checks that have retry settings may leave the group's health undecided."""
+    monitored = {monitor.resource for monitor in group.monitors if monitor.watch.retry_settings}
+    resources = [item for item in group.resources if item.watch.retry_settings or item.name in monitored]
+    return max((failure_records.verification_period_s(group, item) for item in resources), default=0.0)
 
 
 def evaluate_group(
@@ -83,12 +90,14 @@ def _evaluate_check(group: Group, name: str, row: OwnerStatus, online_s: float, 
         return failed
     if row["state"] == WAITING:
         # A waiting check has a text only if sundog-monitord is not running. Neither that nor a check with a long
-        # interval may delay the command.
-        is_rare = (monitor or resource).watch.every_s > STARTUP_GRACE_S
+        # interval may delay the command, unless its settings say how long to wait.
+        watch = (monitor or resource).watch
+        is_rare = watch.every_s > STARTUP_GRACE_S and not watch.retry_settings
         if row["said"] or is_rare and online_s >= STARTUP_GRACE_S:
             return GroupHealth()
     if monitor is not None and is_unverified(row):
         tries_s = min((monitor.tries - 1) * monitor.watch.every_s, _NEW_MONITOR_GRACE_S)
+        tries_s = max(tries_s, monitor.watch.tolerance_s(monitor.tries))
         if row["for_s"] >= tries_s and (not has_started or online_s >= monitor.start_wait_s):
             return failed
     if online_s >= STARTUP_GRACE_S + failure_records.verification_period_s(group, resource):

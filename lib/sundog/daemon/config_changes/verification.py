@@ -125,6 +125,8 @@ class Verification:
         """
         loop = self._daemon.loop
         timeout_s = VERIFY_TIMEOUT_S + start_stop_timeouts.ordered_restart_s(new, self._progress)
+        groups = [group for name, group in new.groups.items() if name in self._progress]
+        timeout_s += max(map(group_health_verdict.retry_time_s, groups), default=0.0)
         until = loop.time() + timeout_s
         poll_at = loop.time()
         while self._progress and loop.time() < until:

@@ -47,7 +47,14 @@ from sundog.errors import SundogError
 from sundog.platforms.service_manager import ServiceManager
 from sundog.resource import trait
 from sundog.resource.parts import config_change_checks
-from sundog.scripts.variables import RECONFIGURED, RESOURCE_RESTART, SMF_RESTART, UNKNOWN, ScriptVariables
+from sundog.scripts.variables import (
+    GROUP_RESTART,
+    RECONFIGURED,
+    RESOURCE_RESTART,
+    SMF_RESTART,
+    UNKNOWN,
+    ScriptVariables,
+)
 from sundog.system.async_wait import wait_for
 from sundog.units import Unit, UnitStates
 
@@ -167,7 +174,7 @@ class GroupExecutor:
 
         The service manager's own restart could stop a pool while its zone still runs.
         """
-        self._tasks.start_task(self._restart(order, cause))
+        self._tasks.start_task(self._restart(order, GROUP_RESTART if order.group_resources else cause))
 
     async def _restart(self, order: Restart, cause: str) -> None:
         group = self.tracks.get(order.group)
@@ -178,14 +185,16 @@ class GroupExecutor:
             await self.wait_until(lambda: not self._is_restarting(order.group))
             track = self.tracks.get(order.group)
             if track is not None and track.phase == ACTIVE and track.has_resource(order.resource):
-                self._begin_restart(track, order.epoch, order.resource, cause)
+                self._begin_restart(track, order.epoch, order.resource, cause, order.group_resources)
                 return
             refused = "its group is no longer online on this node"
         self.submit(Restarted(order.group, order.epoch, order.resource, False, refused))
 
-    def _begin_restart(self, track: GroupStateMachine, epoch: int, resource: str, cause: str) -> None:
+    def _begin_restart(
+        self, track: GroupStateMachine, epoch: int, resource: str, cause: str, others: tuple[str, ...] = ()
+    ) -> None:
         self.variables.record_restart(track.group.name, cause)
-        self.requests.stop(track.group.name, track.restart(epoch, resource))
+        self.requests.stop(track.group.name, track.restart(epoch, resource, others))
         self.on_progress(track.group.name)
         preparation = self._preparations.get(track.group.name)
         if preparation is None or preparation.done():  # otherwise the pending stop of the group would be lost

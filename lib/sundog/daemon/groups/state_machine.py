@@ -159,17 +159,18 @@ class GroupStateMachine(PartialGroup):
         self._graceful = gentle
         return self._begin_stop(DEACTIVATING, self._units)
 
-    def restart(self, epoch: int, resource: str) -> tuple[Unit, ...]:
+    def restart(self, epoch: int, resource: str, others: Collection[str] = ()) -> tuple[Unit, ...]:
         """Begin a restart, and return the units to stop first.
 
-        The restart includes the resource, all failed units, and the dependents of both.
+        The restart includes the resource, the `others`, all failed units, and the dependents of each.
         """
         self.epoch = epoch
         self._restarted_resource = resource
         self._graceful = False
         broken = self._blocking_failures()
         names = with_dependents(self.group, resource).union(
-            *(with_dependents(self.group, self.names[unit]) for unit in broken if unit in self.names)
+            *(with_dependents(self.group, self.names[unit]) for unit in broken if unit in self.names),
+            *(with_dependents(self.group, name) for name in others if self.has_resource(name)),
         )
         self._release(names, (resource,))
         return self._begin_stop(

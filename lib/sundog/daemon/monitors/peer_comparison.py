@@ -26,6 +26,12 @@ def is_better(result: Plain) -> bool:
     return bool(result["state"] == GOOD or (result["state"] == UNKNOWN and result["warning"]))
 
 
+def _is_failure(monitor: Monitor, result: Plain) -> bool:
+    if result.get("state") == UNKNOWN and monitor.watch.on_timeout in ("retry", "recover"):
+        return bool(result.get("took_s", 0.0) >= monitor.watch.within_s)
+    return bool(result.get("state") == BAD)
+
+
 async def compare_with_peers(
     try_on: MonitorTester,
     group: str,
@@ -43,7 +49,7 @@ async def compare_with_peers(
     while report(interim):
         if any(map(is_better, (await try_on(group, monitor, others)).values())):
             # The target may have recovered for all nodes since the last check here.
-            if (await try_on(group, monitor, [node])).get(node, {}).get("state") == BAD:
+            if _is_failure(monitor, (await try_on(group, monitor, [node])).get(node, {})):
                 report(failure)
                 return
         else:

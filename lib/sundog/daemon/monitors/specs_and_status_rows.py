@@ -4,7 +4,7 @@ import ipaddress
 from typing import Callable, Mapping, Optional, Sequence
 from urllib.parse import urlsplit
 
-from sundog.config.model import Group, Monitor, Resource
+from sundog.config.model import Group, Monitor, Resource, Watch
 from sundog.config.sections.monitors import runs_programs
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.timeouts import TimeoutMultiplier, effective_factor
@@ -33,6 +33,11 @@ def status_row(result: CheckResult, for_s: float) -> Plain:
     }
 
 
+def retry_fields(watch: Watch) -> Plain:
+    """Return the fields that put a check under monitord/retry_rules.py, if its settings need that."""
+    return {"retry_every_s": watch.retry_interval_s, "on_timeout": watch.on_timeout} if watch.retry_settings else {}
+
+
 def resource_spec(manager: ServiceManager, group: Group, resource: Resource) -> Plain:
     """Return the definition of a resource's health check as monitord receives it."""
     params = {
@@ -47,6 +52,8 @@ def resource_spec(manager: ServiceManager, group: Group, resource: Resource) -> 
         "every_s": resource.watch.every_s,
         "within_s": resource.watch.within_s,
         "needs": list(resource.needs),
+        **({"tries": resource.watch.tries} if resource.watch.retry_settings else {}),
+        **retry_fields(resource.watch),
     }
 
 
@@ -63,6 +70,7 @@ def monitor_spec(monitor: Monitor) -> Plain:
         "needs": [monitor.resource] if monitor.resource else [],
         "tries": monitor.tries,
         "start_wait_s": monitor.start_wait_s,
+        **retry_fields(monitor.watch),
         **({"zone": monitor.zone} if monitor.zone else {}),
     }
 

@@ -13,12 +13,12 @@ from sundog import runtime
 from sundog.config.fields import quoted
 from sundog.config.model import Monitor
 from sundog.config.sections.monitors import MAX_TRIES
-from sundog.config.sections.recovery import CheckTimeout
+from sundog.config.sections.recovery import MAX_QUICK_TRIES, CheckTimeout
 from sundog.control.operation_table import BadRequest
 from sundog.core.ledger import maintenance
 from sundog.core.messages.check_result import UNKNOWN
 from sundog.core.messages.requests import BeginMaintenance, EndMaintenance
-from sundog.daemon.monitors.specs_and_status_rows import OFF
+from sundog.daemon.monitors.specs_and_status_rows import OFF, retry_fields
 from sundog.daemon.offload.monitor_history_and_tests import EXTRA_TIME_S
 from sundog.daemon.operations import Answer, ClientCall, one_line
 from sundog.daemon.operations.suspension_wait import await_owners
@@ -182,10 +182,13 @@ async def replay_results(
     within_s = within_s or configured.watch.within_s
     tries = tries or configured.tries
     _check_range("within_s", within_s, CheckTimeout.least_s, CheckTimeout.most_s)
-    _check_range("tries", tries, 1, MAX_TRIES)
+    _check_range("tries", tries, 1, MAX_TRIES if configured.watch.retry_every_s else MAX_QUICK_TRIES)
     settings = [(configured.watch.within_s, configured.tries), (within_s, tries)]
     local = call.daemon.monitor_queries.run(
-        "replayed", **_result_location(call, group, configured, since_s), settings=settings
+        "replayed",
+        **_result_location(call, group, configured, since_s),
+        settings=settings,
+        **retry_fields(configured.watch),
     )
     if here:
         return {"ok": True, **await local}

@@ -64,6 +64,13 @@ class CheckContext:
             raise self.late(where, heard)
         return left_s
 
+    def is_time_up(self) -> bool:
+        """Return whether the check has used its time.
+
+        A database cancels a statement after nine tenths of it, and some round that down to whole seconds.
+        """
+        return self._deadline - self._clock() <= min(0.1 * self.within_s + 1, self.within_s / 2)
+
     def progress(self) -> None:
         """Record that data has arrived, on any connection."""
         self._last_reply_at = self._clock()
