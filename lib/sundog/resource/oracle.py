@@ -190,7 +190,8 @@ class OracleServer(Application):
         """Recognise a background process with this role, or with any role a process that serves a client too."""
         name = "".join(process.arguments.split()[:1])
         sid = self.params.sid
-        is_background = sid is not None and re.fullmatch(f"ora_{role}_{sid}", name) is not None
+        # Oracle Database Free has the prefix db, and the Express Edition has xe.
+        is_background = sid is not None and re.fullmatch(f"(ora|db|xe)_{role}_{sid}", name) is not None
         return is_background or (sid is not None and role != "pmon" and name == f"oracle{sid}")
 
     def _is_listener(self, process: ServerProcess) -> bool:

@@ -9,6 +9,7 @@ sqlplus, the stand-in exits with status 0 after an SQL error. A test injects fau
 * `login`: its text is the error of every login.
 * `access`: the open mode and the state of logins.
 * `data`: the directory of the data files.
+* `prefix`: the first part of the names of background processes, if it is not ora.
 * `role`: the database's role, if it is not PRIMARY.
 """
 
@@ -90,7 +91,7 @@ def start_up(is_forced):
         return "ORA-01078: failure in processing system parameters"
     shut_down()
     for name in ("pmon", "dbw0"):
-        spawn(name, f"ora_{name}_{SID}")
+        spawn(name, f"{read('prefix', 'ora')}_{name}_{SID}")
     (STATE / "status").write_text("MOUNTED")
     return "ORA-32004: obsolete or deprecated parameter(s) specified for RDBMS instance\nDatabase mounted."
 

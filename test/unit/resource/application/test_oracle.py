@@ -69,6 +69,15 @@ def test_instance_and_listener_start_and_stop_beside_another_instance(database, 
         other.crash()
 
 
+@pytest.mark.parametrize("prefix", ["db", "xe"])
+def test_free_and_express_editions_are_recognised(database, prefix):
+    (database.state / "prefix").write_text(prefix)
+    database.start()
+    assert database.probe().condition is Condition.ONLINE
+    database.stop()
+    assert database.history()[-1] == "shutdown immediate"
+
+
 @pytest.mark.parametrize(("omitted", "expected"), [("sid", STARTED[:1]), ("listener", STARTED[1:])])
 def test_instance_and_listener_can_be_separate_resources(database, omitted, expected):
     del database.keys[omitted]
