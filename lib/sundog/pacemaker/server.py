@@ -52,6 +52,8 @@ class _GroupRules(NamedTuple):
     """A group, as control/rights.py reads it."""
 
     rules: LinkedGroups
+    pool_users: tuple[str, ...] = ()
+    pool_group: str = ""
 
 
 class AgentServer(BaseControlServer):
