@@ -1,11 +1,12 @@
-"""clplogcmd keeps the message of a script that is not in UTF-8."""
+"""clplogcmd keeps the message of a script, and does not make the script fail."""
 
 import os
 from types import SimpleNamespace
 
 import pytest
 
-from sundog.clusterpro.commands.clplogcmd import write_message
+from sundog.clusterpro.commands.clplogcmd import main, write_message
+from sundog.control.client import Control
 
 
 @pytest.mark.parametrize("codec", ["utf-8", "euc_jp", "cp932"])
@@ -16,3 +17,19 @@ def test_japanese_message_stays_legible(codec):
     notes = []
     write_message(arguments, SimpleNamespace(note=lambda text, *_: notes.append(text)))
     assert notes == [message]
+
+
+@pytest.mark.parametrize("options", [["-l", "WAR"], ["-l", "WARN", "--mail"], ["--trap", "-l", "warn"]])
+def test_a_call_that_clusterpro_accepts_succeeds(options, monkeypatch, capsys):
+    notes = []
+    monkeypatch.setattr(Control, "note", lambda _, text, severity, group: notes.append((text, severity)))
+    assert main(["-m", "stopped", *options]) == 0 and notes == [("stopped", "warning")]
+    assert bool(capsys.readouterr().err) == (len(options) == 3)
+
+
+@pytest.mark.parametrize("group, status", [("web", 0), ("", 1)])
+def test_a_missing_coordinator_does_not_fail_the_script_of_a_group(group, status, monkeypatch, tmp_path, capsys):
+    monkeypatch.setenv("SUNDOG_CONTROL", str(tmp_path / "absent"))
+    monkeypatch.setenv("SUNDOG_GROUP", group)
+    assert main(["-m", "all done"]) == status
+    assert ("all done" in capsys.readouterr().err) == bool(group)

@@ -10,16 +10,22 @@ from sundog.clusterpro.commands.command_line import (
     Arguments,
     BadOption,
     ClpCommand,
-    UnsupportedOption,
     is_number,
 )
 from sundog.clusterpro.commands.waiting import calling_group
 from sundog.control.client import Control
+from sundog.errors import SundogError
+from sundog.text import printable
 
 USAGE = """\
 usage: clplogcmd -m MESSAGE [-l INFO | WARN | ERR] [-i ID] [--syslog] [--alert]
 example: clplogcmd -m "backup failed" -l ERR"""
-_SEVERITIES = {"INFO": "notice", "WARN": "warning", "WARNING": "warning", "ERR": "error", "ERROR": "error"}
+_SEVERITIES = {
+    "INFO": "notice",
+    **dict.fromkeys(("WAR", "WARN", "WARNING"), "warning"),
+    "ERR": "error",
+    "ERROR": "error",
+}
 
 
 def write_message(arguments: Arguments, control: Control) -> None:
@@ -32,13 +38,20 @@ def write_message(arguments: Arguments, control: Control) -> None:
         raise BadOption(f"-i {arguments.value('-i')} is not a number")
     prefix = [f"[{arguments.value('-i')}]"] if arguments.has("-i") else []
     # Scripts often leave the message unquoted.
-    text = " ".join([*prefix, arguments.value("-m"), *arguments.operands])
-    control.note(_decode_message(text), _SEVERITIES[level.upper()], calling_group())
+    text = _decode_message(" ".join([*prefix, arguments.value("-m"), *arguments.operands]))
+    # This is often the last command of a stop script, whose failure may reset the host.
+    try:
+        control.note(text, _SEVERITIES[level.upper()], calling_group())
+    except SundogError as error:
+        if not calling_group():
+            raise
+        _warn(f"{error.what}, so this message is not in the journal: {text}")
     for option in filter(arguments.has, ("--mail", "--trap")):
-        raise UnsupportedOption(
-            f"option {option} is not supported by Sundog, and the message is only in the journal and in syslog",
-            "alerts report the cluster's own incidents: use 'sundog alert'",
-        )
+        _warn(f"option {option} sends nothing in Sundog; for the cluster's own incidents, use 'sundog alert'")
+
+
+def _warn(text: str) -> None:
+    sys.stderr.write(f"clplogcmd: warning: {printable(text)}\n")
 
 
 def _decode_message(text: str) -> str:

@@ -3,13 +3,22 @@
 import os
 import posixpath
 import re
+from importlib import import_module
 from importlib.util import find_spec
 from typing import Iterable, Iterator, NamedTuple
 
+from sundog.clusterpro.commands.command_line import VALUE, is_number
+from sundog.clusterpro.importer.command_calls import CommandCall, find_calls
+
 NEC_DIRECTORY = "/opt/nec/clusterpro"
 NEC_COMMANDS = f"{NEC_DIRECTORY}/bin"
+COMMAND_DIRECTORIES = (NEC_COMMANDS, "$CLP_PATH/bin")
 _WORD = re.compile(rb"""[^\s"'`;&|<>(){}=]+""")
-_CLP_COMMAND = re.compile(rb"(?:^|[;&|`(]|\b(?:if|then|else|do) )[ \t]*(clp[a-z]{2,20})[ \t]+-")
+_NEC_COMMANDS_BY_VARIABLE = re.compile(rb"""\bCLP_PATH["'}]*/bin\b""")
+_LITERAL_OPTION = re.compile(r"-[\w=.-]{0,40}")
+#: Options that Sundog's commands accept, but that lack their former effect in an imported cluster.
+_INEFFECTIVE = ("clplogcmd --mail", "clplogcmd --trap", "clprexec --script")
+_MAX_TIMEOUT_RATIO = 100
 
 
 class Reference(NamedTuple):
@@ -52,18 +61,34 @@ class FileIndex:
 
 
 def find_foreign_commands(data: bytes) -> list[Reference]:
-    """Return the uses of NEC's own command directory, and of the clp commands that Sundog does not provide."""
+    """Return the uses of NEC's own command directory, and of the clp commands and options that Sundog lacks."""
     found: dict[str, int] = {}
     for number, line in _list_code_lines(data):
         if NEC_COMMANDS.encode() in line:
             found.setdefault(NEC_COMMANDS, number)
-        for name in map(bytes.decode, _CLP_COMMAND.findall(line)):
-            found.setdefault(name, number)
-    return [
-        Reference(name, number)
-        for name, number in found.items()
-        if name == NEC_COMMANDS or find_spec(f"sundog.clusterpro.commands.{name}") is None
-    ]
+        if _NEC_COMMANDS_BY_VARIABLE.search(line):
+            found.setdefault(COMMAND_DIRECTORIES[1], number)
+    for call in find_calls(_list_code_lines(data)):
+        for name in _find_missing_parts(call):
+            found.setdefault(name, call.line)
+    return [Reference(name, number) for name, number in found.items()]
+
+
+def _find_missing_parts(call: CommandCall) -> Iterator[str]:
+    """Yield the command if Sundog lacks it, or else the command with each option that Sundog lacks."""
+    module = f"sundog.clusterpro.commands.{call.name}"
+    if find_spec(module) is None:
+        yield call.name
+        return
+    options = import_module(module).COMMAND.options
+    words = iter(call.arguments)
+    for option in filter(_LITERAL_OPTION.fullmatch, words):
+        usage = f"{call.name} {option}"
+        value = next(words, "") if options.get(option) == VALUE else ""
+        if option not in (*options, "--help") or usage in _INEFFECTIVE:
+            yield usage
+        elif usage == "clptoratio -r" and is_number(value) and int(value) > _MAX_TIMEOUT_RATIO:
+            yield f"{usage} {value}"
 
 
 def _list_code_lines(data: bytes) -> Iterator[tuple[int, bytes]]:

@@ -7,7 +7,13 @@ import shlex
 
 from sundog.clusterpro.importer.draft import PLACEHOLDER, TODO, Draft, display_name
 from sundog.clusterpro.importer.elements import CARRIED_OVER, CHANGED, NOT_SUPPORTED, Element, KeyPath, Outcome
-from sundog.clusterpro.importer.script_references import NEC_COMMANDS, NEC_DIRECTORY, FileIndex, find_foreign_commands
+from sundog.clusterpro.importer.script_references import (
+    COMMAND_DIRECTORIES,
+    NEC_COMMANDS,
+    NEC_DIRECTORY,
+    FileIndex,
+    find_foreign_commands,
+)
 from sundog.config.exposed_secrets import seems_to_contain_password
 from sundog.config.fields import quoted
 from sundog.config.script_files import SCRIPTS_PREFIX, ScriptFile
@@ -15,6 +21,7 @@ from sundog.config.script_files import SCRIPTS_PREFIX, ScriptFile
 #: A larger file next to a script, such as a log or a core dump, travels only if a script names it.
 MAX_NEIGHBOUR_BYTES = 256 << 10
 _DROP_DIRECTORY = "call the clp commands by their names alone, which finds those of Sundog"
+_REPLACE_CALL = "remove or replace the call; see docs/reference/clusterpro-commands.md"
 _SHELL_SAFE = re.compile(r"[\w./@+-]+(?: +[\w./@+=:,%-]+)*", re.ASCII)
 
 
@@ -70,9 +77,13 @@ def _convert_installed_program(draft: Draft, element: Element, path: KeyPath) ->
         except ValueError:
             command = shlex.join(command.split())
     draft.set(path, command, element)
+    missing = find_foreign_commands(command.encode())
     if command.startswith(f"{NEC_COMMANDS}/"):
         text = "the program is a command of CLUSTERPRO, which cannot reach Sundog"
         draft.add_todo("clusterpro-command", element, path, text, f"name a script here, and {_DROP_DIRECTORY}")
+    elif missing:
+        text = f"the command uses {missing[0].name}, which Sundog does not provide"
+        draft.add_todo("clusterpro-command", element, path, text, _REPLACE_CALL)
     elif command.startswith(f"{NEC_DIRECTORY}/"):
         element.mark_changed(
             path, "the program is in CLUSTERPRO's directory", "move it before you uninstall CLUSTERPRO"
@@ -144,11 +155,11 @@ def follow_references(draft: Draft) -> None:
 
 def _report_foreign_commands(draft: Draft, script: str) -> None:
     for name, line in find_foreign_commands(draft.source.files[script]):
-        if name == NEC_COMMANDS:
+        if name in COMMAND_DIRECTORIES:
             text, action = f"uses {name}, whose commands cannot reach Sundog", _DROP_DIRECTORY
         else:
             text = f"runs {name}, which Sundog does not provide"
-            action = "remove or replace the call; see docs/reference/clusterpro-commands.md"
+            action = _REPLACE_CALL
         _add_script_todo(draft, "clusterpro-command", script, line, text, action)
 
 

@@ -52,12 +52,46 @@ def test_needed_file_that_cannot_travel_needs_a_person():
         ("PATH=/opt/nec/clusterpro/bin:$PATH", "/opt/nec/clusterpro/bin"),
         ("state=`clpmdstat --mirror md1`", "clpmdstat"),
         ("if clpcfctrl --pull; then :; fi", "clpcfctrl"),
+        ('&execution("clpmdstat -l");', "clpmdstat"),
+        ("clpcfset add srv server3 2", "clpcfset"),
+        ("sudo /usr/sbin/clpmdctrl $ACTION md1", "clpmdctrl"),
+        ("TOOL=${TOOL:-clplcnsc}", "clplcnsc"),
+        ("clpunheard --of", "clpunheard"),
+        ('"${CLP_PATH}"/bin/clpgrp -s', "CLP_PATH"),
+        ("clpcl -r --web", "clpcl --web"),
+        ("clpcl -r >/dev/null 2>&1 \\\n  --web", "clpcl --web"),
+        ('subprocess.run(["clpcl", "-r", "--web"])', "clpcl --web"),
+        ("ssh $PEER 'clpgrp -l vm1'", "clpgrp -l"),
+        ('LOG="/usr/sbin/clplogcmd"; ${LOG} -m "a; b # c" --mail', "clplogcmd --mail"),
+        (r'system("clplogcmd -m \"a -b\" --trap");', "clplogcmd --trap"),
+        ('out="$(clplogcmd -m "it\'s" `date -u` $(id -u) --mail)"', "clplogcmd --mail"),
+        ("clprexec --script a.sh -h $PEER", "clprexec --script"),
+        ("clptoratio -r 1000 -t 1h", "clptoratio -r 1000"),
     ],
 )
 def test_command_that_cannot_reach_sundog_needs_a_person(line, named):
     harmless = "# /opt/nec/clusterpro/bin/clpstat\nclpstat -g; su clpuser -c true\n"
     (note,) = run(files=files_with(harmless + line)).report.notes_of("todo")
     assert note.text.startswith(f"line 3 of {START}") and named in note.text
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "clpstat --grp | grep -v x > /tmp/clpmdstat.log  # not clpmdstat -l",
+        'clplogcmd -m "--- stop ---" -l WAR; ls -d $clpmdstat /var/clpmdstat/',
+        '[ "`clpgrp -n web`" = a -o $(clpgrp -n db) = b -o -z "$x" ]',
+        'system("clpgrp -s web") or system("ls -l");',
+        'echo "clpgrp failed" -x; clpgrp -$ACTION web; clptoratio -r 100 -t 1h',
+    ],
+)
+def test_call_that_works_needs_nobody(line):
+    assert run(files=files_with(line)).report.is_ready
+
+
+@pytest.mark.parametrize("command", ["/usr/sbin/clpmdctrl -a md1", "/usr/sbin/clpcl -r --web"])
+def test_installed_program_is_checked_like_a_script(command):
+    assert todo(run(TEXT.replace("start.sh", command))) == ["clusterpro-command"]
 
 
 def test_command_of_clusterpro_in_place_of_a_script_needs_a_person():
