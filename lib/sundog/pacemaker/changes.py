@@ -1,8 +1,8 @@
 """Carries out operators' requests with Pacemaker's commands, one at a time.
 
 The exit status of a command proves little: `crm_resource --move` succeeds for a node in standby, and a rule can
-override any attribute. So a request that could stop a group by surprise is first put to the scheduler, and every
-request is confirmed by a new reading.
+override any attribute. So a request that could stop or demote a group by surprise is first put to the scheduler, and
+every request is confirmed by a new reading.
 """
 
 import asyncio
@@ -20,7 +20,7 @@ from sundog.pacemaker import group_states, tools
 from sundog.pacemaker.agent import PacemakerAgent
 from sundog.pacemaker.forecast import Forecast, Scenario
 from sundog.pacemaker.group_states import find_objection
-from sundog.pacemaker.model import STOPPED, TopResource
+from sundog.pacemaker.model import PROMOTED, STOPPED, UNPROMOTED, TopResource
 from sundog.pacemaker.notes import MaintenanceNote, describe_subject
 from sundog.pacemaker.offers import Unsupported, describe_unmovable
 from sundog.pacemaker.reader import Reading
@@ -89,6 +89,43 @@ class ClusterChanger:
         forecast: Forecast = await in_thread(self._agent.loop, lambda: plan().forecast(self._agent.tools))
         return forecast
 
+    async def _check_promotions(self, reading: Reading, plan: Callable[[], Scenario], exempt: str = "") -> None:
+        """Refuse a change that leaves a group other than `exempt` without a promoted instance.
+
+        The comparison is with the scheduler's plan for the unchanged CIB. So a promotion that is still to come is
+        protected, and a demotion that would happen anyway hinders nothing.
+        """
+        resources = [
+            resource
+            for name, resource in reading.report.resources.items()
+            # crm_mon does not say whether a bundle is promotable.
+            if name != exempt and (resource.is_promotable or resource.kind == "bundle")
+        ]
+        if not resources:
+            return
+        unchanged = await self.forecast(lambda: Scenario(reading))
+        changed = await self.forecast(plan)
+        demoted = [
+            resource.id
+            for resource in resources
+            if unchanged.list_promoted(resource) - changed.list_promoted(resource)
+            and all(one.target_role not in (STOPPED, UNPROMOTED) for one in resource.primitives if one.role == PROMOTED)
+        ]
+        if demoted:
+            raise NotPermitted(
+                f"Pacemaker would leave {join_names(demoted)} without a promoted instance",
+                "check its replicas, its constraints and the drained nodes, or make the change with pcs or crm",
+                code=codes.CANNOT_PLACE,
+            )
+
+    def _list_stopped(self, reading: Reading, forecast: Forecast) -> list[str]:
+        """Return the groups that should run, but would stop."""
+        return [
+            name
+            for name, resource in reading.report.resources.items()
+            if self._view.groups[name].wanted == "online" and forecast.is_stopped(resource)
+        ]
+
     # ---- groups
 
     async def _read_managed_group(self, group: str) -> tuple[Reading, TopResource]:
@@ -122,6 +159,7 @@ class ClusterChanger:
 
     async def stop(self, group: str) -> str:
         reading, _ = await self._read_managed_group(group)
+        await self._check_promotions(reading, lambda: Scenario(reading).disable(group), exempt=group)
         await self._set_target_role(reading, group, "Stopped")
         return f"Pacemaker has accepted the stop of {group}"
 
@@ -137,14 +175,16 @@ class ClusterChanger:
         all_ids = {primitive.id for primitive in resource.primitives}
         if node and (node != state.owner or resource.is_cloned):
             await self._prefer(reading, resource, node, all_ids, lambda: Scenario(reading).enable(group))
-        elif state.condition == group_states.PARTLY_ACTIVE and not resource.is_cloned:
-            forecast = await self.forecast(lambda: Scenario(reading).enable(group))
-            if not forecast.nodes_of(all_ids):
-                raise NotPermitted(
-                    f"Pacemaker can run all resources of {group} on no node",
-                    f"see 'sundog explain {group}'",
-                    code=codes.CANNOT_PLACE,
-                )
+        else:
+            if state.condition == group_states.PARTLY_ACTIVE and not resource.is_cloned:
+                forecast = await self.forecast(lambda: Scenario(reading).enable(group))
+                if not forecast.nodes_of(all_ids):
+                    raise NotPermitted(
+                        f"Pacemaker can run all resources of {group} on no node",
+                        f"see 'sundog explain {group}'",
+                        code=codes.CANNOT_PLACE,
+                    )
+            await self._check_promotions(reading, lambda: Scenario(reading).enable(group))
         await self._set_target_role(reading, group, "Started")
         return f"Pacemaker has accepted the start of {group}"
 
@@ -197,6 +237,17 @@ class ClusterChanger:
             raise NotPermitted(
                 f"Pacemaker would not run {group} on {node}: {objection}", remedy, code=codes.CANNOT_PLACE
             )
+        await self._check_promotions(reading, lambda: plan().locate(group, node, "INFINITY"))
+        stopped = self._list_stopped(reading, forecast)
+        if stopped:
+            unchanged = await self.forecast(plan)
+            stopped = [name for name in stopped if not unchanged.is_stopped(reading.report.resources[name])]
+        if stopped:
+            raise NotPermitted(
+                f"with {group} on {node}, Pacemaker would stop {join_names(stopped)}",
+                f"make another node available, or run 'sundog group offline {stopped[0]}' first",
+                code=codes.CANNOT_PLACE,
+            )
         self._notes.moves[group] = node
         self._notes.save()
         await self._apply([tools.move_resource(group, node)], group)
@@ -211,6 +262,7 @@ class ClusterChanger:
         cleared = {one for one in failures if one.node not in down}
         if down and not cleared:
             raise NotPermitted(f"Pacemaker cannot clear failures on {down[0]}, which is down", code=codes.WRONG_STATE)
+        await self._check_promotions(reading, lambda: Scenario(reading).clear_failures(cleared))
         await self._apply([tools.clean_up_resource(group, node)], group)
         old_calls = {(one.resource, one.node, one.call) for one in cleared}
         # A failure with another call is a new one. A fail count without a call has not been cleared yet.
@@ -250,17 +302,14 @@ class ClusterChanger:
     async def _check_drain(self, reading: Reading, node: str) -> None:
         check_node(reading, node)
         forecast = await self.forecast(lambda: Scenario(reading).put_in_standby(node))
-        stopped = [
-            name
-            for name, resource in reading.report.resources.items()
-            if self._view.groups[name].wanted == "online" and forecast.is_stopped(resource)
-        ]
+        stopped = self._list_stopped(reading, forecast)
         if stopped:
             raise NotPermitted(
                 f"with {node} in standby, Pacemaker would stop {join_names(stopped)}",
                 f"make another node available, or run 'sundog group offline {stopped[0]}' first",
                 code=codes.CANNOT_PLACE,
             )
+        await self._check_promotions(reading, lambda: Scenario(reading).put_in_standby(node))
 
     async def resume(self, group: str, node: str) -> str:
         """End all maintenance of the node, group or cluster, whoever has begun it."""
@@ -273,6 +322,7 @@ class ClusterChanger:
         if subject not in self._view.maintenance:
             return f"{subject} is not in maintenance"
         names = ("standby", "maintenance") if node else ("maintenance", "is-managed")
+        await self._check_promotions(reading, lambda: Scenario(reading).end_maintenance(group, node, names))
         await self._apply(_end_maintenance(reading, group, node, names), "" if node else group)
         await self._confirm(lambda _: subject not in self._view.maintenance, f"{subject} is still in maintenance")
         return f"the maintenance of {subject} has ended"
@@ -337,10 +387,12 @@ class ClusterChanger:
             until = self._notes.maintenance[subject].until
             if not until or time.time() < until:
                 return
-            self._agent.log("PCMK-EXPIRED", "notice", f"the maintenance of {subject} has expired", active.group)
             # Only the attribute that the agent has set is removed.
             names = ("standby",) if active.node else ("maintenance",)
-            await self._apply(_end_maintenance(reading, active.group, active.node, names), active.group)
+            group, node = active.group, active.node
+            await self._check_promotions(reading, lambda: Scenario(reading).end_maintenance(group, node, names))
+            self._agent.log("PCMK-EXPIRED", "notice", f"the maintenance of {subject} has expired", group)
+            await self._apply(_end_maintenance(reading, group, node, names), group)
             self._agent.wake()
         del self._notes.maintenance[subject]
         self._notes.save()

@@ -1,5 +1,6 @@
 """Reads from the CIB what crm_mon does not show: where attributes are set, and which constraints exist."""
 
+import re
 from collections import defaultdict
 from functools import cached_property
 from typing import Iterator, NamedTuple, Optional
@@ -54,7 +55,16 @@ class CibDocument:
 
     @property
     def cluster_name(self) -> str:
-        pair = self._root.find("configuration/crm_config/*/nvpair[@name='cluster-name']")
+        return self._read_property("cluster-name")
+
+    @property
+    def has_watchdog_fencing(self) -> bool:
+        """True if a lost node resets itself through SBD, which needs no fence device."""
+        timeout = self._read_property("fencing-watchdog-timeout") or self._read_property("stonith-watchdog-timeout")
+        return self._read_property("have-watchdog").lower() in _TRUE and re.search("[1-9]", timeout) is not None
+
+    def _read_property(self, name: str) -> str:
+        pair = self._root.find(f"configuration/crm_config/*/nvpair[@name='{name}']")
         return "" if pair is None else pair.get("value", "")
 
     @cached_property
@@ -69,6 +79,10 @@ class CibDocument:
             for action in resource.iterfind("lrm_rsc_op")
             if action.get("id", "").endswith("_last_0") and action.get("operation") in ("start", "promote")
         }
+
+    def find_top(self, primitive: str) -> str:
+        """Return the ID of the resource without a parent that has this primitive."""
+        return next(iter(self._tops_by_reference[primitive]), primitive)
 
     def find_meta_attribute(self, resource: str, name: str) -> list[str]:
         """Return the IDs of the resource and of its members that set this meta-attribute themselves."""
@@ -117,7 +131,7 @@ class CibDocument:
 
         Scores are ignored, and all members of a resource set count as affected, so the result may name too many.
         """
-        tops = self._tops_by_reference()
+        tops = self._tops_by_reference
         links = {name: LinkedGroups([], []) for name in self._resources}
         for constraint in self._constraints.values():
             is_colocation = constraint.tag == "rsc_colocation"
@@ -133,6 +147,7 @@ class CibDocument:
                 links[dependent].together.extend(primaries)
         return links
 
+    @cached_property
     def _tops_by_reference(self) -> dict[str, list[str]]:
         """Map everything that a constraint can name (a resource, a template or a tag) to resources without a parent."""
         tops: dict[str, list[str]] = defaultdict(list)

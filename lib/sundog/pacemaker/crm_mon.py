@@ -65,7 +65,10 @@ class _ReportParser:
         options = self._require("summary/cluster_options")
         has_dc = self._flag(dc, "present")
         nodes = [self._parse_node(element) for element in self._require("nodes")]
-        parsed = [self._parse_top(element) for element in self._require("resources")]
+        is_fencing_enabled = any(self._flag(options, name, False) for name in ("fencing-enabled", "stonith-enabled"))
+        # crm_mon omits an empty list.
+        is_empty = root.find("resources") is None and root.find("summary/resources_configured[@number='0']") is not None
+        parsed = [] if is_empty else [self._parse_top(element) for element in self._require("resources")]
         resources = [resource for resource in parsed if resource is not None]
         # crm_mon may show a resource on a node that has been removed from the configuration.
         listed = {node.name for node in nodes}
@@ -86,6 +89,7 @@ class _ReportParser:
             failures=self._parse_failures(),
             bans=tuple(self._parse_bans()),
             surprises=tuple(dict.fromkeys(self._surprises)),
+            is_fencing_enabled=is_fencing_enabled,
         )
 
     def _check_schema(self) -> None:
@@ -230,7 +234,7 @@ def _parse_score(text: str) -> int:
 
 
 def _is_fence_device(resource: TopResource) -> bool:
-    return all(primitive.agent.startswith("stonith:") for primitive in resource.primitives)
+    return all(primitive.is_fence_device for primitive in resource.primitives)
 
 
 def _check_limit(count: int, limit: int, noun: str) -> None:

@@ -3,21 +3,23 @@
 import os
 import tempfile
 from collections import Counter
-from typing import Optional
+from typing import Iterable, Optional
 from xml.etree.ElementTree import Element, SubElement, tostring
 
-from sundog.pacemaker.cib import move_constraint_id
-from sundog.pacemaker.model import TopResource, UnreadableOutput, strip_instance_number
+from sundog.pacemaker.cib import RESOURCE_TAGS, move_constraint_id
+from sundog.pacemaker.model import PROMOTED, FailedAction, TopResource, UnreadableOutput, strip_instance_number
 from sundog.pacemaker.reader import Reading
 from sundog.pacemaker.tools import PacemakerTools
 from sundog.pacemaker.xml_documents import parse_document
 
 #: The change that an action makes to the number of instances on its node. A live migration ends with a stop.
 _EFFECTS = {"start": 1, "migrate_from": 1, "stop": -1}
+#: The same for promoted instances. A promoted instance is demoted before it stops.
+_ROLE_EFFECTS = {"promote": 1, "demote": -1}
 
 
 class Forecast:
-    """The places of all primitives after the transition that the scheduler has planned."""
+    """The places and roles of all primitives after the transition that the scheduler has planned."""
 
     def __init__(self, reading: Reading, graph: Element) -> None:
         resources = reading.report.resources.values()
@@ -28,15 +30,27 @@ class Forecast:
             for node in primitive.nodes
             if reading.report.nodes[node].is_up
         )
+        self._promoted = Counter(
+            (primitive.id, node)
+            for resource in resources
+            for primitive in resource.primitives
+            for node in primitive.nodes
+            if primitive.role in (PROMOTED, "promoting")
+        )
         for action in graph.iterfind("synapse/action_set/rsc_op"):
             for primitive in action.iterfind("primitive"):
                 place = strip_instance_number(primitive.get("id", "")), action.get("on_node", "")
                 self._instances[place] += _EFFECTS.get(action.get("operation", ""), 0)
+                self._promoted[place] += _ROLE_EFFECTS.get(action.get("operation", ""), 0)
 
     def nodes_of(self, primitive_ids: set[str]) -> list[str]:
         """Return the nodes on which all these primitives would be active."""
         counts = Counter(node for (name, node), count in self._instances.items() if name in primitive_ids and count > 0)
         return sorted(node for node, count in counts.items() if count == len(primitive_ids))
+
+    def list_promoted(self, resource: TopResource) -> set[str]:
+        """Return the IDs of the resource's primitives that would have a promoted instance."""
+        return {name for name, _ in self._promoted & self._instances} & {one.id for one in resource.primitives}
 
     def is_stopped(self, resource: TopResource) -> bool:
         """Return whether a part of the resource that is active now would be active nowhere."""
@@ -72,9 +86,15 @@ class Scenario:
         return self
 
     def enable(self, resource: str) -> "Scenario":
+        return self._set_target_role(resource, "Started")
+
+    def disable(self, resource: str) -> "Scenario":
+        return self._set_target_role(resource, "Stopped")
+
+    def _set_target_role(self, resource: str, role: str) -> "Scenario":
         for top in self._section("resources"):
             if top.get("id") == resource:
-                _override(top, "meta_attributes", "target-role", "Started")
+                _override(top, "meta_attributes", "target-role", role)
         return self
 
     def put_in_standby(self, node: str) -> "Scenario":
@@ -84,6 +104,32 @@ class Scenario:
             element = SubElement(nodes, "node", id=f"sundog-{len(nodes)}", uname=node, type="remote")
         _override(element, "instance_attributes", "standby", "on")
         return self
+
+    def end_maintenance(self, resource: str, node: str, names: Iterable[str]) -> "Scenario":
+        """Delete these attributes of the node, or else of the resource, or else end maintenance mode."""
+        if node:
+            owners = self._find_node_entries(node)
+        elif resource:
+            tops = [top for top in self._section("resources") if top.get("id") == resource]
+            members = [one for top in tops for one in top.iter() if one.tag in RESOURCE_TAGS]
+            owners = [one for member in members for one in member.iterfind("meta_attributes")]
+        else:
+            owners, names = [self._section("crm_config")], ["maintenance-mode"]
+        _delete_attributes(owners, set(names))
+        return self
+
+    def clear_failures(self, failures: Iterable[FailedAction]) -> "Scenario":
+        """Delete the fail counts, which may keep a resource off a node that it prefers."""
+        for failure in failures:
+            entries = self._find_node_entries(failure.node)
+            names = {pair.get("name", "") for entry in entries for pair in entry.iter("nvpair")}
+            count = f"fail-count-{failure.resource}"
+            _delete_attributes(entries, {one for one in names if strip_instance_number(one.split("#")[0]) == count})
+        return self
+
+    def _find_node_entries(self, node: str) -> list[Element]:
+        entries = (*self._section("nodes"), *self._root.iterfind("status/node_state"))
+        return [entry for entry in entries if entry.get("uname") == node]
 
     def forecast(self, tools: PacemakerTools) -> Forecast:
         """Run the scheduler. Raises SundogError."""
@@ -96,6 +142,11 @@ class Scenario:
             except FileNotFoundError:
                 text = ""
         return Forecast(self._reading, parse_document(text, "crm_simulate"))
+
+
+def _delete_attributes(owners: Iterable[Element], names: set[str]) -> None:
+    for element in [element for owner in owners for element in owner.iter()]:
+        element[:] = [child for child in element if child.tag != "nvpair" or child.get("name") not in names]
 
 
 def _override(element: Element, set_tag: str, name: str, value: str) -> None:

@@ -53,6 +53,10 @@ class Primitive(NamedTuple):
     is_managed: bool
 
     @property
+    def is_fence_device(self) -> bool:
+        return self.agent.startswith("stonith:")
+
+    @property
     def is_running(self) -> bool:
         return bool(self.nodes) and self.role in RUNNING_ROLES and not self.is_failed
 
@@ -128,6 +132,7 @@ class ClusterReport(NamedTuple):
     failures: tuple[FailedAction, ...]
     bans: tuple[Ban, ...]
     surprises: tuple[str, ...]
+    is_fencing_enabled: bool = False
 
     @property
     def is_reliable(self) -> bool:

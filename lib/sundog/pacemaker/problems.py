@@ -7,8 +7,17 @@ from sundog.health.problem import Problem, join_names
 from sundog.pacemaker import group_states
 from sundog.pacemaker.cluster_view import ClusterView
 from sundog.pacemaker.group_states import GroupState, describe_failure, find_objection
-from sundog.pacemaker.model import INFINITY, ClusterNode, ClusterReport, FailedAction, TopResource, UnreadableOutput
+from sundog.pacemaker.model import (
+    INFINITY,
+    STOPPED,
+    ClusterNode,
+    ClusterReport,
+    FailedAction,
+    TopResource,
+    UnreadableOutput,
+)
 from sundog.pacemaker.notes import MaintenanceNote
+from sundog.pacemaker.reader import Reading
 
 _SEE_PACEMAKER = "see 'crm_mon --one-shot --inactive' and 'journalctl -u pacemaker'"
 
@@ -60,6 +69,8 @@ def find_problems(view: ClusterView, cluster: str, notes: Mapping[str, Maintenan
     for name, group in view.groups.items():
         yield from _group_problems(name, group, report)
     yield from _resource_problems(report)
+    if report.is_fencing_enabled:
+        yield from _fencing_problems(view.reading, cluster)
 
 
 def _node_problems(node: ClusterNode, view: ClusterView) -> Iterator[Problem]:
@@ -170,6 +181,25 @@ def _resource_problems(report: ClusterReport) -> Iterator[Problem]:
                 f"remove the cause, then run 'crm_resource --cleanup --resource {failure.resource}'",
                 occurrences=max(failure.fail_count, 1),
             )
+
+
+def _fencing_problems(reading: Reading, cluster: str) -> Iterator[Problem]:
+    """Yield the obstacles to fencing that leave no failed action. Pacemaker can use a device that is not started."""
+    report = reading.report
+    in_groups = [one for top in report.resources.values() for one in top.primitives if one.is_fence_device]
+    devices = {device.id: device for device in (*report.fence_devices, *in_groups)}
+    if not devices and not reading.cib.has_watchdog_fencing:
+        message = "fencing is enabled without a fence device, so the groups of a lost node cannot fail over"
+        yield Problem("fence-device-failed", cluster, None, message, "add a fence device with pcs or crm")
+    members = {name for name, node in report.nodes.items() if node.kind == "member"}
+    for name, device in devices.items():
+        ids = name, reading.cib.find_top(name)
+        if device.target_role == STOPPED:
+            message = f"fence device {name} is disabled, so Pacemaker cannot use it"
+            yield Problem("fence-device-failed", name, None, message, "enable it with pcs or crm")
+        elif members <= {ban.node for ban in report.bans if ban.resource in ids}:
+            message = f"fence device {name} is banned from every node, so Pacemaker cannot use it"
+            yield Problem("fence-device-failed", name, None, message, "remove a ban with pcs or crm")
 
 
 def _maintenance_problems(view: ClusterView, notes: Mapping[str, MaintenanceNote]) -> Iterator[Problem]:

@@ -221,3 +221,11 @@ def test_the_constraints_that_other_tools_leave_are_named(start):
         "constraint cli-prefer-app prefers n1 until 2"
     )
     assert "crm_resource --clear --resource app" in explain_refusal("n2")
+
+
+def test_a_move_does_not_stop_a_group_that_cannot_follow(start):
+    together = '<rsc_colocation id="with" rsc="report" with-rsc="web" score="INFINITY"/>'
+    _, agent = start(WEB + dummy("report", critical="false"), together + location("report", "n2", "-INFINITY"))
+    assert refusal(agent.request, "move", node="n2") == "cannot-place"
+    agent.request("offline", "report")
+    agent.request("move", node="n2")
