@@ -17,6 +17,9 @@ EXAMPLE = "{type: command, run: /opt/app/bin/ask --deep, user: app}"
 SHELL = "/bin/sh"
 RUNS_COMMANDS = True
 NEWER_KEYS = ("good_statuses", "background", "environment")
+#: Gives a killed command the status 128 + signal. Otherwise ksh93 and bash replace themselves with their last command,
+#: and its crash looks like the end of the shell. In a zone, zone_shell.py does this.
+_REPORT_STATUS = "\nexit $(($? < 256 ? $? : $? % 128 + 128))"
 
 
 class ExitStatus(int):
@@ -51,6 +54,8 @@ def ask(p: Params, call: CheckContext) -> str:
             ending = f"was killed by signal {-status}" if status < 0 else f"exited with status {status}"
             raise CheckFailed(f"{p.run.split()[0]}, which must keep running, {ending}")
         return f"{p.run.split()[0]} is running"
+    if p.good_statuses is not None and not call.zone:
+        argv[-1] += _REPORT_STATUS
     result = call.run(argv, p.user or "")
     first = next((line.strip() for line in result.out.splitlines() if line.strip()), "") or result.last_line
     summary = f"output: {quote_output(first)}" if first else "no output"

@@ -112,6 +112,13 @@ def test_exit_status_of_a_custom_command_determines_the_result(command: str, con
     assert bool(found.warning) == ("127" in said)
 
 
+@pytest.mark.parametrize("shell", ["/bin/dash", "/bin/bash", pytest.param("/bin/ksh93", marks=pytest.mark.full)])
+def test_killed_command_has_none_of_the_good_statuses_in_any_shell(monkeypatch: pytest.MonkeyPatch, shell: str) -> None:
+    monkeypatch.setattr("sundog.monitor.command.SHELL", shell)
+    found = ask("command", MONITORS.module("command").Params("/bin/sh -c 'kill -9 $$'", good_statuses=(0, 9)), 20.0)
+    assert found.condition is BAD and "(status 137)" in found.detail, found
+
+
 class FakeCommands:
     """Answers every command with the same output, and records the commands."""
 
