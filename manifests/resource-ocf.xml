@@ -3,8 +3,8 @@
 <!-- Resource type ocf (docs/reference/resources.md), written by pkg/generate. The coordinator adds instances. -->
 <service_bundle type='manifest' name='sundog:resource-ocf'>
 <service name='system/sundog/resource/ocf' type='service' version='1'>
-	<exec_method type='method' name='start' exec='/lib/svc/method/sundog-resource ocf start group=%{sundog/group} resource=%{sundog/resource} agent=%{sundog/agent} params=%{sundog/params} secrets=%{sundog/secrets} zone=%{sundog/zone} depth=%{sundog/depth} timeout=%{sundog/timeout} stop_timeout=%{sundog/stop_timeout} instance=%{sundog/instance} validate=%{sundog/validate} promotable=%{sundog/promotable}' timeout_seconds='600'/>
-	<exec_method type='method' name='stop' exec='/lib/svc/method/sundog-resource ocf stop group=%{sundog/group} resource=%{sundog/resource} agent=%{sundog/agent} params=%{sundog/params} secrets=%{sundog/secrets} zone=%{sundog/zone} depth=%{sundog/depth} timeout=%{sundog/timeout} stop_timeout=%{sundog/stop_timeout} instance=%{sundog/instance} validate=%{sundog/validate} promotable=%{sundog/promotable}' timeout_seconds='600'/>
+	<exec_method type='method' name='start' exec='/lib/svc/method/sundog-resource ocf start group=%{sundog/group} resource=%{sundog/resource} agent=%{sundog/agent} params=%{sundog/params} secrets=%{sundog/secrets} zone=%{sundog/zone} depth=%{sundog/depth} timeout=%{sundog/timeout} stop_timeout=%{sundog/stop_timeout} instance=%{sundog/instance} validate=%{sundog/validate} promotable=%{sundog/promotable} shell=%{sundog/shell}' timeout_seconds='600'/>
+	<exec_method type='method' name='stop' exec='/lib/svc/method/sundog-resource ocf stop group=%{sundog/group} resource=%{sundog/resource} agent=%{sundog/agent} params=%{sundog/params} secrets=%{sundog/secrets} zone=%{sundog/zone} depth=%{sundog/depth} timeout=%{sundog/timeout} stop_timeout=%{sundog/stop_timeout} instance=%{sundog/instance} validate=%{sundog/validate} promotable=%{sundog/promotable} shell=%{sundog/shell}' timeout_seconds='600'/>
 	<property_group name='general' type='framework'>
 		<propval name='action_authorization' type='astring' value='solaris.smf.manage.sundog'/>
 	</property_group>
@@ -24,6 +24,7 @@
 		<propval name='instance' type='astring' value=''/>
 		<propval name='validate' type='astring' value=''/>
 		<propval name='promotable' type='astring' value=''/>
+		<propval name='shell' type='astring' value=''/>
 	</property_group>
 	<stability value='Evolving'/>
 	<template>

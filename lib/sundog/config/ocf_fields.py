@@ -87,6 +87,10 @@ class OcfInstanceName(Field):
         return strangers(text, "-_.") if text else "it is empty"
 
 
+class OcfShell(AbsPath):
+    example = "/usr/bin/ksh"
+
+
 class OcfCheckDepth(int):
     bounds = (0, 100)
 

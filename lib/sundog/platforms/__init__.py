@@ -90,6 +90,11 @@ class Platform:
         """Whether hosts of this platform can form a cluster. Otherwise they run in single mode, or as a witness."""
         return self is SOLARIS
 
+    @property
+    def linux_script_shell(self) -> str:
+        """The shell for scripts that expect the /bin/sh of Linux, or "" if /bin/sh will do. ksh93 has no `local`."""
+        return "/bin/bash" if self is SOLARIS else ""
+
     def make_service_manager(self, run: Run) -> ServiceManager:
         """Return a new service manager. It remembers what it has read and written, so a process should keep one."""
         manager: ServiceManager = self._load_class("service_manager")(run)

@@ -15,6 +15,7 @@ from sundog.config.ocf_fields import (
     OcfParameter,
     OcfPromotable,
     OcfSecret,
+    OcfShell,
     OcfValidation,
 )
 from sundog.kinds import MOVE, RESTART, Condition, Permit, Problem, State
@@ -50,6 +51,9 @@ class Params(NamedTuple):
     ] = OcfValidation("all")
     promotable: Annotated[
         Optional[OcfPromotable], "`false` runs a promotable agent as an ordinary resource", "such an agent is refused"
+    ] = None
+    shell: Annotated[
+        Optional[OcfShell], "the shell for an agent that begins with `#!/bin/sh`", "/bin/bash; on Linux, /bin/sh"
     ] = None
 
     def complete(self, group: str, resource: str) -> "Params":
@@ -134,6 +138,10 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
 
 def newer_keys(params: Params) -> list[str]:
     return ["type: ocf"]
+
+
+def format_4_keys(params: Params) -> list[str]:
+    return ["shell"] if params.shell else []
 
 
 def stopped_within_s(params: Params) -> int:

@@ -443,6 +443,7 @@ resource.quota: Quota
 resource.repair: Repairs by fsck
 resource.secrets: Secret parameters
 resource.server: Name server
+resource.shell: Shell
 resource.sid: Instance name
 resource.socket: Unix socket
 resource.source: NFS export

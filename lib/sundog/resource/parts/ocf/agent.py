@@ -7,6 +7,7 @@ import shlex
 from functools import partial
 from typing import Any, Mapping, Optional, Sequence
 
+from sundog import platforms
 from sundog.config.ocf_fields import OCF_ROOT
 from sundog.resource.parts.ocf.exit_codes import ActionResult, OcfCode
 from sundog.system.run import CommandFailed, CommandResult, run, spawn
@@ -25,20 +26,40 @@ _LOG_HEADER = "sundog: action"
 _ERROR_MESSAGE = re.compile(r"(?:ERROR|CRIT): *(\S.*)")
 _STANDARD_PATH = re.compile(r"(.+)/resource\.d/([^/]+)/[^/]+")
 
-# The operands of these scripts are the agent, the action and the log file.
+SYSTEM_SHELL = "/bin/sh"
+#: The exit status of the action meta-data if the agent's shell is missing. Other actions return ERR_INSTALLED.
+SHELL_MISSING_STATUS = 127
+
+# The operands of these scripts are the agent, the action, the log file, and the shell that replaces sh or "".
 _REQUIRE_AGENT = (
-    f'[ -f "$1" ] && [ -x "$1" ] || {{ echo "{EXIT_REASON_PREFIX}there is no executable $1" >&2; '
-    f"exit {OcfCode.ERR_INSTALLED.value}; }}; cd /; umask 22; "
+    "agent=$1 action=$2 log=$3 shell=$4; "
+    f'require() {{ [ -f "$1" ] && [ -x "$1" ] || {{ echo "{EXIT_REASON_PREFIX}there is no executable $1" >&2; '
+    f'exit $2; }}; }}; require "$agent" {OcfCode.ERR_INSTALLED.value}; cd /; umask 22; '
 )
-_PREPARE = _REQUIRE_AGENT + '[ -d "$HA_RSCTMP" ] || mkdir -p -m 1755 "$HA_RSCTMP"; '
-_RUN = 'exec "$1" "$2"'
+
+
+def _choose_command(status_without_shell: int) -> str:
+    """Return a script that leaves the agent's command line in "$@", with the options from the agent's first line.
+
+    The script reads that line, because the agent may be in a zone, or on storage that hangs.
+    """
+    return _REQUIRE_AGENT + (
+        'line=; [ -z "$shell" ] || read -r line <"$agent"; '
+        'set -f; case $line in "#!"*) set -- ${line#??};; *) set -- none;; esac; case $1 in */env) shift;; esac; '
+        f'case $1 in sh|/bin/sh|/usr/bin/sh) require "$shell" {status_without_shell}; '
+        'shift; set -- "$shell" "$@" "$agent" "$action";; *) set -- "$agent" "$action";; esac; '
+    )
+
+
+_PREPARE = _choose_command(OcfCode.ERR_INSTALLED.value) + '[ -d "$HA_RSCTMP" ] || mkdir -p -m 1755 "$HA_RSCTMP"; '
+_RUN = 'exec "$@"'
 #: A server may inherit the agent's output, and a pipe would kill it later. A log that cannot be written is left out.
 _RUN_LOGGED = (
-    f'(umask 77; echo "{_LOG_HEADER} $2 at `date`" >>"$3") 2>/dev/null || {_RUN}; '
-    '"$1" "$2" >>"$3" 2>&1; s=$?; tail -40 "$3" >&2; [ $s -lt 256 ] || s="$((s % 128 + 128))"; exit $s'
+    f'(umask 77; echo "{_LOG_HEADER} $action at `date`" >>"$log") 2>/dev/null || {_RUN}; '
+    '"$@" >>"$log" 2>&1; s=$?; tail -40 "$log" >&2; [ $s -lt 256 ] || s="$((s % 128 + 128))"; exit $s'
 )
 _SCRIPTS = {
-    "meta-data": _REQUIRE_AGENT + '"$1" "$2" | sed 20000q',
+    "meta-data": _choose_command(SHELL_MISSING_STATUS) + '"$@" | sed 20000q',
     "start": _PREPARE + _RUN_LOGGED,
     "stop": _PREPARE + _RUN_LOGGED,
 }
@@ -54,6 +75,7 @@ class OcfAgent:
         location = _STANDARD_PATH.fullmatch(self.path)
         self.root, self.provider = location.groups() if location else (OCF_ROOT, "local")
         self.zone: str = params.zone or ""
+        self.shell = str(params.shell or platforms.of_operating_system().linux_script_shell)
         self.instance: str = params.instance or posixpath.basename(self.path)
         self.log_file = f"{LOG_DIRECTORY}/sundog-ocf-{self.instance}.log"
 
@@ -79,7 +101,8 @@ class OcfAgent:
             "OCF_CHECK_LEVEL": str(depth),
             **{f"OCF_RESKEY_{name}": value for name, value in keys.items()},
         }
-        argv = ["/bin/sh", "-c", _SCRIPTS.get(action, _PREPARE + _RUN), "sh", self.path, action, self.log_file]
+        script = _SCRIPTS.get(action, _PREPARE + _RUN)
+        argv = [SYSTEM_SHELL, "-c", script, "sh", self.path, action, self.log_file, self.shell]
         # With a limit, only the beginning of the output is kept. The other actions limit their output themselves.
         limit = None if action in _SCRIPTS else MAX_OUTPUT_BYTES
         if self.zone:

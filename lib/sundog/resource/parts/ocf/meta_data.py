@@ -6,7 +6,7 @@ import re
 from typing import TYPE_CHECKING, Mapping, NamedTuple
 
 from sundog.errors import ConfigProblem, SundogError
-from sundog.resource.parts.ocf.agent import OcfAgent
+from sundog.resource.parts.ocf.agent import SHELL_MISSING_STATUS, OcfAgent
 from sundog.resource.parts.ocf.exit_codes import OcfCode
 
 if TYPE_CHECKING:
@@ -52,21 +52,28 @@ class AgentMetaData(NamedTuple):
         return min(max(self.actions.get(action, 0.0), DEFAULT_TIMEOUT_S), LONGEST_TIMEOUT_S)
 
 
-#: By path: the identity of the file, and its meta-data. A standby needs it twice a minute.
-_cache: dict[str, tuple[tuple[int, int, int], AgentMetaData]] = {}
+#: By path and shell: the state of these files, and the meta-data. A standby needs it twice a minute.
+_cache: dict[tuple[str, str], tuple[tuple[int, int, int, bool], AgentMetaData]] = {}
 
 
 def read_meta_data(agent: OcfAgent) -> AgentMetaData:
-    """Raises AgentMissing, ConfigProblem if the agent prints no meta-data, or SundogError."""
+    """Raises AgentMissing, ConfigProblem if the agent has no shell or prints no meta-data, or SundogError."""
+    key = (agent.path, agent.shell)
     version = None
     with contextlib.suppress(OSError):
         status = os.stat(agent.path)
-        version = None if agent.zone else (status.st_ino, status.st_size, status.st_ctime_ns)
-    if agent.path in _cache and _cache[agent.path][0] == version:
-        return _cache[agent.path][1]
+        has_shell = os.access(agent.shell, os.X_OK)
+        version = None if agent.zone else (status.st_ino, status.st_size, status.st_ctime_ns, has_shell)
+    if key in _cache and _cache[key][0] == version:
+        return _cache[key][1]
     result = agent.call("meta-data", DEFAULT_TIMEOUT_S)
     if result.code == OcfCode.ERR_INSTALLED:
         raise AgentMissing(agent)
+    if result.code == SHELL_MISSING_STATUS and agent.shell:
+        raise ConfigProblem(
+            f"agent {agent.name} needs the interpreter {agent.shell!r}, which does not exist {agent.where}",
+            "install it, or set shell to another shell that can run the agent",
+        )
     remedy = f"run it by hand: OCF_ROOT={agent.root} {agent.path} meta-data"
     if result.code is None:
         raise SundogError(str(result), remedy)
@@ -77,7 +84,7 @@ def read_meta_data(agent: OcfAgent) -> AgentMetaData:
         reason = f" ({result.reason})" if result.reason else ""
         raise ConfigProblem(f"agent {agent.name} prints no valid meta-data: {error}{reason}", remedy) from None
     if version is not None:
-        _cache[agent.path] = (version, meta_data)
+        _cache[key] = (version, meta_data)
     return meta_data
 
 
