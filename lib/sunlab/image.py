@@ -36,6 +36,8 @@ INSTALLED = (HERE / "product").is_dir()
 PARTS = HERE / "product" if INSTALLED else HERE.parents[1]
 PACKAGE = PARTS / "pkg/sundog.p5m"
 SYSTEM_PYTHON = "/usr/bin/python3"
+#: /bin/sh and /sbin/sh of Solaris and illumos.
+SYSTEM_SHELL = "/usr/bin/ksh93"
 TOOLS = PARTS / "pkg"
 #: Cache of the bundled wheels and the proto area, shared by all labs.
 CACHE = Path(sys.prefix, "var/cache/sunlab") if INSTALLED else PARTS / ".cache"
@@ -168,6 +170,8 @@ def _archive(install: Optional[Callable[[Path], None]]) -> bytes:
 def _install_lab(image: Path) -> None:
     if not shutil.which("gcc"):
         raise ImageError(f"a lab needs gcc for its C libraries; install it by running {HERE / 'packages'}")
+    if not os.path.exists(SYSTEM_SHELL):
+        raise ImageError(f"a lab needs ksh93 as the /bin/sh of its hosts; install it by running {HERE / 'packages'}")
     lab = image / "usr/lib/sunlab/lib/sunlab"
     compile_source(SYSTEM_PYTHON, HERE)
     shutil.copytree(HERE, lab, ignore=shutil.ignore_patterns("image", "solaris", "demo", "measure", "product"))
@@ -183,7 +187,8 @@ def _install_lab(image: Path) -> None:
     add_zfs_commands(image)
     (image / "usr/lib/sunlab/procps").mkdir()
     shutil.copy2("/usr/bin/pgrep", image / "usr/lib/sunlab/procps/pgrep")
-    (image / "usr/sbin/sh").symlink_to("/usr/bin/dash")
+    for name in ("usr/bin/sh", "usr/sbin/sh"):
+        (image / name).symlink_to(SYSTEM_SHELL)
     (image / "usr/bin/setpgrp").symlink_to("setsid")  # setpgrp(2) also creates a session
     precompile(SYSTEM_PYTHON, image / "usr/lib/sunlab/lib")
 

@@ -16,7 +16,7 @@ MANIFEST = """<?xml version="1.0"?>
 """
 #: A server with a helper in a session of its own.
 DAEMON = """setsid sleep 7001 &
-sleep 7002 &
+/usr/bin/sleep 7002 &
 echo $! > /opt/app/daemon.pid
 echo "$(id -un) $PWD $SUNDOG_RESOURCE $(uname -n)"
 """

@@ -20,7 +20,7 @@ SERVE = "echo start >> /var/tmp/$1.log\nsleep 100000 &\necho $! > /var/tmp/$1.pi
 HALT = "echo stop >> /var/tmp/$1.log\n"
 #: A server with a helper, which writes its pid file late.
 FORKS = """echo start >> /var/tmp/forks.log
-sleep 100001 &
+exec sleep 100001 &
 sh -c 'until [ -e /var/tmp/go ]; do sleep 0.1; done; echo $$ > /var/tmp/forks.pid; exec sleep 100002' &
 """
 IGNORES_SIGTERM = (
@@ -257,7 +257,7 @@ def test_a_start_command_that_leaves_no_process_fails_once_on_each_host_and_name
 
 def test_pid_file_may_be_stale_or_late_and_distinguishes_the_server_from_its_helper(site: ServingSite) -> None:
     server = f"{EXEC}forks,server"
-    stranger = site.sh("n1", "sleep 100003 > /dev/null 2>&1 & echo $! | tee /var/tmp/forks.pid").strip()
+    stranger = site.sh("n1", "exec sleep 100003 > /dev/null 2>&1 & echo $! | tee /var/tmp/forks.pid").strip()
     site.fit("forks", "n1")
     sundog(site, "n1", "group online forks --node n1 --no-wait")
     site.until("the start command has run", lambda: log(site, "n1", "forks"))

@@ -28,7 +28,7 @@ def site(built):
 
 
 def test_mounts_and_logins_of_the_zone_do_not_block_the_stop(site):
-    site.run("zlogin web1 'sleep 9999 </dev/null >/dev/null 2>&1 &'")
+    site.run("zlogin web1 '/usr/bin/sleep 9999 </dev/null >/dev/null 2>&1 &'")
     assert f"/tank/www - {ROOT}/www lofs" in site.run("mount -p")
     assert site.run("pgrep -z web1 -x sleep") in site.run(f"fuser -c /tank /tank/web1 {ROOT}", check=False).split()
     site.run("sundog group offline web")

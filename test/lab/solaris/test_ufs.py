@@ -150,7 +150,7 @@ def test_busy_file_system_is_unmounted_only_with_force(lab: Lab) -> None:
     sh(lab, "n1", f"mount -F ufs {DSK} /u")
     with lab.popen(
         "n1",
-        ["sh", "-c", "exec 3>/u/file; echo there; read x; echo more >&3"],
+        ["sh", "-c", "exec 3>/u/file; echo there; read x; /usr/bin/echo more >&3"],
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,
@@ -161,7 +161,7 @@ def test_busy_file_system_is_unmounted_only_with_force(lab: Lab) -> None:
         sh(lab, "n1", "umount -f /u")
         user.stdin.write(b"\n")
         user.stdin.close()
-        assert b"I/O error" in user.stderr.read()
+        assert b"Input/output error" in user.stderr.read()
     sh(lab, "n2", f"mount -F ufs {DSK} /u")
 
 

@@ -106,7 +106,7 @@ def test_the_pool_can_be_exported_right_after_the_zone_was_halted(hosts: Hosts) 
 def test_halting_kills_what_runs_in_the_zone_and_leaves_no_trace_of_it_or_its_address(hosts: Hosts) -> None:
     hosts.boot_zone("n1")
     assert "10.79.0.77/24" in hosts.sh("n1", "ipadm show-addr")
-    inside = hosts.lab.popen("n1", ["zlogin", "web1", "echo up; sleep 10000"], stdout=subprocess.PIPE)
+    inside = hosts.lab.popen("n1", ["zlogin", "web1", "echo up; /usr/bin/sleep 10000"], stdout=subprocess.PIPE)
     assert inside.stdout is not None
     assert inside.stdout.readline() == b"up\n"
     hosts.sh("n1", "zoneadm -z web1 halt")

@@ -87,7 +87,7 @@ def test_a_directory_that_root_has_left_is_named_with_the_remedy(tmp_path, direc
 def test_a_lab_gets_only_the_packages_that_its_file_needs(run):
     sets = list_package_sets(read(TOP / "test/lab/scenario-lab.yaml"))
     packages = set(run(f"lib/sunlab/packages --list {','.join(sets)}").stdout.split())
-    assert "zfs-fuse" in packages
+    assert {"zfs-fuse", "ksh93u+m"} <= packages
     assert not packages & {"openipmi", "samba", "tgt", "systemd"}
 
 

@@ -12,6 +12,7 @@ from sunlab.platform import here
 from sunlab.spawn import run
 
 ZONE_DIRECTORIES = (
+    "etc/pam.d",
     "etc/svc",
     "var/svc/log",
     "var/svc/manifest/site",
@@ -36,6 +37,8 @@ COPIED_FROM_NODE = (
     "alternatives",
     "ld.so.preload",
 )
+#: Lets root, and nobody else, use su(8) in a zone.
+PAM_POLICY = "auth required pam_rootok.so\naccount required pam_permit.so\nsession required pam_permit.so\n"
 RELEASE = "etc/release"
 LOGIN = "/usr/lib/sunlab/console-login.xml"
 #: Brands whose zones have their own packages, which must match the host's.
@@ -69,6 +72,8 @@ def create_root(zonepath: str, zone: str) -> None:
     set_release(zonepath)
     with open(f"{root}/etc/shadow", "w", opener=lambda path, flags: os.open(path, flags, 0o600)) as file:
         file.write("root::::::::\n")  # In a new zone, root has no password.
+    with open(f"{root}/etc/pam.d/other", "w") as file:
+        file.write(PAM_POLICY)
     with open(f"{root}/etc/nodename", "w") as file:
         file.write(f"{zone}\n")
 
