@@ -109,7 +109,9 @@ def test_single_host_restarts_its_group_without_the_suspended_resources(tmp_path
     async def scene(cluster):
         owner = await await_healthy(cluster)
         if suspended:
-            assert (await owner.sundog("resource", "suspend", f"web.{suspended}", "--reason", "repair")).status == 0
+            assert (
+                await owner.sundog("resource", "suspend", f"web.{suspended}", "--reason", "repair", "--for", "1h")
+            ).status == 0
         owner.check_results["web.page"] = ERROR
         owner.resource("web", "data").during_start = owner.check_results.clear
         await cluster.until(lambda: "RESOURCE-WELL" in owner.codes(), 60)
@@ -133,12 +135,18 @@ def test_group_fails_over_if_another_resource_does_not_return_from_its_restart(t
 @pytest.mark.parametrize(
     ("keys", "check", "fault_s", "status"),
     [
-        ("tries: 3, retry_every: 10m", ERROR, 1100, 0),
+        ("tries: 3, retry_every: 1m", ERROR, 130, 0),
         ("every: 2m, tries: 2, retry_every: 1m", ERROR, 3000, 1),
         ("on_timeout: warn", hang, 3000, 1),
     ],
 )
-def test_rollback_waits_for_the_retries_and_takes_no_timeout_as_a_pass(tmp_path, keys, check, fault_s, status):
+def test_rollback_waits_for_the_retries_and_takes_no_timeout_as_a_pass(
+    tmp_path, monkeypatch, keys, check, fault_s, status
+):
+    # The retries also outlast the overall limit of a verification.
+    monkeypatch.setattr("sundog.daemon.config_changes.verification.VERIFY_TIMEOUT_S", 100.0)
+    monkeypatch.setattr("sundog.config.start_stop_timeouts.ordered_restart_s", lambda cluster, names: 0.0)
+
     async def scene(cluster):
         owner = await await_healthy(cluster)
 
