@@ -4,6 +4,7 @@ from typing import Mapping, NamedTuple, Sequence
 
 from sundog.clusterpro.importer import xml_reader, yaml_writer
 from sundog.clusterpro.importer.decoding import decode
+from sundog.clusterpro.importer.differences import add_todos_for_differences
 from sundog.clusterpro.importer.draft import ASSUMED, SAFETY, TODO, Draft
 from sundog.clusterpro.importer.elements import KeyPath
 from sundog.clusterpro.importer.errors import InputFault, InputRefused
@@ -121,12 +122,13 @@ def _build_draft(source: Source, text: str, options: ImportOptions) -> Draft:
     follow_references(draft)
     account_for_other_files(draft)
     _raise_faults(draft)
+    add_todos_for_differences(draft)
     return draft
 
 
 def _raise_faults(draft: Draft) -> None:
     if draft.faults:
-        raise InputRefused(draft.source.name, draft.faults)
+        raise InputRefused(draft.source.name, list(dict.fromkeys(draft.faults)))
 
 
 def _account_for_other_devices(draft: Draft) -> None:

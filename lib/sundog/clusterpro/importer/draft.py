@@ -3,7 +3,8 @@
 import re
 from typing import Any, NamedTuple, Optional
 
-from sundog.clusterpro.importer.elements import CHANGED, Element, KeyPath, Outcome
+from sundog.clusterpro.importer.behaviour import MonitorComparison
+from sundog.clusterpro.importer.elements import CHANGED, NOTHING_TO_DO, Element, KeyPath, Outcome
 from sundog.clusterpro.importer.errors import InputFault
 from sundog.clusterpro.importer.options import ImportOptions
 from sundog.clusterpro.importer.source import Source
@@ -43,6 +44,7 @@ class Draft:
         self.comments: dict[KeyPath, list[str]] = {}
         self.origins: dict[KeyPath, Element] = {}
         self.notes: list[Note] = []
+        self.comparisons: list[MonitorComparison] = []
         self.follow_up_errors: list[KeyPath] = []  # keys that are invalid only because of a to-do elsewhere
         self.faults: list[InputFault] = []
         self.files: dict[str, bytes] = {}  # those that travel with cluster.yaml
@@ -89,6 +91,15 @@ class Draft:
         element.mark_unsupported(text, action)
         self.add_note(TODO, code, element, target, text, action)
 
+    def add_difference(self, element: Element, target: KeyPath = ()) -> None:
+        """Leave to a person the change that the element is marked with, because it alters what the cluster does."""
+        outcome = element.outcome
+        assert outcome is not None
+        if outcome.action == NOTHING_TO_DO:
+            outcome = element.outcome = outcome._replace(action="check that the site can accept this")
+        text = f"{element.path}; {outcome.text}"
+        self.add_note(TODO, "behaves-differently", element, outcome.target or target, text, outcome.action)
+
     def add_fault(self, code: str, element: Element, text: str, remedy: str) -> None:
         """Record a reason to refuse the input. The conversion continues, so that one run finds all of them."""
         self.faults.append(InputFault(code, element.line, element.column, f"{element.path}: {text}", remedy))
@@ -129,6 +140,7 @@ class Draft:
             element.mark_carried(path)
         else:
             element.mark_changed(path, f"{number} became {limited}, because Sundog allows {least} to {most}")
+            self.add_difference(element)
         return limited
 
     def copy_seconds(self, element: Element, path: KeyPath, default: int, least: int, most: int) -> int:

@@ -2,6 +2,7 @@
 
 from typing import Any, Callable, Iterator, Mapping, NamedTuple, Optional, Sequence
 
+from sundog.clusterpro.importer.behaviour import MonitorComparison
 from sundog.clusterpro.importer.draft import ASSUMED, SAFETY, STEP, TODO, Draft, Note
 from sundog.clusterpro.importer.elements import CARRIED_OVER, CHANGED, NOT_SUPPORTED, Element, KeyPath, Outcome
 from sundog.config.validation_errors import ERROR, Problem
@@ -52,6 +53,7 @@ class ImportReport(NamedTuple):
     files: Sequence[ReportEntry]
     notes: Sequence[ReportNote]
     problems: Sequence[Problem]  # what `sundog check` finds in the result
+    monitors: Sequence[MonitorComparison] = ()
 
     @property
     def is_valid(self) -> bool:
@@ -79,6 +81,7 @@ class ImportReport(NamedTuple):
             "counts": self.count_statuses(),
             **{field: [note._asdict() for note in self.notes_of(kind)] for field, kind in kinds.items()},
             "problems": [problem.plain() for problem in self.problems],
+            "monitors": [monitor.plain() for monitor in self.monitors],
             "elements": [entry._asdict() for entry in self.elements],
             "files": [entry._asdict() for entry in self.files],
         }
@@ -93,6 +96,9 @@ class ImportReport(NamedTuple):
             if is_file_with_action or ((entry.text, entry.action) != previous and (entry.text or entry.action)):
                 lines.append(" " * 24 + translate("; ".join(filter(None, (entry.text, entry.action)))))
             previous = (entry.text, entry.action)
+        if self.monitors:
+            lines += ["", translate("What each monitor does when its check fails:")]
+            lines += [line for monitor in self.monitors for line in ("", *monitor.format(translate))]
         findings = [translate(f"  {problem}") for problem in self.problems if problem.severity != ERROR]
         if findings:
             lines += ["", translate("Warnings and risks from 'sundog check':"), *findings]
@@ -166,7 +172,8 @@ def build_report(
     ]
     files = [entry(printable(name), 0, 0, None, outcome) for name, outcome in sorted(draft.file_outcomes.items())]
     notes = [note(found) for found in draft.notes]
-    return ImportReport(printable(draft.source.name), encoding, elements, files, notes, problems)
+    monitors = sorted(draft.comparisons, key=lambda monitor: monitor.line)
+    return ImportReport(printable(draft.source.name), encoding, elements, files, notes, problems, monitors)
 
 
 def nearest_key(path: KeyPath, existing: Mapping[KeyPath, object]) -> KeyPath:

@@ -55,7 +55,7 @@ def test_prefix_length_comes_from_the_host_or_an_answer_or_is_assumed():
     assert address(host_addresses=("10.243.0.2/22",)) == "10.243.1.100/22"
     assert address(ask=lambda question: question.default.replace("0.0/24", "0.0/21")) == "10.243.1.100/21"
     stranger = run(networks=(), host_addresses=("10.0.0.9/8",))
-    assert [note.code for note in stranger.report.notes_of("assumed")] == ["prefix-length"] * 3
+    assert [note.code for note in stranger.report.notes_of("assumed")] == ["prefix-length"] * 3 + ["monitor-defaults"]
     assert todo(stranger) == ["node-address"] * 2
     assert address(addresses=(("n1", "10.243.1.1"), ("n2", "10.243.1.2"))) == "10.243.1.100/24"
 
@@ -127,7 +127,9 @@ def test_monitor_types(kind, settings, expected):
 def test_monitor_of_the_server_is_a_host_monitor_unless_it_takes_the_server_down():
     local = "relation/type=cls relation/name=LocalServer"
     assert ready(with_monitor("miiw", "parameters/object=net0", local))["monitors"]["m"]["link"] == "net0"
-    monitor = group(with_monitor("miiw", "parameters/object=net0 emergency/action=4", local))["monitors"]["m"]
+    result = run(with_monitor("miiw", "parameters/object=net0 emergency/action=4", local))
+    assert todo(result) == ["behaves-differently", "monitor-actions"]
+    monitor = yaml.safe_load(result.cluster_yaml)["groups"]["failover1"]["monitors"]["m"]
     assert monitor["recovery"] == {"restarts": 0, "moves": 1, "final": "reset-host"}
 
 
@@ -180,7 +182,7 @@ def test_recovery_script_sees_the_action_that_clusterpro_gave_it(tmp_path, relat
     own = {"scripts/monitor.s/m/preaction.sh": b"#!/bin/sh\necho $CLP_ACTION $CLP_RECOVERYCOUNT\n"}
     text = with_monitor("genw", f"parameters/path=/opt/check {words}", f"relation/{relation}")
     result = run(text, {**SOURCE.files, **own})
-    assert result.report.is_ready, todo(result)
+    assert result.report.is_valid and todo(result) == ([] if "cls" in relation else ["monitor-actions"])
     config = yaml.safe_load(result.cluster_yaml)
     script = {**config["monitors"], **config["groups"]["failover1"]["monitors"]}["m"]["recovery"]["script"]
     for name in (script, *own):
@@ -193,7 +195,10 @@ def test_recovery_script_sees_the_action_that_clusterpro_gave_it(tmp_path, relat
 
 def test_recovery_script_that_would_never_run_needs_a_person():
     words = "emergency/preaction/path=/opt/repair emergency/threshold/script=2 emergency/threshold/restart=0"
-    assert todo(run(with_monitor("genw", f"parameters/path=/opt/check {words}"))) == ["recovery-script"]
+    assert todo(run(with_monitor("genw", f"parameters/path=/opt/check {words}"))) == [
+        "recovery-script",
+        "monitor-actions",
+    ]
 
 
 def test_policy_failback_order_and_exclusion_of_groups():

@@ -49,6 +49,7 @@ def _convert_mail(draft: Draft, mail: Element) -> None:
     _convert_mail_server(draft, servers[0])
     for server in servers[1:]:
         server.mark_unsupported("an alert has one server, and queues mail while it is down", "add a second mail alert")
+        draft.add_difference(server, path)
     for tag in ("charset", "subencode", "timeout"):
         mail.child(f"smtp/{tag}").mark_unsupported("Sundog sends UTF-8, with its own timeouts")
 

@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass, field
 
-from sundog.clusterpro.importer.draft import TODO, Draft, display_name
+from sundog.clusterpro.importer.draft import SAFETY, TODO, Draft, display_name
 from sundog.clusterpro.importer.elements import Element, KeyPath
 from sundog.clusterpro.importer.names import Namespace
 
@@ -137,6 +137,7 @@ def _convert_start_order(draft: Draft, group: ImportedGroup, groups: dict[str, I
         path = _add_rule(draft, group, "after", groups[rule.key], rule)
         text = f"the group waits for {groups[rule.key].name} without a time limit, and also stops before it"
         rule.mark_changed(path, text)
+        draft.add_note(SAFETY, "start-order", rule, path, text, "see docs/reference/recovery.md")
         same_server = rule.child("sameserver")
         if draft.read_switch(same_server, False):
             same_server.mark_changed(

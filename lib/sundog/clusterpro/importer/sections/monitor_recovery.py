@@ -14,7 +14,12 @@ from sundog.config.sections.recovery import MAX_FAILOVERS, MAX_RESTARTS
 
 #: NEC's final actions. Every other number above STOP_SERVICE takes the host down.
 DO_NOTHING, STOP_GROUP, STOP_SERVICE, STOP_RESOURCE = 1, 2, 3, 16
+REBOOT = 5
+#: The final actions that restart the host without a shutdown, as Sundog's does: panics, resets and a power cycle.
+RESETS = (8, 9, 10, 11, 13, 14)
 LOCAL_SERVER = "cls"
+ALL_GROUPS = "All Groups"
+_SCRIPT_TIMEOUT_S = 60
 _SCRIPT_SWITCHES = {"userestart": "restart", "usefailover": "move", "use": "final"}
 _DISPATCHER_NAME = "dispatch.sh"
 _DISPATCHER = """\
@@ -50,6 +55,8 @@ def convert_recovery(job: MonitorJob, group: Optional[ImportedGroup], cycle_s: i
         draft.set(path, {"restarts": 0, "moves": 0})
         for element in (restart, failover):
             element.mark_carried(path, "it has no effect with this recovery target, or while recovery is disabled")
+    if restarts and job.path[2] == "monitors" and job.element.child("relation/type").text == "grp":
+        draft.set((*path, "restart_scope"), "group")
     if 2 * restarts * cycle_s > RESTART_WINDOW_S:
         hours = -(-2 * restarts * cycle_s // 3600)
         draft.set((*path, "restart_window"), format_duration(hours * 3600))
@@ -59,11 +66,20 @@ def convert_recovery(job: MonitorJob, group: Optional[ImportedGroup], cycle_s: i
     _convert_script(job, group)
     if draft.get(path) == {"restarts": 0} and group is None:
         del draft.get(job.path)["recovery"]
-    for tag in ("notreconfirmation", "notrecovery"):
-        text = "a timeout starts recovery only after a longer secondary check has failed too"
-        job.element.child(f"emergency/timeout/{tag}/use").mark_changed(job.path, text)
     for tag in ("dumpcollect", "infocollect"):
         job.element.child(f"emergency/{tag}").mark_unsupported("Sundog takes no dump", "collect it in recovery.script")
+
+
+def prevent_inheritance(job: MonitorJob, group: ImportedGroup) -> None:
+    """Keep a monitor from inheriting the final action and the script that another one gave to its resource."""
+    recovery = job.draft.get(job.key("recovery"))
+    own_resource = job.draft.get(job.key("resource"))
+    for name, resource in job.draft.get((*group.path, "resources"), {}).items():
+        if recovery is not None and own_resource in (None, name):
+            if "final" in resource.get("recovery", {}):
+                recovery.setdefault("final", "nothing")
+            if "script" in resource.get("recovery", {}):
+                recovery.setdefault("script_before", [])
 
 
 def _convert_final_action(job: MonitorJob, group: Optional[ImportedGroup], can_move: bool) -> None:
@@ -84,6 +100,10 @@ def _convert_final_action(job: MonitorJob, group: Optional[ImportedGroup], can_m
         job.draft.set(path, "stop-group")
         _allow_one_move(job, job.key("recovery"), can_move)
         element.mark_changed(path, "the group fails over or stops, and the node stays in the cluster")
+    elif action in RESETS and job.path[-2] == "monitors":
+        # A health check needs the failover below, because it takes no final action for a lost link or disk.
+        job.draft.set(path, "reset-host")
+        element.mark_carried(path)
     else:
         job.draft.set(path, "reset-host")
         _allow_one_move(job, job.key("recovery"), can_move)
@@ -122,10 +142,10 @@ def _convert_script(job: MonitorJob, group: Optional[ImportedGroup]) -> None:
         _account_for_script_step(job, runs)
     else:
         draft.set((*path, "script_before"), steps)
-    draft.read_number(section.child("timeout"), 0)
-    section.child("timeout").mark_unsupported(
-        "the timeout of a recovery script is fixed", "see docs/reference/daemons.md"
-    )
+    timeout = section.child("timeout")
+    timeout.mark_unsupported("the timeout of a recovery script is fixed", "see docs/reference/daemons.md")
+    if draft.read_number(timeout, _SCRIPT_TIMEOUT_S) != _SCRIPT_TIMEOUT_S:
+        draft.add_difference(timeout, path)
 
 
 def _account_for_script_step(job: MonitorJob, runs: Element) -> None:

@@ -100,6 +100,8 @@ def _convert_disk(job: MonitorJob) -> None:
     if target.text.startswith("/") and not target.text.startswith("/dev/"):
         job.draft.set(job.key("write"), posixpath.dirname(target.text), target)
         target.mark_changed(job.key("write"), "Sundog writes a file of its own in the same directory")
+        if job.parameter("method").text.upper().startswith("READ"):
+            job.draft.add_difference(target)
     else:
         job.draft.set(job.key("read"), convert_device(job.draft, target, job.key("read"), is_raw=True), target)
     job.draft.read_number(job.parameter("size"), 0)
@@ -153,6 +155,8 @@ def _convert_process(job: MonitorJob) -> None:
             text = f"every process of the program {program} counts, whatever its path and arguments"
             element.mark_changed(job.key("name"), text, "compare with 'ps -e -o fname'")
             element.is_public = False  # the arguments may be confidential
+            if len(words) > 1:
+                job.draft.add_difference(element)
     job.draft.copy_number(job.parameter("processnum"), job.key("least"), 1, 1, 999)
 
 

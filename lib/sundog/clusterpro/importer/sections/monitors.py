@@ -8,40 +8,41 @@ monitors that only ask whether a resource is still active become that resource's
 import copy
 from typing import NamedTuple, Optional
 
-from sundog.clusterpro.importer.draft import PLACEHOLDER, Draft
-from sundog.clusterpro.importer.elements import NOTHING_TO_DO, Element, KeyPath
+from sundog.clusterpro.importer.behaviour import MonitorBehaviour, RecoveryStage
+from sundog.clusterpro.importer.draft import PLACEHOLDER, TODO, Draft
+from sundog.clusterpro.importer.elements import Element, KeyPath
 from sundog.clusterpro.importer.names import Namespace
-from sundog.clusterpro.importer.sections import monitor_recovery
+from sundog.clusterpro.importer.sections import monitor_comparison, monitor_recovery, monitor_timing
 from sundog.clusterpro.importer.sections.groups import ImportedGroup
+from sundog.clusterpro.importer.sections.monitor_comparison import ImportedCheck, record_omission
 from sundog.clusterpro.importer.sections.monitor_types import MONITOR_TYPES, MonitorJob
 from sundog.clusterpro.importer.sections.overrides import convert_overrides
 from sundog.clusterpro.importer.sections.settings import read_heartbeat_timeout_s
 from sundog.clusterpro.importer.yaml_writer import format_duration
 from sundog.config.fields import quoted
-from sundog.config.sections.monitors import MAX_TRIES
 
 MAX_MONITORS = 1024
 #: The most monitors in cluster.yaml, where one that recovers all groups has a copy in each.
 MAX_COPIES = 4096
-MAX_INTERVAL_S = MAX_START_WAIT_S = 3600
-MAX_TIMEOUT_S = 600
 COMBINATION = "mtw"
-#: The monitors that become a health check: the resource's type, and NEC's interval and timeout.
+#: The monitors that become a health check: the resource's type, and NEC's interval, timeout and retries. No published
+#: source confirms these numbers.
 _HEALTH_CHECKS = {
-    "fipw": ("fip", 60, 60),
-    "volmgrw": ("volmgr", 60, 120),
-    "pidw": ("exec", 5, 60),
-    "vmw": ("vm", 10, 30),
-    "ddnsw": ("ddns", 60, 120),
+    "fipw": ("fip", 60, 60, 1),
+    "volmgrw": ("volmgr", 60, 120, 1),
+    "pidw": ("exec", 5, 60, 0),
+    "vmw": ("vm", 10, 30, 0),
+    "ddnsw": ("ddns", 60, 120, 0),
 }
+_OWN_MONITOR = "write a monitor of type command, or do without"
 _MIRROR = ("it watches a mirror disk", "a zfs-replica resource has its own health check")
 _SYSTEM = ("Sundog has one monitor for each system resource", "add some of docs/reference/host-monitors.md")
-#: Monitors whose loss leaves no service unwatched.
-_DISPENSABLE = {
+#: Why a monitor is not imported, and what to do.
+_OMITTED = {
     **dict.fromkeys(("mdw", "mdnw", "hdw", "hdnw"), _MIRROR),
     **dict.fromkeys(("sraw", "psrw"), _SYSTEM),
-    "arpw": ("the kernel announces a floating address", NOTHING_TO_DO),
-    "vipw": ("it watches a virtual IP resource", NOTHING_TO_DO),
+    "arpw": ("the kernel announces a floating address", _OWN_MONITOR),
+    "vipw": ("it watches a virtual IP resource", _OWN_MONITOR),
 }
 _REPLACEMENTS = {
     "mrw": "see the events of docs/reference/cluster-links.md, or use a monitor of type command",
@@ -67,6 +68,7 @@ class MonitorConverter:
         self.unique_names = Namespace(self.monitors)
         self.paths: dict[str, list[KeyPath]] = {}  # where each monitor of clp.conf now is
         self.copies = 0
+        self.checks: list[ImportedCheck] = []
 
     def convert_all(self) -> None:
         for element in self.monitors.values():
@@ -76,15 +78,20 @@ class MonitorConverter:
                 self.convert_health_check(element)
             elif element.tag == "userw":
                 self.convert_user_space_monitor(element)
-            elif element.tag in _DISPENSABLE:
-                element.mark_unsupported(*_DISPENSABLE[element.tag])
+            elif element.tag in _OMITTED:
+                record_omission(self.draft, element, *_OMITTED[element.tag])
             elif element.tag != COMBINATION:
                 text = f"Sundog has no monitor for {quoted(element.tag)}, so what it watched is not watched"
-                action = _REPLACEMENTS.get(element.tag, "write a monitor of type command, or do without")
-                self.draft.add_todo("unsupported-monitor", element, (), text, action)
+                record_omission(self.draft, element, text, _REPLACEMENTS.get(element.tag, _OWN_MONITOR))
         for element in self.monitors.values():
             if element.tag == COMBINATION:
                 self.convert_combination(element)
+        resource_names = {key: group.converted[key] for key, group in self.owners.items()}
+        for check in self.checks:
+            if check.group is not None and not check.is_health_check:
+                monitor_recovery.prevent_inheritance(check.job, check.group)
+            monitor_comparison.compare_check(check, resource_names)
+        monitor_comparison.note_general_differences(self.draft, self.checks)
 
     def record(self, element: Element, path: KeyPath, checks: list[KeyPath]) -> None:
         names = [f"{check[1]}.{check[3]}" if check[0] == "groups" else check[1] for check in checks]
@@ -109,7 +116,7 @@ class MonitorConverter:
         timing = element.child("polling/timing")
         self.draft.read_switch(timing, False)
         owner = self.owners.get(target.text)
-        for part in (target, timing, kind, name):
+        for part in (target, timing, kind, name, element.child("relation/target")):
             part.mark_carried(path)
         if target.text and owner is None:
             target.mark_unsupported("there is no such resource", "check that the monitor is in the right group")
@@ -122,15 +129,15 @@ class MonitorConverter:
             self.draft.add_todo(
                 "unknown-target", name, path, text, "move the monitor to the group that it should recover"
             )
-        elif placement.groups and kind.text == "grp":
-            text = "a restart covers the monitor's resource and its dependents, not the whole group"
-            kind.mark_changed(path, text, "to restart more, set 'resource' to one that the others need")
         if placement.groups and owner is None:
             where = "each group has a copy, which runs" if len(placement.groups) > 1 else "it runs"
             text = f"{where} only where the group is online, not on standby nodes"
             element.mark_changed(path, text, "to be alerted about standbys too, add a host monitor")
+            if kind.text == monitor_recovery.LOCAL_SERVER:  # its final action also took a standby out
+                self.draft.add_difference(element)
         servers = {server.text for server in element.all("polling/servers/name")}
-        if servers and not servers.issuperset(placement.groups[0].servers if placement.groups else self.draft.nodes):
+        needed = {server for group in placement.groups for server in group.servers} or set(self.draft.nodes)
+        if servers and not servers.issuperset(needed):
             text = "the monitor runs only on some servers, and Sundog runs it on all"
             action = "check that it can pass on every node"
             self.draft.add_todo("monitor-servers", element.child("polling/servers"), path, text, action)
@@ -160,7 +167,8 @@ class MonitorConverter:
         kind.convert(job)
         if placement.resource:
             job.set("resource", placement.groups[0].converted[placement.resource])
-        cycle_s = self.convert_timing(job, kind.interval_s, kind.timeout_s, kind.retries)
+        polling = monitor_timing.read_polling(job, kind.interval_s, kind.timeout_s, kind.retries)
+        cycle_s = monitor_timing.convert_polling(job, polling) + monitor_timing.convert_start_wait(job, polling)
         self.account_for_placement(element, placement, job.path)
         convert_overrides(self.draft, element, job.path)
         for path in paths[1:]:
@@ -168,31 +176,7 @@ class MonitorConverter:
         groups: list[Optional[ImportedGroup]] = [*placement.groups] or [None]
         for path, group in reversed(list(zip(paths, groups))):
             monitor_recovery.convert_recovery(job._replace(path=path), group, cycle_s)
-
-    def convert_timing(self, job: MonitorJob, interval_s: int, timeout_s: int, retries: int) -> int:
-        """Return the longest time in which the monitor finds a failure after a start."""
-        draft, polling = self.draft, job.element.child("polling")
-        every_s = draft.copy_seconds(polling.child("interval"), job.key("every"), interval_s, 1, MAX_INTERVAL_S)
-        within_s = draft.copy_seconds(polling.child("timeout"), job.key("within"), timeout_s, 1, MAX_TIMEOUT_S)
-        element = polling.child("reconfirmation")
-        tries = min(draft.read_number(element, retries) + 1, MAX_TRIES)
-        job.set("tries", tries)
-        element.mark_changed(job.key("tries"), f"{tries} bad results confirm a failure; retries follow after 5 s")
-        if tries == 1:
-            element.mark_carried(job.key("tries"))
-        # CLUSTERPRO's retries are a whole interval apart, which gives a service that much longer to come up.
-        waits = [job.element.child("firstmonwait"), job.parameter("waitmonstart")]
-        given_s = sum(draft.read_number(wait, 0) for wait in waits)
-        wait_s = min(given_s + (tries - 1) * every_s, MAX_START_WAIT_S)
-        if wait_s:
-            job.set("start_wait", format_duration(wait_s))
-        for wait in waits:
-            if wait_s == given_s > 0:
-                wait.mark_carried(job.key("start_wait"))
-            else:
-                text = "start_wait also covers the time of CLUSTERPRO's retries, up to 1h; it is 30s if that is zero"
-                wait.mark_changed(job.key("start_wait"), text)
-        return wait_s + every_s + tries * within_s
+        self.checks += [ImportedCheck(job._replace(path=path), group, polling) for path, group in zip(paths, groups)]
 
     def find_watched_resource(self, element: Element, resource_type: str) -> str:
         """Return the resource whose health check the monitor becomes, or "" if there is none."""
@@ -205,44 +189,54 @@ class MonitorConverter:
         return ""
 
     def convert_health_check(self, element: Element) -> None:
-        resource_type, interval_s, timeout_s = _HEALTH_CHECKS[element.tag]
+        resource_type, interval_s, timeout_s, retries = _HEALTH_CHECKS[element.tag]
         draft, key = self.draft, self.find_watched_resource(element, resource_type)
         if not key:
-            element.mark_unsupported(f"it names no {resource_type} resource; every resource has a health check anyway")
+            text = f"it names no {resource_type} resource; every resource has a health check anyway"
+            record_omission(draft, element, text, _OWN_MONITOR)
             return
         group = self.owners[key]
         path = (*group.path, "resources", group.converted[key])
         if draft.get((*path, "type")) == PLACEHOLDER or draft.get((*path, "watch")):
-            element.mark_unsupported("its resource is not supported, or another monitor is already its health check")
+            text = "its resource is not supported, or another monitor is already its health check"
+            record_omission(draft, element, text, _OWN_MONITOR)
             return
         job = MonitorJob(draft, element, path, self.unique_names.allocate(element.key, "monitor"))
         self.record(element, (*path, "watch"), [path])
         self.account_for_placement(element, Placement([group], key), path)
         element.mark_changed((*path, "watch"), f"it is the health check of {group.name}.{path[-1]}")
         draft.get(path).pop("oneshot", None)
-        polling = element.child("polling")
-        every_s = draft.copy_seconds(
-            polling.child("interval"), (*path, "watch", "every"), interval_s, 1, MAX_INTERVAL_S
-        )
-        within_s = draft.copy_seconds(polling.child("timeout"), (*path, "watch", "within"), timeout_s, 1, MAX_TIMEOUT_S)
-        for part in (polling.child("reconfirmation"), element.child("firstmonwait")):
-            draft.read_number(part, 0)
-            part.mark_changed((*path, "watch"), "a health check begins after the start, and is repeated once")
+        polling = monitor_timing.read_polling(job, interval_s, timeout_s, retries)
+        cycle_s = monitor_timing.convert_polling(job._replace(path=job.key("watch")), polling)
+        element.child("firstmonwait").mark_changed(job.key("watch"), "a health check begins right after the start")
         for tag in ("object", "devname", "type"):
             job.parameter(tag).mark_carried(path)
-        job.parameter("monmii").mark_changed((*path, "watch"), "the health check always tests the link")
-        monitor_recovery.convert_recovery(job, group, every_s + 2 * within_s)
+        monitor_recovery.convert_recovery(job, group, cycle_s)
+        _account_for_link_test(job)
         convert_overrides(draft, element, path)
+        self.checks.append(ImportedCheck(job, group, polling))
+        is_for_others = _is_for_all_groups(element) and len(self.groups) > 1
+        if is_for_others or any(other is not group for other in self.find_placement(element).groups):
+            text = "a health check recovers only the group of its resource"
+            draft.add_note(TODO, "monitor-of-two-groups", element, path, text, _OWN_MONITOR)
 
     def convert_user_space_monitor(self, element: Element) -> None:
         draft, path = self.draft, ("protection", "processes")
         job = MonitorJob(draft, element, path, "")
-        job.set("action", "reset")
-        uses_heartbeat = draft.read_switch(job.parameter("usehb"), True)
+        if draft.get(path):
+            record_omission(draft, element, "Sundog has only one such probe", "check protection.processes")
+            return
+        resets = all(job.parameter(tag).text.lower() != "none" for tag in ("method", "action"))
+        job.set("action", "reset" if resets else "report")
         timeout = element.child("polling/timeout")
-        draft.copy_seconds(timeout, job.key("within"), 90, 5, 3600)
-        if uses_heartbeat:
-            job.set("within", format_duration(min(max(read_heartbeat_timeout_s(draft), 5), 3600)))
+        timeout.mark_carried(job.key("within"))
+        timeout_s = draft.read_number(timeout, 90)
+        if draft.read_switch(job.parameter("usehb"), True):
+            timeout_s = read_heartbeat_timeout_s(draft)
+        within_s = min(max(timeout_s, 5), 3600)
+        job.set("within", format_duration(within_s))
+        before = MonitorBehaviour(tolerates_hang_s=timeout_s, actions=(RecoveryStage("reset-host"),) if resets else ())
+        monitor_comparison.record_comparison(draft, element, path, before, before._replace(tolerates_hang_s=within_s))
         self.record(element, path, [])
         element.mark_changed(path, "Sundog resets a host that runs a group and can start no process for this long")
         for part in ("target", "relation/type", "relation/name", "parameters/usehb"):
@@ -264,9 +258,7 @@ class MonitorConverter:
         paths = [self.paths.get(member, []) for member in members]
         if len(members) < 2 or len(placement.groups) > 1 or any(len(found) != 1 for found in paths):
             text = "a combination needs two or more members that are monitors of one group in Sundog"
-            draft.add_todo(
-                "unsupported-monitor", element, (), text, "add a monitor of type any: docs/reference/monitors.md"
-            )
+            record_omission(draft, element, text, "add a monitor of type any: docs/reference/monitors.md")
             return
         (path,) = self.allocate_paths(element, placement)
         job = MonitorJob(draft, element, path, self.unique_names.allocate(element.key, "monitor"))
@@ -281,7 +273,9 @@ class MonitorConverter:
             part.mark_carried(path)
         self.account_for_placement(element, placement, path)
         element.child("polling").mark_unsupported("a combination follows the timing of its members")
-        monitor_recovery.convert_recovery(job, placement.groups[0] if placement.groups else None, 0)
+        group = placement.groups[0] if placement.groups else None
+        monitor_recovery.convert_recovery(job, group, 0)
+        self.checks.append(ImportedCheck(job, group, None))
 
     def add_member(self, key: str, member: KeyPath, combination: KeyPath, placement: Placement) -> str:
         """Return the name of a member next to its combination.
@@ -300,8 +294,18 @@ class MonitorConverter:
         return name
 
 
+def _account_for_link_test(job: MonitorJob) -> None:
+    switch = job.parameter("monmii")
+    switch.mark_changed(job.key("watch"), "the health check always tests the link")
+    recovery = job.draft.get(job.key("recovery"))
+    if job.draft.read_switch(switch, False) and (recovery["restarts"] or "final" in recovery):
+        switch.mark_changed(job.key("watch"), "a lost link causes a failover, but no restart and no final action")
+        job.draft.add_difference(switch)
+
+
 def _is_for_all_groups(monitor: Element) -> bool:
-    return monitor.child("relation/type").text == "grp" and monitor.child("relation/name").text in ("", "All Groups")
+    kind, name = monitor.child("relation/type"), monitor.child("relation/name")
+    return kind.text == "grp" and name.text in ("", monitor_recovery.ALL_GROUPS)
 
 
 def _distinct_name(name: str, group: ImportedGroup) -> str:

@@ -120,5 +120,6 @@ def _convert_pings(
         elif len(pings) > 1 or len(ping.all("grp")) > 1:
             action = "if that is too few, raise quorum.threshold"
             ping.mark_changed(path, "all targets form one list, and one answer is enough", action)
+            draft.add_difference(ping)
         else:
             ping.mark_carried(path)

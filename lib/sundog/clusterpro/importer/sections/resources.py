@@ -22,7 +22,7 @@ DEFAULT_ORDER = {
     "exec": (*_ADDRESSES, *_MOUNTS, "volmgr", "vm"),
 }
 #: NEC's final actions after a failed start or stop. Those above STOP_GROUP stop the cluster service or the host.
-_CONTINUE, _DO_NOTHING, _STOP_GROUP, _SHUT_DOWN = 0, 1, 2, 4
+_CONTINUE, _DO_NOTHING, _STOP_GROUP, _STOP_SERVICE, _SHUT_DOWN = 0, 1, 2, 3, 4
 _STOP_FAILED = ("recovery", "on_stop_failed")
 
 
@@ -45,7 +45,8 @@ def convert_resources(draft: Draft, groups: dict[str, ImportedGroup], plan: Netw
     if groups:
         text = (
             "Sundog checks the health of every resource, also of one that had no monitor, and recovers it. It does not "
-            "watch the processes of a synchronous start script"
+            "watch the processes of a synchronous start script; a lost link causes a failover, but no restart and no "
+            "final action"
         )
         draft.add_note(SAFETY, "health-checks", draft.root, (), text, "set 'watch: off' where that is not wanted")
     if any(element.tag == "exec" for group in groups.values() for element in group.members.values()):
@@ -110,7 +111,18 @@ def _convert_failed_stops(draft: Draft, resources: list[Element]) -> None:
             action.mark_changed(_STOP_FAILED, text, "write 'block' to have all groups wait for an operator")
         else:
             action.mark_changed(_STOP_FAILED, "a group that fails to stop waits for an operator")
-    if any(resets) and any(resource.tag in _MOUNTS or resource.tag == "volmgr" for resource in resources):
+        if does_reset != any(resets) or draft.read_number(action, _SHUT_DOWN) in (_CONTINUE, _STOP_SERVICE):
+            draft.add_difference(action)
+    if any(resets):
+        text = (
+            "a node whose group fails to stop resets itself, without a shutdown; "
+            "a start or stop that times out counts as failed"
+        )
+        draft.add_note(SAFETY, "failed-stop", draft.root, (), text, "see recovery.on_stop_failed")
+    if any(resource.tag == "disk" and resource.child("parameters/fs").text.lower() != "zfs" for resource in resources):
+        text = "fsck runs when the file system is unclean, and makes only safe repairs"
+        draft.add_note(SAFETY, "fsck", draft.root, (), text, "set 'repair: all' for the effect of fsck -y")
+    if any(resource.tag in _MOUNTS or resource.tag == "volmgr" for resource in resources):
         text = "Sundog kills no process that keeps a pool or file system busy; such a process can make a stop fail"
         draft.add_note(SAFETY, "busy-storage", draft.root, (), text, "let each stop script end all that uses the data")
 

@@ -43,6 +43,8 @@ def convert_settings(draft: Draft) -> None:
     _convert_heartbeat_timeout(draft)
     _convert_shutdown_monitor(draft)
     _convert_recovery_defaults(draft)
+    text = "by default, Sundog resets a host that runs a group and can start no process or cannot write its root disk"
+    draft.add_note(SAFETY, "host-protection", draft.root, (), text, "set 'protection' where that is not wanted")
     for path, (text, action) in _UNSUPPORTED.items():
         for element in draft.root.all(path):
             element.mark_unsupported(text, action)
@@ -72,6 +74,9 @@ def _convert_heartbeat_timeout(draft: Draft) -> None:
         action = "a failover waits this long, so consider Sundog's default of 2s"
         element.mark_changed(path, text, action)
         draft.add_note(SAFETY, "heartbeat-timeout", element, path, text, action)
+        if seconds != DEFAULT_HEARTBEAT_TIMEOUT_S:
+            element.mark_changed(path, text, "choose a timeout with --heartbeat-timeout")
+            draft.add_difference(element)
     else:
         element.mark_carried(path)
     text = (

@@ -1,0 +1,116 @@
+"""What a monitor does when its check fails, in terms that fit both products, and the table that shows both."""
+
+from itertools import zip_longest
+from typing import Any, Callable, NamedTuple, Optional
+from unicodedata import east_asian_width
+
+#: The shortest `start_wait`, which stands for none.
+MIN_START_WAIT_S = 1
+_ROWS = {
+    "interval_s": "check interval",
+    "start_wait_s": "wait after a start",
+    "tolerates_errors_s": "errors are tolerated for",
+    "tolerates_hang_s": "a hang is tolerated for",
+    "actions": "actions that follow",
+}
+_ACTIONS = {
+    "script": "run the recovery script",
+    "restart-resource": "restart of resource {target}",
+    "restart-group": "restart of group {target}",
+    "failover": "failover of the group",
+    "stop-resource": "stop of the resource",
+    "stop-group": "stop of the group",
+    "stop-service": "stop of the cluster service",
+    "shut-down": "shutdown of the host",
+    "reboot": "orderly reboot of the host",
+    "reset-host": "reset of the host",
+}
+
+
+class RecoveryStage(NamedTuple):
+    """One action, which is tried up to `times` times. With `script_before`, the recovery script precedes each try."""
+
+    action: str
+    times: int = 1
+    target: str = ""
+    script_before: bool = False
+
+
+class MonitorBehaviour(NamedTuple):
+    """A tolerance lasts from the start of the first failing check until the first action. None means for ever.
+
+    A monitor that runs no check at intervals has None in the fields that do not apply.
+    """
+
+    interval_s: Optional[int] = None
+    start_wait_s: Optional[int] = None
+    tolerates_errors_s: Optional[int] = None
+    tolerates_hang_s: Optional[int] = None
+    actions: tuple[RecoveryStage, ...] = ()
+
+    def plain(self) -> dict[str, Any]:
+        return {**self._asdict(), "actions": [stage._asdict() for stage in self.actions]}
+
+
+class MonitorComparison(NamedTuple):
+    """A monitor of clp.conf, and its copy at the key `target`. One that was not imported has neither behaviour."""
+
+    name: str
+    type: str
+    path: str
+    line: int
+    target: str = ""
+    clusterpro: Optional[MonitorBehaviour] = None
+    sundog: Optional[MonitorBehaviour] = None
+
+    @property
+    def differences(self) -> list[str]:
+        """The fields in which the behaviours differ."""
+        if self.clusterpro is None or self.sundog is None:
+            return list(_ROWS)
+        before, after = (
+            side._replace(start_wait_s=side.start_wait_s or MIN_START_WAIT_S) for side in (self.clusterpro, self.sundog)
+        )
+        return [field for field in _ROWS if getattr(before, field) != getattr(after, field)]
+
+    def plain(self) -> dict[str, Any]:
+        return {
+            **self._asdict(),
+            "clusterpro": self.clusterpro.plain() if self.clusterpro else None,
+            "sundog": self.sundog.plain() if self.sundog else None,
+            "differences": self.differences,
+        }
+
+    def format(self, translate: Callable[[str], str]) -> list[str]:
+        title = f"  {self.name} ({self.type})"
+        if self.clusterpro is None or self.sundog is None:
+            return [f"{title}: {translate('it is not imported')}  TODO"]
+        rows = [("", "CLUSTERPRO", "Sundog", "")]
+        for field in _ROWS:
+            before, after = (_format_cell(side, field, translate) for side in (self.clusterpro, self.sundog))
+            marks = ["TODO"] if field in self.differences else []
+            if before or after:
+                rows += zip_longest([translate(_ROWS[field])], before, after, marks, fillvalue="")
+        widths = [max(map(_count_columns, column)) + 3 for column in zip(*rows)]
+        lines = [
+            "".join(cell + " " * (width - _count_columns(cell)) for cell, width in zip(row, widths)) for row in rows
+        ]
+        return [f"{title}  ->  {self.target}", *(f"    {line}".rstrip() for line in lines)]
+
+
+def _format_cell(behaviour: MonitorBehaviour, field: str, translate: Callable[[str], str]) -> list[str]:
+    if field == "actions":
+        return [_format_stage(stage, translate) for stage in behaviour.actions] or [translate("only a report")]
+    seconds = getattr(behaviour, field)
+    if seconds is not None:
+        return [f"{seconds} s"]
+    return [translate("any length of time")] if behaviour.interval_s is not None else []
+
+
+def _format_stage(stage: RecoveryStage, translate: Callable[[str], str]) -> str:
+    text = translate(_ACTIONS[stage.action].format(target=stage.target))
+    return f"{stage.times} x {text}" + (f" ({translate('after the script')})" if stage.script_before else "")
+
+
+def _count_columns(text: str) -> int:
+    return len(text) + sum(east_asian_width(character) in "WF" for character in text)

@@ -1,0 +1,99 @@
+"""The report compares each monitor with its source, and a setting that Sundog does not follow needs a person."""
+
+import re
+
+import pytest
+import yaml
+
+from sundog.language import translate_line
+from unit.clusterpro.importer.samples import TEXT, add, ready, run, todo
+from unit.clusterpro.importer.test_sections import with_monitor, with_resource
+
+GROUP = "relation/type=grp relation/name=failover1"
+SCRIPT = "emergency/preaction/path=/opt/repair"
+DAEMON = with_resource("exec", "act/path=/opt/a act/sync=0")
+
+
+def custom(settings, *relation):
+    return with_monitor("genw", f"parameters/path=/opt/check {settings}", *relation)
+
+
+def test_table_shows_both_sides_and_marks_the_difference():
+    settings = "polling/reconfirmation=5 emergency/timeout/notrecovery/use=1 emergency/action=4"
+    row = run(custom(settings, GROUP)).report.monitors[-1]
+    assert [re.split(r"\s{2,}", line.strip()) for line in row.format(str)[4:]] == [
+        ["errors are tolerated for", "300 s", "300 s"],
+        ["a hang is tolerated for", "any length of time", "any length of time"],
+        ["actions that follow", "3 x restart of group failover1", "3 x restart of group failover1", "TODO"],
+        ["1 x failover of the group", "1 x failover of the group"],
+        ["1 x shutdown of the host", "1 x reset of the host"],
+    ]
+    assert row.plain()["differences"] == ["actions"]
+    japanese = "".join(row.format(lambda text: translate_line(text, "ja"))[2:])
+    assert set(re.findall("[a-z]{2,}", japanese)) == {"failover"}
+
+
+def test_ordinary_monitors_with_their_defaults_need_no_person():
+    words = "fipw@a/target=fip1 fipw@a/relation/type=rsc fipw@a/relation/name=fip1 volmgrw@b/target=volmgr1"
+    text = with_monitor("miiw", "parameters/object=net0", GROUP, add(f"{words} pidw@c/target=r", "</monitor>", DAEMON))
+    assert ready(text)
+    assert [row.differences for row in run(text).report.monitors] == [[]] * 6
+
+
+def test_monitor_inherits_nothing_from_the_health_check_of_its_resource():
+    text = with_monitor("pidw", f"emergency/action=2 {SCRIPT} emergency/preaction/use=1")
+    recovery = ready(text)["groups"]["failover1"]["monitors"]["psqlw1"]["recovery"]
+    assert (recovery["final"], recovery["script_before"]) == ("nothing", [])
+
+
+def test_user_space_monitor_without_an_action_resets_nothing():
+    config = yaml.safe_load(run(add("parameters/action=NONE", "</userw>")).cluster_yaml)
+    assert config["protection"]["processes"]["action"] == "report"
+
+
+DIFFERENCES = {
+    "monitor-timing": [
+        custom("polling/timeout=999"),
+        custom("firstmonwait=9999"),
+        with_monitor("fipw", "target=fip1 firstmonwait=60", GROUP),
+        with_monitor("pidw", "target=r polling/reconfirmation=3", "", DAEMON),
+    ],
+    "monitor-actions": [
+        *(custom(f"emergency/action={number}") for number in (3, 4, 5, 12, 16)),
+        custom("emergency/threshold/fo=2"),
+        custom(f"{SCRIPT} emergency/preaction/use=1"),
+        custom(f"{SCRIPT} emergency/preaction/use=1 emergency/action=9"),
+        custom("emergency/preaction/userestart=1"),
+        with_monitor("pidw", "target=r", GROUP, DAEMON),
+        with_monitor("fipw", "target=fip1"),
+    ],
+    "link-tolerance": [with_monitor("miiw", "parameters/object=net0 polling/reconfirmation=9")],
+    "unsupported-monitor": [with_monitor("sraw", ""), with_monitor("vmw", "")],
+    "unknown-setting": [custom("emergency/novel/use=1")],
+    "behaves-differently": [
+        custom(f"{SCRIPT} emergency/preaction/userestart=1 emergency/preaction/timeout=300"),
+        custom("emergency/action=9", "relation/type=cls"),
+        with_monitor("fipw", "target=fip1 parameters/monmii=1", GROUP),
+        add("parameters/docreatedrop=1", "</psqlw>"),
+        *(
+            add(setting, "</exec>")
+            for setting in ("act/retry=5", "act/fo=0", "act/action=4", "deact/action=1", "parameters/deact/sync=0")
+        ),
+        *(add(setting, "</group>") for setting in ("exclusive=1", "depend/act/timeout=60", "depend/deact/depend@x")),
+        add("networkpartition/npaction=1", "</cluster>"),
+        add("witnesshb@w/device=700", "<diskhb "),
+        TEXT.replace("6000", "300000"),
+    ],
+}
+
+
+@pytest.mark.parametrize(
+    ("code", "index"), [(code, index) for code, texts in DIFFERENCES.items() for index in range(len(texts))]
+)
+def test_difference_needs_a_person(code, index):
+    result = run(DIFFERENCES[code][index])
+    assert todo(result) == [code] and "# TODO: " in result.cluster_yaml and result.report.is_valid
+
+
+def test_default_that_is_written_out_needs_no_person():
+    assert ready(add("act/action=1 deact/action=4 deact/retry=0 act/preaction/use=0", "</exec>"))
