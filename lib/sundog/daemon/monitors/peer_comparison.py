@@ -46,10 +46,12 @@ async def compare_with_peers(
     `report` returns whether to continue.
     """
     interim = replace(failure, state=UNKNOWN)
+    # Where a timeout counts, a repeated check that hangs would delay recovery beyond the configured time.
+    is_confirmed = monitor.watch.on_timeout in ("retry", "recover")
     while report(interim):
         if any(map(is_better, (await try_on(group, monitor, others)).values())):
             # The target may have recovered for all nodes since the last check here.
-            if _is_failure(monitor, (await try_on(group, monitor, [node])).get(node, {})):
+            if is_confirmed or _is_failure(monitor, (await try_on(group, monitor, [node])).get(node, {})):
                 report(failure)
                 return
         else:
@@ -57,4 +59,5 @@ async def compare_with_peers(
                 interim, warning=f"{failure.message}; no other node has a better result, so there is no failover"
             )
             report(interim)
+        is_confirmed = False
         await asyncio.sleep(monitor.watch.every_s)
