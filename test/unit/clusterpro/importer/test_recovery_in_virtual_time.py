@@ -31,24 +31,24 @@ ONCE = "emergency/threshold/restart=1"
 MONITORS = {
     "genw@retries": f"{SCRIPT} polling/reconfirmation=2 {ONCE} emergency/action=2",
     "genw@no-recovery": f"{SCRIPT} {ONCE} emergency/threshold/fo=0 emergency/timeout/notrecovery/use=1",
-    "psqlw@whole-group": f"{GROUP} {ONCE} parameters/database=d emergency/timeout/notreconfirmation/use=1",
+    "psqlw@whole-group": f"{GROUP} {ONCE} emergency/timeout/notreconfirmation/use=1",
     "ipw@gateway": f"{GROUP} parameters/list@0/ip=10.243.0.7 emergency/threshold/restart=0",
     "fipw@address": f"{GROUP} target=fip1 {ONCE} emergency/threshold/fo=0",
     "volmgrw@pool": f"relation/type=rsc relation/name=volmgr1 {ONCE} emergency/threshold/fo=0 emergency/action=2",
-    "diskw@on-pool": "relation/type=rsc relation/name=volmgr1 parameters/object=/orders/x emergency/threshold/fo=0",
+    "diskw@on-pool": f"relation/type=rsc relation/name=volmgr1 {ONCE} parameters/object=/o/x emergency/threshold/fo=0",
     "genw@panic": "parameters/path=/opt/check target=exec-db relation/type=cls emergency/action=10",
 }
 
 
 def build_sample(names, text=TEXT):
-    text = re.sub(r"(?s)<psqlw .*</psqlw>", "", text).replace("6000", "60000").replace(">90<", ">20<")
-    timing = "polling/interval=9 polling/timeout=4"
+    text = re.sub(r"(?s)<psqlw .*</psqlw>", "", text).replace("6000", "20000").replace(">90<", ">20<")
+    timing = "polling/interval=7 polling/timeout=3"
     words = [f"{name}/{word}" for name in names for word in f"{timing} {MONITORS[name]}".split()]
     return add(" ".join(words), "</monitor>", text).encode()
 
 
 SAMPLES = {
-    "pair": build_sample(MONITORS),
+    "pair": build_sample([name for name in MONITORS if name != "psqlw@whole-group"]),
     "single": build_sample(["psqlw@whole-group"], re.sub(r'(?s)<server name="n2">.*</server>', "", TEXT)),
 }
 FOLDER = os.environ.get("SUNDOG_CLP_CONFS")
