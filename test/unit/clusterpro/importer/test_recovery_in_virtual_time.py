@@ -185,6 +185,7 @@ async def break_check(expected, target, hangs, monkeypatch, cluster):
     assert not actions or delays_s[0] <= expected.delay_s + SLACK_S
 
 
+@pytest.mark.timeout(900)  # with NEC's defaults, a scene lasts half an hour of virtual time
 @pytest.mark.parametrize(("file", "name", "fault"), CASES)
 def test_monitor_recovers_as_under_clusterpro_or_has_a_todo(tmp_path, monkeypatch, file, name, fault):
     root = parse(FILES[file])
