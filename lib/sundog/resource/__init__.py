@@ -57,6 +57,7 @@ The other optional hooks take part in starting, stopping and cleaning up:
 * `stopped_within_s(params)`: the longest time that a successful stop takes.
 * `started_within_s(params)`: the longest time that the start method may take.
 * `in_smf(params)`: extra properties of the SMF instance, as {"GROUP TYPE": {"PROPERTY": "TYPE: VALUE"}}.
+* `upgrade_lines(params, property_groups)`: svccfg subcommands to run before an existing instance is rewritten.
 
 `Params` may have four methods. `complete(group, resource)` returns the parameters with the defaults that depend on
 these names. `review()` returns what `sundog check` finds by asking this host (config/host_review.py). The static method

@@ -15,7 +15,7 @@ import contextlib
 import os
 import signal
 import time
-from typing import TYPE_CHECKING, Annotated, Mapping, NamedTuple, Optional
+from typing import TYPE_CHECKING, AbstractSet, Annotated, Mapping, NamedTuple, Optional
 
 from sundog import platforms
 from sundog.config.application_fields import ZoneKey
@@ -233,6 +233,12 @@ def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
     }
 
 
+def upgrade_lines(params: Params, property_groups: AbstractSet[str]) -> list[str]:
+    from sundog.resource.parts import exec_legacy
+
+    return exec_legacy.marking_lines(params.start, property_groups)
+
+
 def start(host: Host, params: Params, permit: Permit) -> None:
     """Run the start command. Raises CommandStatus, ConfigProblem.
 
@@ -245,7 +251,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
     if params.environment == CLUSTERPRO:
         exec_environment.save_variables(fmri, host.variables)
     try:
-        _start_instance(host, params, fmri)
+        _start_instance(host, params, fmri, permit)
     except (SundogError, OSError) as error:
         # svc.startd ignores the processes of a failed start, and would run the command again beside them.
         try:
@@ -258,7 +264,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
         raise
 
 
-def _start_instance(host: Host, params: Params, fmri: str) -> None:
+def _start_instance(host: Host, params: Params, fmri: str, permit: Permit) -> None:
     if params.zone:
         _start_in_zone(host, params, fmri)
         return
@@ -275,8 +281,15 @@ def _start_instance(host: Host, params: Params, fmri: str) -> None:
         pidfile.wait_until_written(host.run, fmri, params.pidfile, stale, deadline)
         return
     process_group = _run(host, "start", params.start, params, fmri)
-    if not is_oneshot(params) and not _has_left_processes(host, fmri, process_group):
-        raise _no_process_error(params, _describe_log())
+    if is_oneshot(params) or _has_left_processes(host, fmri, process_group):
+        exec_environment.forget_placeholder(fmri)
+    else:
+        from sundog.resource.parts import exec_legacy
+
+        if params.oneshot or not exec_legacy.may_leave_no_process(host.run, fmri, params.start, permit.known):
+            raise _no_process_error(params, _describe_log())
+        log("sundog: the start command dates from 0.1.0 and left no process, so it counts as a one-shot")
+        exec_legacy.start_placeholder(fmri)
 
 
 def _start_in_zone(host: Host, params: Params, fmri: str) -> None:
@@ -438,6 +451,10 @@ def _request_stop(host: Host, params: Params, fmri: str, deadline: float) -> Non
     _remove_reused_pidfile(host, params, fmri)
     if _is_exec_unit(fmri) and not is_oneshot(params):
         with contextlib.suppress(SundogError):
+            if exec_environment.read_placeholder_pid(fmri):
+                from sundog.resource.parts import exec_legacy
+
+                exec_legacy.end_placeholder(host.run, fmri)
             # Send SIGCONT, because a stopped process could not respond to the command.
             has_exited = (
                 not signal_members(host.run, fmri, signal.SIGCONT)
@@ -569,8 +586,11 @@ def check_processes(host: Host, params: Params) -> State:
             if main.pid
             else State(Condition.OFFLINE, main.problem)
         )
-    if not list_members(host.run, host.fmri):
+    members = list_members(host.run, host.fmri)
+    if not members:
         return State(Condition.OFFLINE, "none of its processes is running")
+    if exec_environment.read_placeholder_pid(host.fmri) in members:
+        return State(Condition.ONLINE, "its start command has succeeded")
     return State(Condition.ONLINE, "its processes are running")
 
 
@@ -624,12 +644,15 @@ def second_look(host: Host, params: Params) -> State:
 
 
 def known(host: Host, params: Params) -> dict[str, str]:
-    """Return where the commands' programs are stored, so that standbys can check for them."""
-    from sundog.resource.parts import exec_program_checks
+    """Return where the commands' programs are stored, and what a start command of 0.1.0 has left."""
+    from sundog.resource.parts import exec_legacy, exec_program_checks
 
     if params.zone:
         return {}
-    return exec_program_checks.program_locations(host, (params.start, params.stop, params.probe))
+    locations = exec_program_checks.program_locations(host, (params.start, params.stop, params.probe))
+    if newer_keys(params):
+        return locations
+    return {**locations, **exec_legacy.read_identities(host.run, host.fmri, params.start)}
 
 
 def check_start(host: Host, params: Params, files: Mapping[str, str]) -> None:

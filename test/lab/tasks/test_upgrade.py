@@ -29,10 +29,40 @@ RESTARTED = "sundog/failfast sundog/coordinator"
 #: The two nodes that run a group, and so have a deadline, run for a while with only this service restarted.
 RESTARTED_FIRST = {"n1": "sundog/coordinator", "n2": "sundog/failfast"}
 SECOND_GROUP = "  other: {nodes: [n2], resources: {server: {type: exec, start: /usr/bin/sleep 100000 &}}}"
+#: Under 0.1.0, SMF repeats the rules of `slow` and `guarded` endlessly, and puts that of `quick` into maintenance.
+COMMAND_GROUPS = """
+  slow:
+    nodes: [n1, n3]
+    resources:
+      server: {type: exec, start: /usr/bin/sleep 100000 &}
+      rule:
+        type: exec
+        start: /usr/bin/sleep 2; cd /var/tmp; while test -f hold; do touch held; sleep 1; done; echo add >> slow
+        timeout: 9m
+  guarded:
+    nodes: [n1, n3]
+    resources:
+      server: {type: exec, start: /usr/bin/sleep 100000 &}
+      rule: {type: exec, start: /usr/bin/sleep 2}
+  quick:
+    nodes: [n3]
+    resources:
+      server: {type: exec, start: /usr/bin/sleep 100000 &}
+      rule: {type: exec, start: /usr/bin/echo add >> /var/tmp/quick, stop: /usr/bin/false}
+  daemon:
+    nodes: [n1, n3]
+    resources:
+      server: {type: exec, start: /usr/bin/sh -c 'test -f /var/tmp/broken || exec sleep 100000 & sleep 0.5'}
+"""
 
 
 @pytest.fixture
-def old(commit: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Site]:
+def more_groups() -> str:
+    return ""
+
+
+@pytest.fixture
+def old(commit: str, more_groups: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Site]:
     """Yield three hosts with the package of that release, and a group on n1."""
     tree = extract_release(tmp_path / "released", commit, ":!test", ":!lib/sunlab")
     install = image.install_product
@@ -52,7 +82,7 @@ def old(commit: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterato
         server="exec, start: /usr/bin/python3 -m http.server 8000 &",
         timeout_s=RESTARTS_WITHIN_S,
         platform="solaris11.4",
-        more=SECOND_GROUP,
+        more=SECOND_GROUP + more_groups,
         files={incomplete_instances.FILE: incomplete_instances.PLAIN},
     )  # the first two releases work on no other Solaris
     monkeypatch.setattr(image, "install_product", install_old)
@@ -181,3 +211,44 @@ def check_instance_names_of_an_added_group(site: Site) -> None:
     db = Site(site.lab, NODES, "db")
     db.until("the new group is online", lambda: db.owner("n3"), 60)
     db.bring("n1", "n3", 60)
+
+
+def has_placeholder(site: Site, node: str, group: str) -> bool:
+    """Return whether the group's one-shot is online, and has a process that keeps SMF from repeating it."""
+    rows = site.sh(node, f"svcs -Hp -o state exec:{group}.rule").splitlines()
+    return rows[0].strip() == "online" and len(rows) == 2
+
+
+@pytest.mark.parametrize("commit, more_groups", [(SECOND, COMMAND_GROUPS)], ids=["second"])
+def test_start_that_leaves_no_process_needs_no_edit_and_a_dead_server_still_fails(old: Site, tmp_path: Path) -> None:
+    package = tmp_path / "package"
+    image.install_product(package)
+    slow = Site(old.lab, NODES, "slow")
+    for group, node in (("slow", "n1"), ("guarded", "n1"), ("daemon", "n1"), ("quick", "n3")):
+        Site(old.lab, NODES, group).until_owner("n2", node)
+    servers = [old.sh(node, "pgrep -f 'slee[p] 100000'") for node in NODES]
+    # A method that begins amid the replacement of its files fails. `slow` avoids that, and `guarded` is suspended.
+    old.sh("n1", "touch /var/tmp/hold; sundog group suspend guarded --for 1h --reason upgrade")
+    old.until("the start of slow waits", lambda: old.sh("n1", "ls /var/tmp/held", check=False))
+    for node in ("n3", "n1", "n2"):
+        pid = old.pid(node)
+        upgrade(old, node, package)
+        old.until(f"{node} is back", partial(has_new_coordinator, old, node, pid))
+        old.sh(node, "svcadm restart sundog/monitor; rm -f /var/tmp/hold")
+    old.sh("n1", "sundog group resume guarded")
+    old.until("guarded has settled", lambda: has_placeholder(old, "n1", "guarded"), 60)
+    old.until("slow has settled", lambda: has_placeholder(old, "n1", "slow"), 60)
+    old.until("quick has settled", lambda: has_placeholder(old, "n3", "quick"), 60)
+    assert "GROUP-STOPPING" not in old.sh("n1", "sundog log -n 1000")
+    assert [old.sh(node, "pgrep -f 'slee[p] 100000'") for node in NODES] == servers
+    find_record = "grep -rl 'program server ' /var/sundog/ledger*"
+    old.until("the ledger knows the server", lambda: old.sh("n3", find_record, check=False), 60)
+
+    old.sh("n3", "touch /var/tmp/broken")
+    old.lab.kill("n1")
+    slow.until("slow has failed over", lambda: slow.owner("n3") == "n3", 60)
+    old.until("the dead server is noticed", lambda: "/usr/bin/sh left no process" in old.sh("n3", "sundog log -n 100"))
+    assert Site(old.lab, NODES, "daemon").owner("n3") is None
+    old.sh("n3", "sundog group offline quick")  # as in 0.1.0, its stop command may fail
+    assert has_placeholder(old, "n3", "slow")
+    assert old.sh("n3", "cat /var/tmp/slow") == "add\n"

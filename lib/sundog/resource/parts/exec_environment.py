@@ -28,6 +28,23 @@ def save_pid(fmri: str, pid: int) -> None:
     _write(pidfile_path(fmri), f"{pid}\n")
 
 
+def save_placeholder_pid(fmri: str, pid: int) -> None:
+    """Raises SundogError."""
+    _write(_path(fmri, "placeholder"), str(pid))
+
+
+def forget_placeholder(fmri: str) -> None:
+    with contextlib.suppress(OSError):
+        os.unlink(_path(fmri, "placeholder"))
+
+
+def read_placeholder_pid(fmri: str) -> int:
+    """Return the pid of the instance's last placeholder (exec_legacy.py), or 0. It may have exited."""
+    with contextlib.suppress(OSError, ValueError), open(_path(fmri, "placeholder"), encoding="ascii") as file:
+        return int(file.read())
+    return 0
+
+
 def save_zone_id(fmri: str, zone_id: int) -> None:
     """Record the boot of its zone in which the instance starts. Raises SundogError."""
     _write(_path(fmri, "zone-id"), str(zone_id))

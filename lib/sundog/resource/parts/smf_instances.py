@@ -79,7 +79,7 @@ def group_batch(
             ]
             continue
         if fmri in present.property_groups:
-            changes = _full_definition(wanted, present.property_groups[fmri])
+            changes = _upgrade_lines(group, fmri, present) + _full_definition(wanted, present.property_groups[fmri])
         elif fmri in before:
             changes = [
                 f"addpg {property_group}"
@@ -97,6 +97,15 @@ def group_batch(
                 "refresh",
             ]
     return "".join(line + "\n" for line in lines)
+
+
+def _upgrade_lines(group: Group, fmri: str, present: RepositoryState) -> list[str]:
+    name = fmris.split_fmri(fmri)[2]
+    resource = next((one for one in group.resources if one.name == name), None)
+    if resource is None or fmri in present.unfinished:
+        return []
+    make_lines = hook(resource.type, "upgrade_lines")
+    return list(make_lines(resource.params, present.property_groups[fmri])) if make_lines is not None else []
 
 
 def _full_definition(wanted: InstanceDefinition, property_groups: AbstractSet[str]) -> list[str]:
