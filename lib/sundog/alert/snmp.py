@@ -74,7 +74,7 @@ class Params(NamedTuple):
     port: Annotated[Port, "its UDP port"] = Port("162")
     kind: Annotated[Kind, "`inform` is acknowledged, a `trap` may be lost"] = Kind("inform")
     mib: Annotated[Mib, "the MIB that names the notification"] = Mib("syslog")
-    community_file: Annotated[Optional[PasswordFile], "v2c: a file with the community", "`public`"] = None
+    community_file: Annotated[Optional[PasswordFile], "v2c: a file with the community", "the community `public`"] = None
     user: Annotated[Optional[UserName], "v3: the user", "v2c is used"] = None
     auth: Annotated[Hash, "v3: the hash of the authentication"] = Hash("sha256")
     password_file: Annotated[Optional[PasswordFile], "v3: a file with the authentication password", "none"] = None

@@ -21,7 +21,6 @@ def command() -> None:
     Example:
       sundog schema > cluster.schema.json
     """
-    from sundog.config import json_schema, schema
-    from sundog.resource import parameters
+    from sundog.console.builder.schema_defaults import build_editor_schema
 
-    click.echo(as_json(json_schema.schema_document(schema.cluster_shape(parameters()), "A Sundog cluster")))
+    click.echo(as_json(build_editor_schema("A Sundog cluster")))

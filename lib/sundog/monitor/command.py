@@ -30,7 +30,9 @@ class Params(NamedTuple):
     run: Annotated[ScriptCommand, "the command; its first line of output is shown"]
     user: Annotated[Optional[User], "the user to run it as", "root"] = None
     good_statuses: Annotated[
-        Optional[tuple[ExitStatus, ...]], "the exit statuses of a good result; any other status is then bad", "`[0]`"
+        Optional[tuple[ExitStatus, ...]],
+        "the exit statuses of a good result; any other status is then bad",
+        "`[0]`, but a status from 126 up is unknown",
     ] = None
     background: Annotated[Optional[Boolean], "the command keeps running, and its exit is a bad result", "`false`"] = (
         None

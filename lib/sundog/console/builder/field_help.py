@@ -46,7 +46,7 @@ _CATEGORIES = {
 _FAMILIES = {"resource": RESOURCES, "monitor": MONITORS, "fence": FENCES, "alert": ALERTS}
 _TARGETS = {(reference.place.replace("GROUP", "*"), reference.is_key): reference.targets for reference in REFERENCES}
 _HOST_MONITOR = "monitors.*"
-_GROUP_ONLY_PATHS = (f"{_HOST_MONITOR}.resource", f"{_HOST_MONITOR}.recovery.restart_scope")
+_GROUP_ONLY_PATHS = tuple(f"{_HOST_MONITOR}.{key}" for key in ("resource", "recovery.moves", "recovery.restart_scope"))
 _MONITOR_TIMES_S = {
     "every": Monitor.watch.every_s,
     "within": Monitor.watch.within_s,

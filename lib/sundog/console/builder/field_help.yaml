@@ -130,7 +130,7 @@ quorum.threshold:
 unfenced_vms:
   title: Unfenced virtual machines
   meaning: "If they share storage, `warn` degrades the health, `notice` only mentions it, and `accept` hides it"
-  default: not set, which acts as `notice`
+  default: "`notice`"
   manual: virtual-machines.html#the-warning-in-health
 on_double_owner:
   title: After a split brain
@@ -185,7 +185,7 @@ recovery.window:
 recovery.on_stop_failed:
   title: If a stop fails
   meaning: "`fence`: the node resets itself; `block`: the group waits for an operator"
-  default: "`fence`"
+  default: "`fence`; `block` with `mode: single`"
 recovery.fencing:
   title: Wait for fencing
   meaning: "`required`: failover waits until fencing is confirmed; `tried`: it proceeds when the node's lease expires"

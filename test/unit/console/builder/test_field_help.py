@@ -99,7 +99,8 @@ PLACES = {
 def test_writing_a_stated_default_changes_nothing(fields):
     def model(text):
         cluster = validate(text, name="cluster.yaml", types=parameters(), fetch=str).cluster
-        return {name: value for name, value in vars(cluster).items() if name not in ("source", "digest")}
+        values = {**vars(cluster), "unfenced_vms": cluster.unfenced_vms or "notice"}
+        return {name: value for name, value in values.items() if name not in ("source", "digest")}
 
     text = BASE
     for path, field, _ in fields:
