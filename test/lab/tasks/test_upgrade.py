@@ -1,6 +1,7 @@
 """Upgrades Solaris hosts from an earlier release to this tree one by one, while groups run and a client polls."""
 
 import subprocess
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import Iterator
@@ -11,6 +12,9 @@ from lab.client import start_polling, stop_polling
 from lab.site import COORDINATOR, RESTARTS_WITHIN_S, Site, layout
 from source_tree import extract_release
 from sundog.core.ledger import formats
+from sundog.core.messages.effects import VoteState
+from sundog.daemon.vote_store import _HEADER, SLOT_BYTES
+from sundog.net import codec
 from sundog.resource.parts.smf_instances import method_line
 from sundog.solaris.smf import unquote_value
 from sunlab import image
@@ -213,6 +217,17 @@ def check_instance_names_of_an_added_group(site: Site) -> None:
     db.bring("n1", "n3", 60)
 
 
+def read_vote_state(site: Site, node: str) -> str:
+    """Return the records in both slots of the node's vote file, as text."""
+    raw = Path(f"/proc/{site.lab.pid(node)}/root/var/sundog/ledger").read_bytes()
+    records = []
+    for offset in (0, SLOT_BYTES):
+        length = _HEADER.unpack_from(raw, offset)[2]
+        with suppress(codec.FrameError):  # the slot is being written
+            records.append(codec.unpack(VoteState, raw[offset + _HEADER.size :][:length]))
+    return repr(records)
+
+
 def has_placeholder(site: Site, node: str, group: str) -> bool:
     """Return whether the group's one-shot is online, and has a process that keeps SMF from repeating it."""
     rows = site.sh(node, f"svcs -Hp -o state exec:{group}.rule").splitlines()
@@ -227,27 +242,30 @@ def test_start_that_leaves_no_process_needs_no_edit_and_a_dead_server_still_fail
     for group, node in (("slow", "n1"), ("guarded", "n1"), ("daemon", "n1"), ("quick", "n3")):
         Site(old.lab, NODES, group).until_owner("n2", node)
     servers = [old.sh(node, "pgrep -f 'slee[p] 100000'") for node in NODES]
-    # A method that begins amid the replacement of its files fails. `slow` avoids that, and `guarded` is suspended.
-    old.sh("n1", "touch /var/tmp/hold; sundog group suspend guarded --for 1h --reason upgrade")
+    # A method that begins amid the replacement of its files fails. `slow` avoids that, and the others are suspended.
+    old.sh("n1", "touch /var/tmp/hold")
+    for group in ("guarded", "quick"):
+        old.sh("n1", f"sundog group suspend {group} --for 1h --reason upgrade")
     old.until("the start of slow waits", lambda: old.sh("n1", "ls /var/tmp/held", check=False))
     for node in ("n3", "n1", "n2"):
         pid = old.pid(node)
         upgrade(old, node, package)
         old.until(f"{node} is back", partial(has_new_coordinator, old, node, pid))
         old.sh(node, "svcadm restart sundog/monitor; rm -f /var/tmp/hold")
-    old.sh("n1", "sundog group resume guarded")
+    old.sh("n1", "sundog group resume guarded && sundog group resume quick")
     old.until("guarded has settled", lambda: has_placeholder(old, "n1", "guarded"), 60)
     old.until("slow has settled", lambda: has_placeholder(old, "n1", "slow"), 60)
     old.until("quick has settled", lambda: has_placeholder(old, "n3", "quick"), 60)
     assert "GROUP-STOPPING" not in old.sh("n1", "sundog log -n 1000")
     assert [old.sh(node, "pgrep -f 'slee[p] 100000'") for node in NODES] == servers
-    find_record = "grep -rl 'program server ' /var/sundog/ledger*"
-    old.until("the ledger knows the server", lambda: old.sh("n3", find_record, check=False), 60)
+    old.until("the ledger knows the server", lambda: "program server " in read_vote_state(old, "n3"), 60)
 
     old.sh("n3", "touch /var/tmp/broken")
     old.lab.kill("n1")
     slow.until("slow has failed over", lambda: slow.owner("n3") == "n3", 60)
-    old.until("the dead server is noticed", lambda: "/usr/bin/sh left no process" in old.sh("n3", "sundog log -n 100"))
+    old.until(
+        "the dead server is noticed", lambda: "/usr/bin/sh left no process" in old.sh("n3", "sundog log -n 100"), 60
+    )
     assert Site(old.lab, NODES, "daemon").owner("n3") is None
     old.sh("n3", "sundog group offline quick")  # as in 0.1.0, its stop command may fail
     assert has_placeholder(old, "n3", "slow")
