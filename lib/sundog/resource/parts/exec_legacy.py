@@ -32,7 +32,7 @@ MARK = "sundog/legacy_start"
 _NEWER_GROUP = "start"
 _SERVER = "server"
 _ONESHOT = "oneshot"
-_PLACEHOLDER = "import signal; signal.pause()  # Sundog's placeholder for a one-shot command"
+_PLACEHOLDER = "__import__('signal').pause()#sundog-oneshot-placeholder"  # the comment names it in ps
 _EXIT_WAIT_S = 2.0
 
 
