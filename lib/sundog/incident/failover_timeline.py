@@ -205,6 +205,8 @@ def find_moves(entries: Iterable[Entry], group: str, outages: Optional[Sequence[
         at = stopwatch.read(entry)
         if entry.get("group") == group or entry.get("code") == "NODE-DOWN":
             reader.read(position, at, entry)
+            if entry.get("code") == entry_fields.SERVICE_UP:
+                reader.note_service(at, index.find(group, position))
     # The owner may report that the group serves before the ledger has it online.
     found = [index.find(group, last) or index.find(group, before) for _, before, last in reader.moves]
     return [
@@ -236,6 +238,7 @@ class _MoveBuilder:
         self._released: dict[str, tuple[float, float]] = {}  # the same for an owner whose group awaits a new one
         self._unhealthy_step: Optional[TimelineStep] = None
         self._starts_on = ""
+        self._served: Optional[tuple[float, int]] = None  # time and position: the open start ended an outage
         self._is_removed = False
         self._to_wall_s = 0.0  # from the stopwatch to the time of day, at the last entry
 
@@ -254,6 +257,18 @@ class _MoveBuilder:
             self._phases = []
             self._silent = {}
 
+    def note_service(self, at: float, outage: Optional[Outage]) -> None:
+        """Remember the entry just read, if the new owner ended the outage with it."""
+        if outage and outage.last == self._position and outage.target == self._starts_on:
+            self._served = self._served or (at, self._position)
+
+    def _finish_served_start(self) -> None:
+        """Complete a move whose group has served, although the ledger never had it online."""
+        if self._served and self._is_in_phase(STARTED):
+            at, position = self._served
+            self._close(at)
+            self._finish(position, self._starts_on)
+
     def _follow_existence(self, cause: str) -> None:
         """Forget the moves of a removed group when a new group is created under its name."""
         if not self._phases and cause != codes.REMOVED and self._is_removed:
@@ -267,6 +282,7 @@ class _MoveBuilder:
         if not self._phases:
             self._why, self._source = reason, self._owner
         self._phase_position = self._position
+        self._served = None
         self._phases.append(TimelinePhase(kind, text, at, at, node=node))
 
     def _close(self, at: float, entry: Optional[Entry] = None) -> None:
@@ -278,7 +294,7 @@ class _MoveBuilder:
     def _is_in_phase(self, kind: str) -> bool:
         return bool(self._phases) and self._phases[-1].kind == kind
 
-    def _finish(self, at: float, target: str) -> None:
+    def _finish(self, position: int, target: str) -> None:
         """Complete the move, if one is open.
 
         The leader reports a group as online after its owner has already done so.
@@ -286,7 +302,7 @@ class _MoveBuilder:
         if self._phases:
             phases = tuple(phase.shifted(self._to_wall_s) for phase in self._phases)
             self.moves.append(
-                (GroupMove(self._source, target, self._why, phases, None), self._phase_position, self._position)
+                (GroupMove(self._source, target, self._why, phases, None), self._phase_position, position)
             )
         self._phases = []
         self._unhealthy_step = None
@@ -309,6 +325,7 @@ class _MoveBuilder:
 
     def on_stopping(self, at: float, node: str, entry: Entry) -> None:
         """Handle the leader's decision to stop the group, or the start of the stop on its owner."""
+        self._finish_served_start()
         if self._unhealthy_step is not None and not self._phases:
             self._open(NOTICED, self._unhealthy_step.text, self._unhealthy_step.begin, entry_fields.entry_reason(entry))
         if not self._is_in_phase(STOPPED):
@@ -349,7 +366,7 @@ class _MoveBuilder:
 
     def on_online(self, at: float, node: str, entry: Entry) -> None:
         self._close(at, entry)
-        self._finish(at, node)
+        self._finish(self._position, node)
 
     def on_offline(self, at: float, node: str, entry: Entry) -> None:
         released = {}
@@ -361,7 +378,7 @@ class _MoveBuilder:
             self._phases.pop()
         else:
             self._close(at)
-        self._finish(at, "")
+        self._finish(self._position, "")
         self._released = released
 
     def on_stop_aborted(self, at: float, node: str, entry: Entry) -> None:

@@ -7,6 +7,7 @@ import pytest
 from sundog.cli.main import run
 from sundog.daemon.groups.durations import MethodDurations
 from sundog.daemon.operations.history import merge_moves
+from sundog.incident.entry_fields import SERVICE_UP
 from sundog.incident.failover_timeline import (
     ANSWERED,
     NOTICED,
@@ -242,3 +243,16 @@ def test_a_stop_is_not_timed_from_an_earlier_restart_of_the_resource():
     now = 102.0
     durations.record_end("web", unit)
     assert durations.extra_fields("GROUP-STOPPED", "web") == {"steps": {"zpool data": [2.0, 0.0]}}
+
+
+def test_move_keeps_its_downtime_if_the_group_serves_and_stops_before_the_ledger_has_it_online():
+    history = [
+        *LEADER[:2],
+        entry(11.0, SERVICE_UP, "n2", "", own=1),
+        entry(12.0, "MOVE", "n2", "group web moves from n2 to n1: an operator moves it to n1"),
+        entry(13.0, "ASSIGNED", "n1", "group web goes to n1: an operator moves it to n1"),
+        entry(15.0, "GROUP-ONLINE", "n1", ""),
+    ]
+    _, *moves = find_moves([*FIRST, *history], "web")
+    assert [(one.source, one.target, one.away_s) for one in moves] == [("n1", "n2", 1.0), ("n2", "n1", 3.0)]
+    assert spans(moves[0]) == [(STOPPED, 0.5), (STARTED, 0.5)]
