@@ -118,10 +118,12 @@ class Storm:
             if not machine.has_power:
                 machine.power_on()  # a leader that has fenced it has gone before it could switch it on
             node = machine.run.node
-            if not machine.is_running or machine.is_shutting_down or node.leader is None or node.lease_until is None:
+            is_up = machine.is_running and not machine.is_shutting_down
+            if is_up and node.cluster.digest != ledger.config_digest:
+                self._repair_local_configuration(machine, ledger.config_digest)
+            if not is_up or node.leader is None or node.lease_until is None:
                 yield f"{machine.name} is not in the cluster"
             elif node.cluster.digest != ledger.config_digest:
-                self._repair_local_configuration(machine, ledger.config_digest)
                 yield f"{machine.name} lacks configuration {ledger.config_version}"
 
     def _repair_local_configuration(self, machine, digest):

@@ -21,6 +21,21 @@ def test_cluster_stays_safe_and_recovers(tmp_path, seed):
     Storm(seed).run(tmp_path)
 
 
+def test_recovery_repairs_a_node_that_a_locally_applied_timeout_keeps_out(tmp_path):
+    class LocalTimeout(Storm):
+        async def _inject_faults(self):
+            machine = self.cluster["n2"]
+            machine.disable()
+            await self.cluster.until(lambda: not machine.is_running)
+            (tmp_path / "new.yaml").write_text(SHAPES[self.shape].replace("timeout: 4", "timeout: 6"))
+            assert (await machine.sundog("apply", tmp_path / "new.yaml")).status == 0
+            self.faults.configured_locally.add("n2")
+            machine.enable()
+            await self.cluster.until(lambda: "WRONG-CLUSTER" in machine.codes())
+
+    LocalTimeout(0).run(tmp_path)
+
+
 def test_one_seed_gives_one_trace_in_any_process(tmp_path):
     storm = Storm(3)
     storm.run(tmp_path)
