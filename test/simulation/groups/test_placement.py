@@ -74,6 +74,14 @@ def test_partners_stay_together_when_one_is_in_use():
     assert hosts(run_command(world, "move", "db", "n2").run(20)) == ["n1", "n1"]
 
 
+def test_failback_pauses_while_a_partner_is_in_use():
+    world = cluster(db={"failback": "automatic"}, web={"together": ["db"]})
+    world.power_off("n1").run(until=lambda: hosts(world) == ["n2", "n2"])
+    world.blocked_stops.add(("n2", "web"))
+    world.boot("n1").run(until=lambda: "GROUP-KEPT" in world.codes, within_s=600).run(10)
+    assert hosts(world) == ["n2", "n2"] and world.entry("db").epoch == 3
+
+
 @pytest.mark.parametrize("delay_s", [0.01, 0.02, 0.04])
 def test_drain_does_not_stop_a_group_again_while_it_returns_to_its_busy_partner(delay_s):
     world = cluster(db={}, web={"together": ["db"]})
