@@ -351,6 +351,8 @@ def _monitor_samples(rows: list[Answer], status: Answer) -> Samples:
 
 def _outage_samples(windows: Answer, status: Answer) -> Samples:
     """Yield failovers and downtime, with zeros for a group that had no incident in the window."""
+    if "manager" in status and not _without_unknown(status)["groups"]:
+        return
     no_outage = {"failovers": 0, "planned_s": 0, "unplanned_s": 0}
     for window, groups in windows.items():
         for name, totals in {**dict.fromkeys(status["groups"], no_outage), **groups}.items():

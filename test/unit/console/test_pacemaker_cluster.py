@@ -105,8 +105,9 @@ def test_a_healthy_cluster_has_true_series_and_raises_no_alarm(office, tmp_path)
     assert values(samples, "cluster_info") == {"pacemaker cluster": 1}
     assert values(samples, "node_groups") == {"n1": 2, "n2": 1}
     assert values(samples, "group_state").keys() == {"web n1 online", "db n1 online", "db n2 online"}
-    assert values(samples, "scrape_success") == {"alerts": 1}
-    assert not [sample.name for sample in samples if re.search("vote|link|monitor|replica|away", sample.name)]
+    assert values(samples, "scrape_success") == {"alerts": 1, "outages": 1}
+    assert values(samples, "group_away_seconds")
+    assert not [sample.name for sample in samples if re.search("vote|link|monitor|replica", sample.name)]
     check_firing(tmp_path, samples, [])
     queries = [panel["targets"][0]["expr"] for panel in build_dashboard()["panels"] if panel["type"] == "stat"]
     checks = [
