@@ -73,7 +73,8 @@ class Coordinator:
 
     def said(self, resource: str) -> str:
         """Return the state and text of the last report."""
-        told = [f"{one['state']}: {one['said']}" for one in self.told if one.get("resource") == resource]
+        reports = [one for one in self.told if one["op"] != "check-evidence"]
+        told = [f"{one['state']}: {one['said']}" for one in reports if one.get("resource") == resource]
         return told[-1] if told else ""
 
 
