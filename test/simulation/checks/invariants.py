@@ -41,7 +41,6 @@ from sundog.core.ledger.ledger import (
     OFFLINE,
     ONLINE,
     STARTING,
-    STOP_FAILED,
     STOPPING,
     GroupEntry,
     Ledger,
@@ -505,7 +504,7 @@ class Invariants:
                 for node in placement_rules.allowed_nodes(self.world.cluster, self.latest, name)
                 if node not in failed and self.world.is_up(node) and self.world.replication.with_data(name, [node])
             ]
-            blocked = entry.state == STOP_FAILED and self.world.cluster.recovery.on_stop_failed == "block"
+            blocked = placement_rules.is_blocked(self.world.cluster, self.latest, name)
             wanted = entry.wanted == ONLINE and healthy and not blocked
             if wanted and not (len(online) == 1 and entry.state == ONLINE):
                 problems.append(

@@ -22,7 +22,7 @@ from collections import Counter
 from itertools import combinations
 from typing import TYPE_CHECKING, Sequence
 
-from simulation.checks.placement_rules import allowed_nodes
+from simulation.checks.placement_rules import allowed_nodes, is_blocked
 from sundog.config.sections.quorum_devices import ENSEMBLE
 from sundog.core.cause import codes
 from sundog.core.ledger.ledger import ONLINE, STOP_FAILED
@@ -226,11 +226,23 @@ class LivenessChecker:
             return True
         if entry.wanted != ONLINE or world.slowness != 1 or any(what[1] == group for what in world.failing):
             return True
-        if entry.state == STOP_FAILED and world.cluster.recovery.on_stop_failed == "block":
+        if is_blocked(world.cluster, latest, group):
             return True
         if entry.cause.code == codes.WAITS_FOR_FENCE or world.mirrors.is_degraded(group):
             return True
-        return self._is_any_lagging(stable)
+        return self._awaits_next_restart(group) or self._is_any_lagging(stable)
+
+    def _awaits_next_restart(self, group: str) -> bool:
+        """Return whether a restart has failed within the recovery window, on the only node that may run the group."""
+        world = self.world
+        entry = world.entry(group)
+        owner = world.machines.get(entry.owner or "")
+        return (
+            owner is not None
+            and entry.state == ONLINE
+            and owner.start_failed_at.get(group, NEVER) > world.now - world.cluster.recovery.window_s
+            and self._allowed_nodes(group) == [entry.owner]
+        )
 
     def _is_any_lagging(self, stable: set[str]) -> bool:
         """Return whether a stable host lacked the active configuration within the last L."""

@@ -47,8 +47,10 @@ class TakeoverChecker:
             return
         if after.generation != before.generation:
             self._requested.clear()
+            # The survivor's ledger may have a later epoch than any that was chosen. No home has changed then.
             self._homes = {
-                name: set(self._homes_by_epoch.get((name, entry.epoch), ())) for name, entry in after.groups.items()
+                name: set(self._homes_by_epoch.get((name, entry.epoch), self._homes.get(name, ())))
+                for name, entry in after.groups.items()
             }
             return
         for key in set(after.recent_requests) - set(before.recent_requests):

@@ -4,7 +4,16 @@ P1: No group starts beyond a node's capacity, or against an anti-affinity, affin
 """
 
 from sundog.config.model import Cluster
-from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, GroupEntry, Ledger
+from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, STOP_FAILED, GroupEntry, Ledger
+
+
+def is_blocked(cluster: Cluster, ledger: Ledger, name: str) -> bool:
+    """Return whether the group waits for an operator after a failed stop: its own, or one on its shared pool."""
+    if cluster.recovery.on_stop_failed != "block":
+        return False
+    pool = cluster.groups[cluster.groups[name].pool_group or name]
+    entries = {tied: ledger.groups.get(tied, GroupEntry()) for tied in (pool.name, *pool.pool_users)}
+    return any(entry.state == STOP_FAILED and entry.owner == entries[name].owner for entry in entries.values())
 
 
 def violated_rule(cluster: Cluster, ledger: Ledger, name: str, node: str) -> str:

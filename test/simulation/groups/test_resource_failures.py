@@ -231,3 +231,11 @@ def test_dead_pool_is_exported_although_its_new_start_is_refused(world: World) -
     world.ask("offline-anyway", "web")
     world.run(until=lambda: world.entry("web").state == "offline", within_s=10)
     assert world.codes["PERMIT-REFUSED"] and world.pools[pool.params[0]].exported
+
+
+def test_group_without_another_node_is_restarted_again_after_the_recovery_window() -> None:
+    world = World(1).nodes("n1").group("web", on="n1").recovery(window_s=60.0).settle().run(5)
+    world.failing.add(("n1", "web", "start"))
+    make_unhealthy(world, until_restart=True).run(until=lambda: "RESTART-FAILED" in world.codes).run(5).failing.clear()
+    assert world.run(20).resource_faults.active
+    world.run(until=lambda: not world.resource_faults.active, within_s=Steps().restart_window_s)
