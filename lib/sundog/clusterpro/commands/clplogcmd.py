@@ -22,7 +22,9 @@ usage: clplogcmd -m MESSAGE [-l INFO | WARN | ERR] [-i ID] [--syslog] [--alert]
 example: clplogcmd -m "backup failed" -l ERR"""
 _SEVERITIES = {
     "INFO": "notice",
-    **dict.fromkeys(("WAR", "WARN", "WARNING"), "warning"),
+    "WAR": "warning",
+    "WARN": "warning",
+    "WARNING": "warning",
     "ERR": "error",
     "ERROR": "error",
 }

@@ -196,7 +196,7 @@ def _check_link_tolerance(check: ImportedCheck, tolerance_s: int) -> None:
     tolerances_s = [
         (_describe_result_timing(spec["watch"]).tolerates_errors_s or 0) if "watch" in spec else _LINK_TOLERANCE_S
         for spec in resources.values()
-        if spec.get("type") == "floating-ip"
+        if "/" in str(spec.get("address", ""))  # only an address on a link has a prefix length
     ]
     if check.can_fail_over and min(tolerances_s, default=tolerance_s) < tolerance_s:
         text = "if this link carries a floating address, that address's health check fails the group over sooner"
