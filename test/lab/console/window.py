@@ -1,11 +1,11 @@
 """Drives the console in Debian's Chromium as a user would: by roles and labels."""
 
 import os
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 
 import pytest
 from axe_playwright_python.sync_playwright import Axe
-from playwright.sync_api import expect, sync_playwright
+from playwright.sync_api import Error, expect, sync_playwright
 
 from unit.console.console_server import PASSWORD, USER
 
@@ -74,6 +74,10 @@ def open_window(browser, console, user=USER, **options):
             window = Window(page)
             window.give_password()
             yield window
+        except Exception:
+            with suppress(Error):
+                print(f"The page {page.url} shows:\n{page.inner_text('body', timeout=5000)}")
+            raise
         finally:
             assert errors == []
 
