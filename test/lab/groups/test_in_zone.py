@@ -81,8 +81,12 @@ def test_stop_ends_everything_without_the_help_of_a_later_start(site):
 
 
 def test_dead_main_process_and_failed_probe_are_recovered(site):
+    def has_probe_passed():
+        checks = site.status("n1")["groups"]["web"]["watch"]
+        return "job" in checks and checks["job"]["state"] == "good"
+
     # Until its probe has passed once, the resource counts as still starting.
-    site.until("the probe passes", lambda: site.status("n1")["groups"]["web"]["watch"]["job"]["state"] == "good")
+    site.until("the probe passes", has_probe_passed)
     before = list_servers(site)
     site.run(f"kill -9 {before[7002][0]}; zlogin web1 touch /tmp/bad")
     wait_until_replaced(site, before, 7001, 7002, 7003)
