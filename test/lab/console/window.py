@@ -1,6 +1,7 @@
 """Drives the console in Debian's Chromium as a user would: by roles and labels."""
 
 import os
+import sys
 from contextlib import contextmanager, suppress
 
 import pytest
@@ -76,7 +77,7 @@ def open_window(browser, console, user=USER, **options):
             yield window
         except Exception:
             with suppress(Error):
-                print(f"The page {page.url} shows:\n{page.inner_text('body', timeout=5000)}")
+                sys.stdout.write(f"The page {page.url} shows:\n{page.inner_text('body', timeout=5000)}\n")
             raise
         finally:
             assert errors == []
