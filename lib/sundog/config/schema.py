@@ -210,8 +210,11 @@ def key_locations(top: Section) -> dict[str, str]:
         elif isinstance(shape, Named):
             visit(shape.item, f"{path}.NAME")
         elif isinstance(shape, Typed):
-            for kind, section in usable(shape.kinds).items():
-                visit(section, f"{path} of type {kind}")
+            kinds = usable(shape.kinds)
+            for kind, section in kinds.items():
+                for key, known in section.keys.items():
+                    is_common = all(key in other.keys for other in kinds.values())
+                    visit(Section({key: known}), path if is_common else f"{path} of type {kind}")
         elif isinstance(shape, Switch):
             visit(shape.section, path)
 

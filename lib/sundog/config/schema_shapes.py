@@ -4,6 +4,7 @@ A shape's `read` returns the values that it finds, with their positions. An inva
 omitted, so one run finds every error. Shapes do not validate the relations between values.
 """
 
+import re
 from dataclasses import field
 from typing import Any, Callable, Iterator, Mapping, NamedTuple, Optional, Sequence, Union
 
@@ -20,6 +21,8 @@ QUOTE_COMMAS = "a comma ends a value between braces: put a value with commas in 
 BOOL = "tag:yaml.org,2002:bool"
 NULL = "tag:yaml.org,2002:null"
 TEXT = "tag:yaml.org,2002:str"
+#: The keys that name a file with a secret. An invalid value may be the secret itself, so no message repeats it.
+_SECRET_KEY = r"(?:(?:password|key|token|secret|community|privacy)_file|\.secrets(?:\.[^.]+)?)$"
 
 
 class LocatedValue(NamedTuple):
@@ -54,13 +57,18 @@ def mark_of(node: Node) -> SourcePosition:
     return SourcePosition(node.start_mark.line + 1, node.start_mark.column + 1)
 
 
-def describe_node(node: Node) -> str:
+def describe_node(node: Node, path: str = "") -> str:
     """Describe a YAML node for an error message."""
     if isinstance(node, MappingNode):
         return "a mapping"
     if isinstance(node, SequenceNode):
         return "a list"
-    return "nothing" if is_plain(node, NULL) else quoted(node.value)
+    return "nothing" if is_plain(node, NULL) else quoted(_hide_secret(node.value, path))
+
+
+def _hide_secret(text: str, path: str) -> str:
+    """Return what a message may show of the value at `path`."""
+    return "…" if re.search(_SECRET_KEY, path) else text
 
 
 def is_plain(node: Node, *tags: str) -> bool:
@@ -129,7 +137,8 @@ class Scalar:
         try:
             return self.kind.parse(node.value)
         except BadValue as error:
-            report.say(mark_of(node), f"{path}: {error.what}", error.remedy)
+            what = error.what.replace(quoted(node.value), quoted(_hide_secret(node.value, path)))
+            report.say(mark_of(node), f"{path}: {what}", error.remedy)
             return None
 
 
@@ -425,7 +434,9 @@ def read_mapping(
     """Return the entries of a mapping, each key once. If the node is not a mapping, report that and return None."""
     if not isinstance(node, MappingNode):
         report.say(
-            mark_of(node), f"{path} is {describe_node(node)}, not a mapping {expected}", "write 'key: value' below it"
+            mark_of(node),
+            f"{path} is {describe_node(node, path)}, not a mapping {expected}",
+            "write 'key: value' below it",
         )
         return None
     first: dict[str, SourcePosition] = {}
@@ -435,7 +446,9 @@ def read_mapping(
         if isinstance(key, ScalarNode) and ":" in key.value and is_plain(key, TEXT) and is_plain(value, NULL):
             # YAML reads {type:zone} as a key without a value. Report it, and continue with the intended key and value.
             name, _, rest = key.value.partition(":")
-            report.say(mark, f"{path}: no space after the colon in {quoted(key.value)}", f"write {name}: {rest}")
+            shown = _hide_secret(rest, join_key_path(path, name))
+            entry = f"{name}:{shown}"
+            report.say(mark, f"{path}: no space after the colon in {quoted(entry)}", f"write {name}: {shown}")
             key, value = (ScalarNode(TEXT, text, key.start_mark, key.end_mark) for text in (name, rest))
         if not isinstance(key, ScalarNode) or is_plain(key, BOOL, NULL):
             report.say(
