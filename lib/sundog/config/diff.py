@@ -58,7 +58,11 @@ class ConfigDiff:
 
 
 def diff(old: Cluster, new: Cluster) -> ConfigDiff:
-    """Return the differences from `old` to `new`. Comments, key order and the notation of a value are ignored."""
+    """Return the differences from `old` to `new`. Comments and key order are ignored.
+
+    So is the notation of a value, except in parameters. Each node computes for itself what has to stop, so all releases
+    must compare those alike.
+    """
     common = [name for name in new.groups if name in old.groups]
     same_work = {name for name in common if _has_same_workload(old, new, name)}
     stopping = {name: len(resources_to_stop(old, new, name)) for name in common if name not in same_work}
