@@ -88,7 +88,9 @@ class MonitorComparison(NamedTuple):
         rows = [("", "CLUSTERPRO", "Sundog", "")]
         for field in _ROWS:
             before, after = (_format_cell(side, field, translate) for side in (self.clusterpro, self.sundog))
-            marks = ["TODO"] if field in self.differences else []
+            marks = [
+                "TODO" if field in self.differences and old != new else "" for old, new in zip_longest(before, after)
+            ]
             if before or after:
                 rows += zip_longest([translate(_ROWS[field])], before, after, marks, fillvalue="")
         widths = [max(map(_count_columns, column)) + 3 for column in zip(*rows)]

@@ -5,6 +5,7 @@ import posixpath
 import re
 import shlex
 
+from sundog.clusterpro.importer.bash_features import find_bash_features
 from sundog.clusterpro.importer.draft import PLACEHOLDER, TODO, Draft, display_name
 from sundog.clusterpro.importer.elements import CARRIED_OVER, CHANGED, NOT_SUPPORTED, Element, KeyPath, Outcome
 from sundog.clusterpro.importer.script_references import (
@@ -151,6 +152,14 @@ def follow_references(draft: Draft) -> None:
             else:
                 _copy_file(draft, name, new_name)
                 pending.append(name)
+    _report_bash_features(draft)
+
+
+def _report_bash_features(draft: Draft) -> None:
+    for script, (feature, line) in find_bash_features({name: draft.source.files[name] for name in draft.file_outcomes}):
+        text = f"uses {quoted(feature)} of bash, but /bin/sh is ksh93"
+        action = "begin the script, and each script that sources it, with #!/bin/bash"
+        _add_script_todo(draft, "needs-bash", script, line, text, action)
 
 
 def _report_foreign_commands(draft: Draft, script: str) -> None:

@@ -24,9 +24,9 @@ def test_table_shows_both_sides_and_marks_the_difference():
     assert [re.split(r"\s{2,}", line.strip()) for line in row.format(str)[4:]] == [
         ["errors are tolerated for", "300 s", "300 s"],
         ["a hang is tolerated for", "any length of time", "any length of time"],
-        ["actions that follow", "3 x restart of group failover1", "3 x restart of group failover1", "TODO"],
+        ["actions that follow", "3 x restart of group failover1", "3 x restart of group failover1"],
         ["1 x failover of the group", "1 x failover of the group"],
-        ["1 x shutdown of the host", "1 x reset of the host"],
+        ["1 x shutdown of the host", "1 x reset of the host", "TODO"],
     ]
     assert row.plain()["differences"] == ["actions"]
     japanese = "".join(row.format(lambda text: translate_line(text, "ja"))[2:])
