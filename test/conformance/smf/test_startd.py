@@ -313,7 +313,7 @@ def test_a_child_service_ends_as_a_whole_when_one_of_its_process_group_is_killed
     host: Target, service: Make, number: str
 ) -> None:
     name = service(
-        method("start", "sh -c '(exec sleep 100001 &); exec sleep 100000'")
+        method("start", """sh -c 'sh -c "exec sleep 100001 &"; exec sleep 100000'""")
         + method("stop", ":kill")
         + duration("child")
     )

@@ -121,7 +121,7 @@ def test_a_hard_mount_goes_on_after_a_power_cut_of_the_nas(lab: Lab) -> None:
 def test_a_soft_mount_gives_up(lab: Lab) -> None:
     sh(lab, "n1", "umount /far; mount -F nfs -o soft,timeo=5,retrans=1 filer:/export/home /far")
     lab.kill("filer")
-    assert "timed out" in sh(lab, "n1", "echo x >/far/order", 2)
+    assert "timed out" in sh(lab, "n1", "echo x >/far/order", 1)
 
 
 def test_a_process_that_waits_can_be_killed_unless_the_mount_is_nointr(lab: Lab) -> None:
