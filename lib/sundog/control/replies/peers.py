@@ -23,7 +23,7 @@ class DelegatedFenceReply(Reply):
 
     fenced: Annotated[bool, "True if a device has confirmed it."]
     barred: Annotated[bool, "True if only the node's disk access is blocked."]
-    text: Annotated[str, "What the devices reported."]
+    text: Annotated[str, "The replies of the devices."]
 
 
 class SurvivorReply(Reply):

@@ -14,7 +14,7 @@ class SiteLoss(TypedDict):
 
 
 class SiteGroupPlan(TypedDict):
-    """What happens to one group."""
+    """The planned action for one group."""
 
     group: Annotated[str, "The group."]
     action: Annotated[
@@ -50,7 +50,7 @@ class SiteSwitchoverReply(Reply):
 
 
 class SiteReportReply(Reply):
-    """What one node could start."""
+    """The readiness of one node to start each group."""
 
     not_ready: Annotated[dict[str, str], "The groups that it cannot start, each with the reason."]
     copies: Annotated[dict[str, str], "The encoded report on each copy, by group."]

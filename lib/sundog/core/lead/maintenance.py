@@ -209,10 +209,7 @@ def move_next_group(
         and not in_use(name)
         and not any(
             in_use(tied) or ledger.groups.get(tied, NEW_ENTRY).state == STARTING
-            for tied in (
-                *cluster.groups[name].rules.together,
-                *pool_ties.list_tied_groups(cluster.groups[name], cluster.groups),
-            )
+            for tied in pool_ties.list_tied_groups(cluster.groups[name], cluster.groups)
         )
     ]
     for group in group_placement.drain_order(here, node, cluster):

@@ -31,7 +31,7 @@ BLOCKED = "blocked"
 
 @dataclass(frozen=True)
 class SiteStep:
-    """What happens to one group."""
+    """The planned action for one group."""
 
     group: str
     action: str
@@ -44,7 +44,7 @@ class SiteStep:
 def plan_switchover(cluster: Cluster, site: str, nodes: NodeConditions, ledger: Ledger) -> list[SiteStep]:
     """Return a step for each group. No step loses a write."""
     planner = _SitePlanner(cluster, site, nodes, ledger)
-    return [planner.switch_over(group, ledger) for group in _in_start_order(cluster)]
+    return [planner.switch_over(group) for group in _in_start_order(cluster)]
 
 
 def plan_takeover(
@@ -105,15 +105,15 @@ class _SitePlanner:
         self._initial = ledger
         self._ledger = ledger
 
-    def switch_over(self, group: Group, before: Ledger) -> SiteStep:
+    def switch_over(self, group: Group) -> SiteStep:
         name = group.name
-        entry = before.groups.get(name, NEW_ENTRY)
+        entry = self._initial.groups.get(name, NEW_ENTRY)
         is_restarting = bool(entry.restarter)
         if entry.wanted != ONLINE and not is_restarting:
             return SiteStep(name, LEFT_OFFLINE)
         if not self._candidates(group):
             return self._without_node(group)
-        if constraints.is_owner_lost(entry, before):
+        if constraints.is_owner_lost(entry, self._initial):
             return SiteStep(name, BLOCKED, reason=f"its owner {entry.owner} is down")
         destination = entry.owner if entry.state in (STARTING, ONLINE) else entry.target
         if destination in self._members and entry.state != STOP_FAILED and entry.cause.code not in codes.WITHOUT_NODE:

@@ -33,9 +33,10 @@ def is_on_pool(user: Group, entry: GroupEntry) -> bool:
 
 
 def list_tied_groups(group: Group, groups: Mapping[str, Group]) -> tuple[str, ...]:
-    """Return the group of a shared pool and all its users, if this group is one of them."""
+    """Return the groups that move with this one: by a `together` rule, or as a shared pool and its users."""
     pool = groups.get(group.pool_group, group)
-    return (pool.name, *pool.pool_users) if pool.pool_users else ()
+    on_pool = (pool.name, *pool.pool_users) if pool.pool_users else ()
+    return (*group.rules.together, *on_pool)
 
 
 def list_present_users(pool: Group, ledger: Ledger) -> list[str]:
