@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from sundog.config.fields import Command
+from sundog.config.fields import Command, PoolName
 from sundog.config.model import Group, Monitor, Recovery, Resource, Steps
 from sundog.core.cause.codes import RESOURCE_FAILED, Cause
 from sundog.core.ledger.ledger import GroupEntry
@@ -17,6 +17,7 @@ from sundog.core.recovery import failure_records
 from sundog.core.recovery.local import WAIT, LocalRecovery, RecoveryDecision
 from sundog.kinds import MOVE, RESET, RESTART
 from sundog.resource import exec as exec_
+from sundog.resource import zpool
 from unit.core.instant_cluster import CLUSTER, NODES, InstantCluster, effects_of
 
 POOL = Resource("pool", "zpool", (), ())
@@ -43,6 +44,27 @@ def restart_without_success(ills: LocalRecovery, now: float, resource: str = "db
     assert decide(ills, now).restart == resource
     ills.record_restart_result(now, Restarted("web", 1, resource, True), WEB)
     ills.record_failure(unhealthy(resource))
+
+
+@pytest.mark.parametrize(
+    ("keeps_pools", "host_fault", "restarted"),
+    [(False, "", {"disk", "pool", "ip", "db"}), (True, "", {"ip", "db"}), (False, "ip", {"disk", "pool", "db"})],
+)
+def test_group_restart_spares_a_pool_in_use_and_a_fault_of_the_host(
+    keeps_pools: bool, host_fault: str, restarted: set[str]
+) -> None:
+    pool = Resource("pool", "zpool", ("disk",), zpool.Params(PoolName("tank")))
+    monitor = Monitor("query", "tcp", resource="db", params=(), restart_scope="group")
+    others = [
+        Resource(name, "exec", needs, exec_.Params(Command("/opt/start")))
+        for name, needs in (("disk", ()), ("ip", ()), ("db", ("pool",)))
+    ]
+    group = replace(WEB, resources=(pool, *others), monitors=(monitor,))
+    recovery = LocalRecovery(2.0)
+    if host_fault:
+        recovery.record_failure(unhealthy(host_fault, MOVE))
+    recovery.record_failure(replace(unhealthy("db"), monitor="query"))
+    assert set(recovery.decide(0.0, group, True, True, keeps_pools=keeps_pools).group_resources) == restarted
 
 
 def test_resource_is_restarted_up_to_the_limit_within_a_sliding_window() -> None:

@@ -26,8 +26,12 @@ def is_better(result: Plain) -> bool:
     return bool(result["state"] == GOOD or (result["state"] == UNKNOWN and result["warning"]))
 
 
+def _counts_timeouts(monitor: Monitor) -> bool:
+    return monitor.watch.on_timeout in ("retry", "recover")
+
+
 def _is_failure(monitor: Monitor, result: Plain) -> bool:
-    if result.get("state") == UNKNOWN and monitor.watch.on_timeout in ("retry", "recover"):
+    if result.get("state") == UNKNOWN and _counts_timeouts(monitor):
         return bool(result.get("took_s", 0.0) >= monitor.watch.within_s)
     return bool(result.get("state") == BAD)
 
@@ -47,7 +51,7 @@ async def compare_with_peers(
     """
     interim = replace(failure, state=UNKNOWN)
     # Where a timeout counts, a repeated check that hangs would delay recovery beyond the configured time.
-    is_confirmed = monitor.watch.on_timeout in ("retry", "recover")
+    is_confirmed = _counts_timeouts(monitor)
     while report(interim):
         if any(map(is_better, (await try_on(group, monitor, others)).values())):
             # The target may have recovered for all nodes since the last check here.
