@@ -6,6 +6,7 @@ from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.group.dependencies import DependencyState, find_awaited
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
+from sundog.core.recovery.failure_records import retry_periods_s
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.recent_outages import RecentOutages
 
@@ -28,6 +29,8 @@ def find_planned_wait(
     entry = ledger.groups.get(awaited.name, NEW_ENTRY)
     outage = outages.find_latest(awaited.name)
     if awaited.state is DependencyState.INTERRUPTED:
+        if earlier is None and outage is not None and outage.ended and retry_periods_s(groups[awaited.name]):
+            return None  # retries interrupt a group without an outage, so its last one may be unrelated
         # The start of what was stopped during a suspension concludes that work.
         is_planned = was_suspended or (outage is not None and outage.is_planned)
     elif outage is not None and not outage.ended:

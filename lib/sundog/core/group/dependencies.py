@@ -41,7 +41,7 @@ class AwaitedGroup(NamedTuple):
         if self.state is DependencyState.IN_MAINTENANCE:
             return f"it waits for group {self.name}, whose new configuration is being verified"
         if self.state is DependencyState.INTERRUPTED:
-            return f"it waits for group {self.name}, whose resources are stopping or starting"
+            return f"it waits for group {self.name}, whose resources are stopping, starting or being checked again"
         return f"it depends on group {self.name}, which is not serving"
 
 

@@ -160,7 +160,7 @@ class GroupEntry:
     stored_causes: tuple[Cause, ...] = field(default=(), metadata=formats.IN_THIRD)  # read them as `causes`
     replica: Optional[ReplicaRecord] = field(default=None, metadata=formats.IN_THIRD)  # where replicated data is
     removed_replica: Optional[RemovedReplica] = field(default=None, metadata=formats.IN_FOURTH)
-    # While online, if other groups depend on it: a resource is stopped, or has started and is not verified yet.
+    # While online, if other groups depend on it: a resource is stopped, or is not verified since a start or an error.
     is_interrupted: bool = field(default=False, metadata=formats.IN_FOURTH)
     # The `target`, if it is a manual standby that an operator has named (core/placement/manual_standbys.py).
     requested_node: str = field(default="", metadata=formats.IN_FOURTH)

@@ -7,7 +7,7 @@ clock.
 from dataclasses import replace
 from typing import Optional
 
-from sundog.config.model import Group, Resource, Steps
+from sundog.config.model import Group, Resource, Steps, Watch
 from sundog.core.cause.codes import NO_CAUSE, RESOURCE_FAILED, Cause
 from sundog.core.cause.truncation import truncate_with_remedy
 from sundog.core.ledger import failure_causes
@@ -42,6 +42,18 @@ def recovery_settings(group: Group, resource: str, monitor: str) -> Steps:
     """Return the recovery settings of the monitor that detected a failure, or else those of the resource."""
     monitors = [item.steps for item in group.monitors if (item.name, item.resource) == (monitor, resource)]
     return next(iter(monitors + [item.steps for item in group.resources if item.name == resource]), Steps())
+
+
+def check_settings(group: Group) -> dict[str, tuple[Watch, int]]:
+    """Return the timing and the tries of each resource's health check and of each monitor, by name."""
+    resources = {item.name: (item.watch, item.watch.tries) for item in group.resources}
+    return resources | {item.name: (item.watch, item.tries) for item in group.monitors}
+
+
+def retry_periods_s(group: Group) -> dict[str, float]:
+    """Return, for each check that tolerates errors with `retry_every`, the longest time that its tries can take."""
+    checks = check_settings(group).items()
+    return {name: watch.confirmation_s(tries) for name, (watch, tries) in checks if watch.tolerance_s(tries)}
 
 
 def verification_period_s(group: Group, resource: Resource) -> float:

@@ -21,7 +21,7 @@ from sundog.core.cause.codes import NO_CAUSE, RESOURCE_FAILED, Cause
 from sundog.core.messages.check_result import CheckResult, failed_check
 from sundog.core.messages.events import GroupFailed, ResourceHealthy, ResourceUnhealthy, Restarted
 from sundog.core.recovery import failure_records
-from sundog.core.recovery.restart_limit import RestartBudget
+from sundog.core.recovery.restart_limit import RestartBudget, extend_window
 from sundog.kinds import MOVE, RESET, RESTART, RecoveryAction
 from sundog.records import dataclass
 
@@ -298,6 +298,8 @@ class LocalRecovery:
         """Decide whether to restart one unhealthy resource, and which recovery action to propose for it."""
         key = group.name, resource.name
         steps = failure_records.recovery_settings(group, resource.name, failure.monitor)
+        checks = failure_records.check_settings(group)
+        steps = extend_window(steps, *checks.get(failure.monitor, checks[resource.name]))
         budget = self._budgets[key]
         is_waiting = failure.healthy_at is not None or self._restarting.get(group.name) == resource.name
         is_waiting = is_waiting or (failure.grace_until is not None and now < failure.grace_until)

@@ -1,6 +1,17 @@
 """The restart limit: `recovery.restarts` restarts within `recovery.restart_window`, then recovery escalates."""
 
-from sundog.config.model import Steps
+from dataclasses import replace
+
+from sundog.config.model import Steps, Watch
+
+
+def extend_window(steps: Steps, watch: Watch, tries: int) -> Steps:
+    """Add to the restart window the time in which `retry_every` tolerates errors between the restarts.
+
+    Otherwise a server that works only briefly after each restart might never reach the limit.
+    """
+    added_s = steps.restarts * watch.tolerance_s(tries)
+    return replace(steps, restart_window_s=steps.restart_window_s + added_s) if added_s else steps
 
 
 class RestartBudget:

@@ -57,6 +57,7 @@ class GroupStateMachine(PartialGroup):
         self.epoch = 0
         self._scope = self._units  # the units of the current or last stop
         self._restarted_resource = ""  # the resource being restarted
+        self._also_restarted: set[str] = set()  # the other resources in a restart of the whole group
         self._graceful = False  # the stop is aborted if it fails
         self._abort_reason = ""  # why the stop before this start was aborted
         self._pausing = False  # the restart in progress ends in PAUSED
@@ -166,6 +167,7 @@ class GroupStateMachine(PartialGroup):
         """
         self.epoch = epoch
         self._restarted_resource = resource
+        self._also_restarted = set(others) - {resource}
         self._graceful = False
         broken = self._blocking_failures()
         names = with_dependents(self.group, resource).union(
@@ -181,6 +183,7 @@ class GroupStateMachine(PartialGroup):
         """Start a resource that was kept stopped. The start ends like a restart."""
         self.epoch = epoch
         self._restarted_resource = resource
+        self._also_restarted = set()
         self._scope = tuple(unit for unit, name in self.names.items() if name == resource)
         self.starts.withheld.pop(resource, None)
         return self._start_whole_group("")
@@ -371,7 +374,8 @@ class GroupStateMachine(PartialGroup):
             # The next poll reports the resources that have not started.
             return [ResourcesResumed(abort_reason or reason)]
         if self._restarted_resource:
-            self._reported.update(() if ok else ("failed",))
+            # The monitor may pass without one of the other resources, so the next poll reports that as its own failure.
+            self._reported.update(() if ok or resource in self._also_restarted else ("failed",))
             return [
                 events.Restarted(name, epoch, self._restarted_resource, ok and not abort_reason, abort_reason or reason)
             ]

@@ -2,8 +2,8 @@
 
 An interruption begins when a resource stops or starts, whoever has asked for that. It ends when the health checks pass
 or their startup time is over, because a server may answer long after its start command has returned. Under a
-suspension or probation nothing else reports a failed check, so that is an interruption too. The dependents wait
-meanwhile (core/group/dependencies.py).
+suspension or probation nothing else reports a failed check, so that is an interruption too. So is the time in which
+`retry_every` tolerates errors. The dependents wait meanwhile (core/group/dependencies.py).
 """
 
 from typing import Optional
@@ -16,6 +16,7 @@ from sundog.core.recovery import failure_records
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups.state_machine import ACTIVE, IDLE, GroupStateMachine
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
+from sundog.json_types import Plain
 from sundog.units import DEGRADED, RUNNING, UnitStatus
 
 #: A dependent's check that began during the interruption may fail just after it.
@@ -28,6 +29,7 @@ class InterruptionReporter:
         self._daemon = daemon
         self._health = health
         self._stopped_at: dict[str, float] = {}  # by interrupted group: when it was last known not to serve
+        self._reported: set[str] = set()
 
     def observe(self, track: Optional[GroupStateMachine]) -> None:
         """Report a change. Called after each order, method outcome and poll; None is a group that was removed."""
@@ -35,15 +37,25 @@ class InterruptionReporter:
             return
         group = track.group
         now = self._daemon.loop.time()
-        was_interrupted = group.name in self._stopped_at
-        if not group.rules.before or track.phase == IDLE:
+        is_required = bool(group.rules.before) and track.phase != IDLE
+        if not is_required:
             self._stopped_at.pop(group.name, None)
         elif _has_stopped_resource(track) or (self._is_in_maintenance(group) and "bad" in self._check_states(group)):
             self._stopped_at[group.name] = now
-        elif was_interrupted and self._is_start_over(group, now - self._stopped_at[group.name]):
+        elif group.name in self._stopped_at and self._is_start_over(group, now - self._stopped_at[group.name]):
             del self._stopped_at[group.name]
-        if was_interrupted != (group.name in self._stopped_at):
-            self._daemon.loop.call_soon(self._daemon.submit, InterruptionChanged(group.name, not was_interrupted))
+        is_interrupted = group.name in self._stopped_at or (is_required and self._is_retrying(group))
+        if is_interrupted != (group.name in self._reported):
+            (self._reported.add if is_interrupted else self._reported.discard)(group.name)
+            self._daemon.loop.call_soon(self._daemon.submit, InterruptionChanged(group.name, is_interrupted))
+
+    def _is_retrying(self, group: Group) -> bool:
+        """Return whether a check with `retry_every` has neither passed nor had the time to use up its tries."""
+        limits_s = failure_records.retry_periods_s(group)
+        return bool(limits_s) and any(
+            row["state"] == "unknown" and row["for_s"] < limits_s.get(name, 0.0)
+            for name, row in self._acting_rows(group).items()
+        )
 
     def _is_in_maintenance(self, group: Group) -> bool:
         ledger = self._daemon.node.ledger
@@ -54,9 +66,12 @@ class InterruptionReporter:
             or bool(ledger.groups.get(group.name, NEW_ENTRY).probation)
         )
 
-    def _check_states(self, group: Group) -> set[str]:
+    def _acting_rows(self, group: Group) -> Plain:
         rows = {**self._health.resource_rows(group), **self._health.monitor_rows(group)}
-        return {row["state"] for row in rows.values() if row.get("acts", True)}
+        return {name: row for name, row in rows.items() if row.get("acts", True)}
+
+    def _check_states(self, group: Group) -> set[str]:
+        return {row["state"] for row in self._acting_rows(group).values()}
 
     def _is_start_over(self, group: Group, running_s: float) -> bool:
         if running_s < _MINIMUM_S:
