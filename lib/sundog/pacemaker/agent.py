@@ -146,7 +146,7 @@ class PacemakerAgent:
     def _assess(self) -> list[Problem]:
         problems = sort_worst_first(
             [
-                *find_problems(self.view, self.cluster.name, self.notes.maintenance),
+                *find_problems(self.view, self.cluster.name, self.notes.maintenance, self.notes.overdue),
                 *find_agent_problems(self.name, self.alerting.summary(), self.settings.error),
             ]
         )

@@ -290,6 +290,8 @@ class ClusterChanger:
             changes = [tools.set_maintenance_mode(True)]
         # The note comes first, so that the maintenance expires even if the agent ends now.
         self._notes.maintenance[subject] = note
+        self._notes.overdue.pop(subject, None)
+        self._retry_at.pop(subject, None)
         self._notes.save()
         await self._apply(changes, "" if node else group)
         done = "drained" if node else "suspended"
@@ -345,6 +347,8 @@ class ClusterChanger:
                 await steps[key]()
             except SundogError as error:
                 self._retry_at[key] = now + RETRY_S
+                if key in self._notes.maintenance:
+                    self._notes.overdue[key] = error
                 self._agent.log("PCMK-REFUSED", "warning", f"an earlier request is not finished yet: {error}")
 
     async def _finish_move(self, reading: Reading, group: str) -> None:
@@ -395,6 +399,7 @@ class ClusterChanger:
             await self._apply(_end_maintenance(reading, group, node, names), group)
             self._agent.wake()
         del self._notes.maintenance[subject]
+        self._notes.overdue.pop(subject, None)
         self._notes.save()
 
 

@@ -28,7 +28,7 @@ _UNSEEN = "it was interrupted while the agent could not read the cluster"
 
 @dataclass
 class _RecordedGroup:
-    """What the history last said about a group."""
+    """The last recorded state of a group."""
 
     node: str = ""  # where it serves, or last served
     cause: Optional[Cause] = codes.NO_CAUSE  # why it is down; None while it serves

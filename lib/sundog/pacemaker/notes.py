@@ -24,6 +24,8 @@ class AgentNotes:
         self._path = path
         self.maintenance: dict[str, MaintenanceNote] = {}
         self.moves: dict[str, str] = {}
+        #: The reason why expired maintenance has not ended. It is not stored, because each attempt finds it again.
+        self.overdue: dict[str, SundogError] = {}
         try:
             with open(path, encoding="utf-8") as file:
                 stored = json.load(file)

@@ -3,6 +3,7 @@
 from typing import Any, Iterator, Mapping
 
 from sundog.alertd import status_report
+from sundog.errors import SundogError
 from sundog.health.problem import Problem, join_names
 from sundog.pacemaker import group_states
 from sundog.pacemaker.cluster_view import ClusterView
@@ -22,7 +23,9 @@ from sundog.pacemaker.reader import Reading
 _SEE_PACEMAKER = "see 'crm_mon --one-shot --inactive' and 'journalctl -u pacemaker'"
 
 
-def find_problems(view: ClusterView, cluster: str, notes: Mapping[str, MaintenanceNote]) -> Iterator[Problem]:
+def find_problems(
+    view: ClusterView, cluster: str, notes: Mapping[str, MaintenanceNote], overdue: Mapping[str, SundogError] = {}
+) -> Iterator[Problem]:
     """Yield the problems. Nothing is concluded about groups without a current reading, a DC and quorum."""
     error = view.error
     if isinstance(error, UnreadableOutput):
@@ -42,7 +45,7 @@ def find_problems(view: ClusterView, cluster: str, notes: Mapping[str, Maintenan
             f"the status may be incomplete: {join_names(report.surprises)}",
             "compare it with 'crm_mon', and upgrade Sundog",
         )
-    yield from _maintenance_problems(view, notes)
+    yield from _maintenance_problems(view, notes, overdue)
     if report.dc is None:
         yield Problem("leader-election", cluster, None, "Pacemaker has no DC", _SEE_PACEMAKER)
         return
@@ -202,7 +205,9 @@ def _fencing_problems(reading: Reading, cluster: str) -> Iterator[Problem]:
             yield Problem("fence-device-failed", name, None, message, "remove a ban with pcs or crm")
 
 
-def _maintenance_problems(view: ClusterView, notes: Mapping[str, MaintenanceNote]) -> Iterator[Problem]:
+def _maintenance_problems(
+    view: ClusterView, notes: Mapping[str, MaintenanceNote], overdue: Mapping[str, SundogError]
+) -> Iterator[Problem]:
     for subject, one in view.maintenance.items():
         command = f"sundog group resume {one.group}" if one.group else "sundog resume"
         if one.node:
@@ -211,7 +216,13 @@ def _maintenance_problems(view: ClusterView, notes: Mapping[str, MaintenanceNote
         reason = one.setting if note is None else f"{note.reason} ({note.by})"
         message = f"{subject} is drained: {reason}" if one.done == "drained" else f"{subject} is suspended: {reason}"
         remedy = f"to end it, run '{command}'"
-        yield Problem("maintenance", subject, one.node or None, message, remedy, one.group or None, planned=True)
+        obstacle = overdue.get(subject)
+        if obstacle:
+            message = f"the maintenance of {subject} is overdue; {obstacle.what}"
+            remedy = obstacle.remedy or remedy
+        yield Problem(
+            "maintenance", subject, one.node or None, message, remedy, one.group or None, planned=not obstacle
+        )
 
 
 def find_agent_problems(node: str, alerting: Mapping[str, Any], settings_error: str) -> Iterator[Problem]:

@@ -98,6 +98,8 @@ def test_maintenance_that_holds_the_primary_on_a_drained_node_does_not_end(start
     agent.ask("maintain", request="suspend", node="n1")
     agent.ask("maintain", request="suspend", for_s=1, **scope)
     agent.until(lambda: {"PCMK-REFUSED", "PCMK-EXPIRED"}.intersection(agent.codes()))
+    (overdue,) = (one for one in agent.status()["problems"] if one["code"] == "maintenance" and not one["planned"])
+    assert "db without a promoted instance" in overdue["message"]
     assert refusal(agent.ask, "maintain", request="resume", **scope) == "cannot-place"
     agent.ask("maintain", request="resume", node="n1")
     agent.ask("maintain", request="resume", **scope)
