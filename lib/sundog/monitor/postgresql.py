@@ -3,7 +3,7 @@
 import re
 from typing import Annotated, Any, Iterable, Iterator, NamedTuple, Optional
 
-from sundog.config.fields import Duration, Field, quoted
+from sundog.config.fields import Boolean, Duration, Field, quoted
 from sundog.config.monitor_fields import CertificatePolicy, DatabaseLevel, PasswordFile, Port, ServerHost
 from sundog.errors import SundogError
 from sundog.monitor.parts.check_errors import CheckInconclusive
@@ -32,10 +32,13 @@ TITLE = "database (PostgreSQL)"
 EXAMPLE = "{type: postgresql, user: monitor, password_file: /etc/sundog/db-password, database: shop, level: write}"
 NEEDS = ("pg8000",)
 NEWER_KEYS = ("socket",)
+FORMAT_4_KEYS = ("starting_is_bad",)
+#: The SQLSTATE of a login to a server that is starting up or shutting down.
+CANNOT_CONNECT_NOW = "57P03"
 #: SQLSTATEs or their classes, by cause. The first match wins, and any other error is a failure.
 CAUSES = {
     SqlErrorKind.FULL: ("53300",),
-    SqlErrorKind.PASSING: ("57P03", "57P01", "57P05", "57014", "55P03", "53200", "40"),
+    SqlErrorKind.PASSING: (CANNOT_CONNECT_NOW, "57P01", "57P05", "57014", "55P03", "53200", "40"),
     SqlErrorKind.NO_RIGHT: ("42501", "3F000"),
     SqlErrorKind.READ_ONLY: ("25006",),
     SqlErrorKind.NO_TABLE: ("42P01",),
@@ -82,6 +85,9 @@ class Params(NamedTuple):
     lag: LagKey = Duration("1m")
     replicas: ReplicasKey = None
     socket: SocketKey = None
+    starting_is_bad: Annotated[
+        Optional[Boolean], "a server that is starting up or shutting down is a bad result", "`false`"
+    ] = None
 
 
 def objection(params: Params, zone: str) -> str:
@@ -150,6 +156,8 @@ class PostgreSQL(InProcessDatabase):
             )
         state = fields["C"][:5]
         message = fields.get("M", "")
+        if state == CANNOT_CONNECT_NOW and self.params.starting_is_bad == "true":
+            return DatabaseError(SqlErrorKind.FAILURE, state, message)
         causes = [cause for cause, pattern in POOLER_CAUSES.items() if state == "08P01" and re.search(pattern, message)]
         causes += [cause for cause, states in CAUSES.items() if state.startswith(states)]
         return DatabaseError(causes[0] if causes else SqlErrorKind.FAILURE, state, message)

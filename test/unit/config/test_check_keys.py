@@ -64,3 +64,11 @@ def test_key_needs_format_4_even_with_its_default_value(place, key):
 def test_host_monitor_has_no_group_to_restart():
     with pytest.raises(SundogError, match="cannot act on a resource or group"):
         load(host="recovery: {restart_scope: group}")
+
+
+def test_new_key_of_a_monitor_type_needs_format_4():
+    text = SOURCE.format(host="", watch="", monitor="starting_is_bad: false")
+    text = text.replace("type: tcp", "type: postgresql\n        user: shop")
+    cluster = parse(text, name="c", types=resource.parameters(), files={})
+    with pytest.raises(ConfigProblem, match="starting_is_bad"):
+        check_readable_by_all_nodes(cluster, SimpleNamespace(format=formats.THIRD))

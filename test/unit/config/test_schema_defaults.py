@@ -63,6 +63,7 @@ LATE_DEFAULTS = {
     "ignore": [],
     "repair": "safe",
     "secrets": [],
+    "starting_is_bad": "false",
     "sync": "always",
     "timeout": "1m",
     "ttl": "30s",

@@ -194,3 +194,11 @@ def test_mysql_is_not_contacted_without_the_password_file() -> None:
 def test_the_monitor_service_sees_drivers_that_pip_has_installed() -> None:
     command = (Path(__file__).parents[3] / "pkg/bin/sundog-monitord").read_text().splitlines()[-1].split()
     assert "sundog.monitord.main" in command and "-S" not in command
+
+
+@pytest.mark.parametrize(("state", "condition"), [("57P03", BAD), ("53300", UNKNOWN), ("57014", UNKNOWN)])
+def test_starting_is_bad_affects_only_a_server_that_starts_or_stops(state: str, condition: Condition) -> None:
+    pytest.importorskip("pg8000")
+    with fake_server(postgresql_error(state, "not now")) as port:
+        keys = {"port": str(port), "user": "shop", "starting_is_bad": "true"}
+        assert ask("postgresql", build_params(MONITORS.module("postgresql").Params, keys), 30.0).condition is condition

@@ -607,6 +607,7 @@ monitor.share: Share
 monitor.slow: Latency warning
 monitor.socket: Unix socket
 monitor.source: Data source
+monitor.starting_is_bad: Startup counts as a failure
 monitor.status: Expected HTTP status
 monitor.table: Table
 monitor.targets: Ping targets

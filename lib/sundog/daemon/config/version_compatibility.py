@@ -92,6 +92,9 @@ def _check_keys(cluster: Cluster) -> Iterator[str]:
                 yield f"groups.{group.name}.resources.{resource.name}.watch.{key}"
     for path, monitor in monitors.items():
         yield from (f"{path}.{key}" for key in monitor.watch.retry_settings if not monitor.members)
+        if not monitor.members:
+            keys = MONITORS.hook(monitor.type, "FORMAT_4_KEYS") or ()
+            yield from (f"{path}.{key}" for key in keys if getattr(monitor.params, key) is not None)
         if monitor.restart_scope != Monitor.restart_scope:
             yield f"{path}.recovery.restart_scope"
     text = re.sub(r"(?m)(^|\s)#.*", "", cluster.source)
