@@ -1,4 +1,4 @@
-"""What a monitor does when its check fails, in terms that fit both products, and the table that shows both."""
+"""Describes a monitor's response to a failed check in terms that fit both products, and formats the comparison."""
 
 from itertools import zip_longest
 from typing import Any, Callable, NamedTuple, Optional

@@ -17,7 +17,7 @@ PLACEHOLDER = "<TODO>"
 #: The kinds of notes.
 TODO = "todo"  # do not apply the configuration before a person has dealt with this
 ASSUMED = "assumed"  # a value that neither clp.conf nor the operator gave
-SAFETY = "safety"  # a rule of Sundog's that the site did not have
+SAFETY = "safety"  # a rule of Sundog's that the site did not have, or that the import has turned off
 STEP = "step"  # a command for the cut-over
 MAX_COMMENT_LENGTH = 255
 

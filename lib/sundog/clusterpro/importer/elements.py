@@ -15,7 +15,7 @@ KeyPath = tuple[str, ...]
 
 
 class Outcome(NamedTuple):
-    """What became of an element. `target` is its place in cluster.yaml, and `action` is the operator's next step."""
+    """The result for an element. `target` is its place in cluster.yaml, and `action` is the operator's next step."""
 
     status: str
     target: KeyPath = ()

@@ -1,4 +1,4 @@
-"""What a conversion needs and clp.conf does not hold: the operator's options, the host's facts, and questions."""
+"""The inputs of a conversion besides clp.conf: the operator's options, the host's facts, and questions."""
 
 from typing import Callable, Mapping, NamedTuple, Optional
 

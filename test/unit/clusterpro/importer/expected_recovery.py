@@ -1,4 +1,4 @@
-"""What a monitor's parameters ask of CLUSTERPRO, computed from the XML without any code of the importer."""
+"""Computes the recovery that a monitor's parameters ask for, from the XML and without any code of the importer."""
 
 from typing import NamedTuple, Optional
 

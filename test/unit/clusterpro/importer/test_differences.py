@@ -5,13 +5,18 @@ import re
 import pytest
 import yaml
 
+from sundog.config.load import validate
 from sundog.language import translate_line
+from sundog.resource import parameters
 from unit.clusterpro.importer.samples import TEXT, add, ready, run, todo
 from unit.clusterpro.importer.test_sections import with_monitor, with_resource
 
 GROUP = "relation/type=grp relation/name=failover1"
 SCRIPT = "emergency/preaction/path=/opt/repair"
 DAEMON = with_resource("exec", "act/path=/opt/a act/sync=0")
+ADDRESS_CHECK = add("fipw@a/target=fip1", "</monitor>")
+PING = "parameters/list@0/ip=10.243.0.7"
+NO_ACTION = "emergency/threshold/restart=0 emergency/threshold/fo=0"
 
 
 def custom(settings, *relation):
@@ -35,7 +40,7 @@ def test_table_shows_both_sides_and_marks_the_difference():
 
 def test_ordinary_monitors_with_their_defaults_need_no_person():
     words = "fipw@a/target=fip1 fipw@a/relation/type=rsc fipw@a/relation/name=fip1 volmgrw@b/target=volmgr1"
-    text = with_monitor("miiw", "parameters/object=net0", GROUP, add(f"{words} pidw@c/target=r", "</monitor>", DAEMON))
+    text = custom("", GROUP, add(f"{words} pidw@c/target=r", "</monitor>", DAEMON))
     assert ready(text)
     assert [row.differences for row in run(text).report.monitors] == [[]] * 6
 
@@ -49,6 +54,42 @@ def test_monitor_inherits_nothing_from_the_health_check_of_its_resource():
 def test_user_space_monitor_without_an_action_resets_nothing():
     config = yaml.safe_load(run(add("parameters/action=NONE", "</userw>")).cluster_yaml)
     assert config["protection"]["processes"]["action"] == "report"
+
+
+def test_resource_without_a_monitor_starts_no_recovery_but_is_still_found_as_a_stray():
+    result = run(ADDRESS_CHECK)
+    cluster = validate(result.cluster_yaml, name="c", types=parameters(), fetch=lambda name: "#!/bin/sh\n").cluster
+    watches = {resource.name: resource.watch for resource in cluster.groups["failover1"].resources}
+    assert watches["fip1"].on and not watches["volmgr1"].on and watches["volmgr1"].standby
+
+
+def test_host_is_reset_only_for_what_the_user_space_monitor_tested():
+    report, reset = {"action": "report"}, {"action": "reset", "within": "90s"}
+    assert ready(re.sub(r"(?s)<userw .*</userw>", "", TEXT))["protection"] == {"processes": report, "root_disk": report}
+    assert ready()["protection"] == {"processes": reset, "root_disk": report}
+    assert ready(add("parameters/repwrite=1", "</userw>"))["protection"] == {"processes": reset, "root_disk": reset}
+
+
+@pytest.mark.parametrize(("setting", "is_bad"), [("", True), ("=1", True), ("=0", None)])
+def test_postgresql_that_is_starting_is_an_error_unless_that_is_turned_off(setting, is_bad):
+    config = ready(add(f"parameters/ignoreuse{setting}", "</psqlw>"))
+    assert config["groups"]["failover1"]["monitors"]["psqlw1"].get("starting_is_bad") is is_bad
+
+
+@pytest.mark.parametrize(("kind", "settings"), [("miiw", "parameters/object=net0"), ("ipw", PING)])
+def test_address_check_that_cuts_the_retries_for_a_lost_link_short_needs_a_person(kind, settings):
+    settings += " polling/reconfirmation=9"
+    assert "link-tolerance" in todo(run(with_monitor(kind, settings, GROUP, ADDRESS_CHECK)))
+    assert "link-tolerance" not in todo(run(with_monitor(kind, settings, GROUP)))
+
+
+def test_monitor_that_only_reports_is_not_held_up_by_anything():
+    assert ready(with_monitor("ipw", f"{PING} {NO_ACTION} firstmonwait=300 polling/interval=1", GROUP, ADDRESS_CHECK))
+
+
+def test_omitted_actions_are_marked_as_assumed():
+    (note,) = run(add("emergency/threshold/restart=1", "</psqlw>")).report.notes_of("assumed")
+    assert "on_timeout, moves, final to" in note.text
 
 
 DIFFERENCES = {
@@ -67,7 +108,13 @@ DIFFERENCES = {
         with_monitor("pidw", "target=r", GROUP, DAEMON),
         with_monitor("fipw", "target=fip1"),
     ],
-    "link-tolerance": [with_monitor("miiw", "parameters/object=net0 polling/reconfirmation=9")],
+    "compared-monitors": [with_monitor("miiw", "parameters/object=net0"), with_monitor("ipw", PING)],
+    "start-wait": [custom("firstmonwait=300")],
+    "waits-for-health-check": [
+        with_monitor("volmgrw", "target=volmgr1 polling/reconfirmation=9", ""),
+        with_monitor("volmgrw", f"target=volmgr1 {NO_ACTION}", ""),
+        custom("polling/interval=5", GROUP, ADDRESS_CHECK),
+    ],
     "unsupported-monitor": [with_monitor("sraw", ""), with_monitor("vmw", "")],
     "unknown-setting": [custom("emergency/novel/use=1")],
     "behaves-differently": [

@@ -25,6 +25,8 @@ from virtual.cluster import run_cluster
 SLACK_S = 2
 #: These ask only for a value, which `complete` supplies. They excuse no difference.
 VALUE_TODOS = ("missing-script", "foreign-device", "password-needed")
+#: These concern a fault that several checks or nodes have at once. They excuse no difference for a single check.
+SHARED_FAULT_TODOS = {"compared-monitors", "waits-for-health-check", "link-tolerance"}
 GROUP = "relation/type=grp relation/name=failover1"
 SCRIPT = "parameters/path=/opt/check relation/type=rsc relation/name=exec-db"
 ONCE = "emergency/threshold/restart=1"
@@ -192,10 +194,10 @@ def test_monitor_recovers_as_under_clusterpro_or_has_a_todo(tmp_path, monkeypatc
     monitor = next(found for found in root.findall(f"monitor/*[@name='{name}']") if found.tag != "types")
     result = import_file(file)
     report = result.report.plain()
-    assert report["ok"] or file not in SAMPLES, report["todo"]
+    assert {note["code"] for note in report["todo"]} <= SHARED_FAULT_TODOS or file not in SAMPLES, report["todo"]
     row = next(row for row in report["monitors"] if row["name"] == name)
     codes = {note["code"] for note in report["todo"] if f"{note['path']}/".startswith(f"{row['path']}/")}
-    if codes.difference(VALUE_TODOS):
+    if codes.difference(VALUE_TODOS, SHARED_FAULT_TODOS):
         pytest.skip(f"{name} has a TODO: {sorted(codes)}")
     hangs = fault == "hangs"
     if monitor.tag == "userw":
@@ -208,3 +210,15 @@ def test_monitor_recovers_as_under_clusterpro_or_has_a_todo(tmp_path, monkeypatc
     if expected.actions:
         field = "tolerates_hang_s" if hangs else "tolerates_errors_s"
         assert row["clusterpro"][field] == row["sundog"][field] == expected.delay_s
+
+
+def test_fault_of_a_resource_without_a_monitor_does_not_cut_the_retries_short(tmp_path, monkeypatch):
+    data = build_sample(["diskw@on-pool"]).replace(b"<interval>7", b"<reconfirmation>5</reconfirmation><interval>7")
+    expected = expect_recovery(parse(data), parse(data).find("monitor/diskw"), False)
+
+    async def scene(cluster):
+        await wait_until_online(cluster)
+        FaultyCheck(cluster, "failover1", "volmgr1", False)
+        await break_check(expected, "groups.failover1.monitors.on-pool", False, monkeypatch, cluster)
+
+    run_cluster(tmp_path, complete(run(data).cluster_yaml), scene, within_s=3600)

@@ -1,4 +1,4 @@
-"""What each part of clp.conf becomes."""
+"""The conversion of each part of clp.conf."""
 
 import re
 import subprocess
@@ -120,7 +120,9 @@ def test_group_cannot_start_without_its_unsupported_storage():
     ],
 )
 def test_monitor_types(kind, settings, expected):
-    monitor = group(with_monitor(kind, " ".join(f"parameters/{word}" for word in settings.split())))["monitors"]["m"]
+    result = run(with_monitor(kind, " ".join(f"parameters/{word}" for word in settings.split())))
+    assert result.report.is_valid and todo(result) == (["compared-monitors"] if kind in ("ipw", "miiw") else [])
+    monitor = yaml.safe_load(result.cluster_yaml)["groups"]["failover1"]["monitors"]["m"]
     assert {"resource=exec-db", *expected.split()} <= {f"{key}={value}" for key, value in monitor.items()}
 
 
@@ -128,7 +130,7 @@ def test_monitor_of_the_server_is_a_host_monitor_unless_it_takes_the_server_down
     local = "relation/type=cls relation/name=LocalServer"
     assert ready(with_monitor("miiw", "parameters/object=net0", local))["monitors"]["m"]["link"] == "net0"
     result = run(with_monitor("miiw", "parameters/object=net0 emergency/action=4", local))
-    assert todo(result) == ["behaves-differently", "monitor-actions"]
+    assert todo(result) == ["behaves-differently", "monitor-actions", "compared-monitors"]
     monitor = yaml.safe_load(result.cluster_yaml)["groups"]["failover1"]["monitors"]["m"]
     assert monitor["recovery"] == {"restarts": 0, "moves": 1, "final": "reset-host"}
 

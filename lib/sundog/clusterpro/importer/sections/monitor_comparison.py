@@ -16,8 +16,6 @@ from sundog.clusterpro.importer.sections.monitor_types import MonitorJob
 from sundog.clusterpro.importer.sections.settings import DEFAULT_MOVES, DEFAULT_RESTARTS
 from sundog.config.fields import Duration
 
-#: The time for which the health check of an address tolerates a lost link, unless it has its own retries.
-_LINK_TOLERANCE_S = 5
 _FINAL_ACTIONS = {
     monitor_recovery.STOP_GROUP: "stop-group",
     monitor_recovery.STOP_SERVICE: "stop-service",
@@ -47,8 +45,8 @@ class ImportedCheck(NamedTuple):
         return self.group is not None and len(self.group.servers) > 1 and not self.group.is_manual
 
 
-def compare_check(check: ImportedCheck, resource_names: Mapping[str, str]) -> None:
-    """`resource_names` has the new name of each resource of clp.conf."""
+def compare_check(check: ImportedCheck, resource_names: Mapping[str, str]) -> MonitorBehaviour:
+    """Return the behaviour in Sundog. `resource_names` has the new name of each resource of clp.conf."""
     job = check.job
     before = after = MonitorBehaviour()
     if check.polling is not None:
@@ -59,8 +57,7 @@ def compare_check(check: ImportedCheck, resource_names: Mapping[str, str]) -> No
     before = before._replace(actions=_simplify(check, _list_source_actions(check, resource_names)))
     after = after._replace(actions=_simplify(check, _list_result_actions(check)))
     record_comparison(job.draft, job.element, job.path, before, after)
-    if job.element.tag == "miiw":
-        _check_link_tolerance(check, before.tolerates_errors_s or 0)
+    return after
 
 
 def record_comparison(
@@ -94,11 +91,8 @@ def note_general_differences(draft: Draft, checks: list[ImportedCheck]) -> None:
             "waits while the health check of a needed resource fails"
         )
         draft.add_note(SAFETY, "recovery-counts", draft.root, (), text, "see docs/reference/recovery.md")
-    if tags & {"ipw", "miiw"} and not draft.is_single:
-        text = "a ping or NIC monitor starts recovery only if another node has a better result"
-        draft.add_note(SAFETY, "compared-monitors", draft.root, (), text, "see docs/reference/host-monitors.md")
     if tags - {"ipw", "miiw", "diskw", "genw", "psw", "mtw", "fipw", "volmgrw", "pidw", "vmw", "ddnsw"}:
-        text = "a refused login, or a database that is starting or stopping, starts no recovery"
+        text = "a refused login, or a database without a free connection, starts no recovery"
         draft.add_note(SAFETY, "inconclusive-checks", draft.root, (), text, "try 'sundog monitor test'")
 
 
@@ -187,19 +181,3 @@ def _is_needed_by_all(draft: Draft, group: ImportedGroup, resource: str) -> bool
         remaining = {name: spec for name, spec in remaining.items() if name not in reached}
         reached = {name for name, spec in remaining.items() if reached.intersection(spec.get("needs", ()))}
     return not remaining
-
-
-def _check_link_tolerance(check: ImportedCheck, tolerance_s: int) -> None:
-    """The health check of an address tests its link too, and may act before a NIC monitor's retries are over."""
-    draft, element = check.job.draft, check.job.element
-    resources = draft.get((*check.group.path, "resources"), {}) if check.group else {}
-    tolerances_s = [
-        (_describe_result_timing(spec["watch"]).tolerates_errors_s or 0) if "watch" in spec else _LINK_TOLERANCE_S
-        for spec in resources.values()
-        if "/" in str(spec.get("address", ""))  # only an address on a link has a prefix length
-    ]
-    if check.can_fail_over and min(tolerances_s, default=tolerance_s) < tolerance_s:
-        text = "if this link carries a floating address, that address's health check fails the group over sooner"
-        action = "give the address's 'watch' the same tries and retry_every"
-        is_chosen = element.child("polling/reconfirmation", "polling/interval").exists
-        draft.add_note(TODO if is_chosen else SAFETY, "link-tolerance", element, check.job.path, text, action)

@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 from sundog.clusterpro.importer.behaviour import MIN_START_WAIT_S
 from sundog.clusterpro.importer.draft import ASSUMED
+from sundog.clusterpro.importer.sections.monitor_recovery import LOCAL_SERVER
 from sundog.clusterpro.importer.sections.monitor_types import MonitorJob
 from sundog.clusterpro.importer.yaml_writer import format_duration
 from sundog.config.sections.monitors import MAX_TRIES
@@ -81,6 +82,12 @@ def _mark(job: MonitorJob, path: str, key: str, is_same: bool) -> None:
 
 def _note_defaults(job: MonitorJob) -> None:
     keys = {**_POLLING_KEYS, _NO_RECOVERY: "on_timeout"}
+    if job.element.tag != "pidw":  # NEC has published the default actions of this type alone
+        if job.element.child("relation/type").text != LOCAL_SERVER:
+            keys["emergency/threshold/restart"] = "restarts"
+            if not job.draft.is_single and not job.element.child("emergency/threshold/fo2").text:
+                keys["emergency/threshold/fo"] = "moves"
+        keys["emergency/action"] = "final"
     omitted = ", ".join(key for path, key in keys.items() if not job.element.child(path).text)
     if omitted:
         text = f"clp.conf leaves {omitted} to NEC's defaults, which are not confirmed"

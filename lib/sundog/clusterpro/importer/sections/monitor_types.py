@@ -188,6 +188,15 @@ def _database(default_port: int, default_user: str) -> Callable[[MonitorJob], No
     return convert
 
 
+def _convert_postgresql(job: MonitorJob) -> None:
+    """Despite its name, `ignoreuse` makes a start or shutdown an error. It is on by default, unlike Oracle's."""
+    _database(5432, "postgres")(job)
+    switch = job.parameter("ignoreuse")
+    if job.draft.read_switch(switch, True):
+        job.set("starting_is_bad", True)
+    switch.mark_carried(job.key("starting_is_bad"))
+
+
 def _convert_oracle(job: MonitorJob) -> None:
     """The connect string is an alias in tnsnames.ora, or has the form HOST[:PORT]/SERVICE."""
     connect = job.parameter("database")
@@ -326,7 +335,7 @@ MONITOR_TYPES: Mapping[str, MonitorType] = {
     "diskw": MonitorType("disk", _convert_disk, retries=0),
     "genw": MonitorType("command", _convert_custom, retries=0),
     "psw": MonitorType("process", _convert_process, 5, 60, 0),
-    "psqlw": MonitorType("postgresql", _database(5432, "postgres")),
+    "psqlw": MonitorType("postgresql", _convert_postgresql),
     "mysqlw": MonitorType("mysql", _database(3306, "")),
     "oraclew": MonitorType("oracle", _convert_oracle),
     "odbcw": MonitorType("odbc", _odbc("datasource", "")),

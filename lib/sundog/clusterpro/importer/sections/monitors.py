@@ -9,12 +9,13 @@ import copy
 from typing import NamedTuple, Optional
 
 from sundog.clusterpro.importer.behaviour import MonitorBehaviour, RecoveryStage
-from sundog.clusterpro.importer.draft import PLACEHOLDER, TODO, Draft
+from sundog.clusterpro.importer.draft import PLACEHOLDER, SAFETY, TODO, Draft
 from sundog.clusterpro.importer.elements import Element, KeyPath
 from sundog.clusterpro.importer.names import Namespace
 from sundog.clusterpro.importer.sections import monitor_comparison, monitor_recovery, monitor_timing
 from sundog.clusterpro.importer.sections.groups import ImportedGroup
 from sundog.clusterpro.importer.sections.monitor_comparison import ImportedCheck, record_omission
+from sundog.clusterpro.importer.sections.monitor_interactions import DescribedCheck, add_todos_for_interactions
 from sundog.clusterpro.importer.sections.monitor_types import MONITOR_TYPES, MonitorJob
 from sundog.clusterpro.importer.sections.overrides import convert_overrides
 from sundog.clusterpro.importer.sections.settings import read_heartbeat_timeout_s
@@ -87,11 +88,35 @@ class MonitorConverter:
             if element.tag == COMBINATION:
                 self.convert_combination(element)
         resource_names = {key: group.converted[key] for key, group in self.owners.items()}
+        described = []
         for check in self.checks:
             if check.group is not None and not check.is_health_check:
                 monitor_recovery.prevent_inheritance(check.job, check.group)
-            monitor_comparison.compare_check(check, resource_names)
+            described.append(DescribedCheck(check, monitor_comparison.compare_check(check, resource_names)))
+        add_todos_for_interactions(described)
         monitor_comparison.note_general_differences(self.draft, self.checks)
+        self.disable_extra_recovery()
+
+    def disable_extra_recovery(self) -> None:
+        """Keep Sundog's default checks from acting where CLUSTERPRO had no monitor, or before a monitor's retries end.
+
+        A script without a PID monitor is a one-shot resource, whose check does not depend on its processes.
+        """
+        draft = self.draft
+        for group in self.groups.values():
+            for name, spec in draft.get((*group.path, "resources"), {}).items():
+                if "watch" not in spec and spec["type"] not in ("exec", PLACEHOLDER):
+                    spec["watch"] = "off"
+                    path = (*group.path, "resources", name)
+                    text = f"{group.name}.{name} had no monitor of its own, so its health check is off"
+                    action = "remove 'watch' to have Sundog check and recover it"
+                    draft.add_note(SAFETY, "health-checks", draft.origins[path], (*path, "watch"), text, action)
+        for probe in ("processes", "root_disk"):
+            key = ("protection", probe)
+            if not draft.get(key):
+                draft.set(key, {"action": "report"})
+                text = f"no user space monitor had the test of protection.{probe}, so a failure is only reported"
+                draft.add_note(SAFETY, "host-protection", draft.root, key, text, "remove the key to reset the host")
 
     def record(self, element: Element, path: KeyPath, checks: list[KeyPath]) -> None:
         names = [f"{check[1]}.{check[3]}" if check[0] == "groups" else check[1] for check in checks]
@@ -192,7 +217,7 @@ class MonitorConverter:
         resource_type, interval_s, timeout_s, retries = _HEALTH_CHECKS[element.tag]
         draft, key = self.draft, self.find_watched_resource(element, resource_type)
         if not key:
-            text = f"it names no {resource_type} resource; every resource has a health check anyway"
+            text = f"it names no {resource_type} resource"
             record_omission(draft, element, text, _OWN_MONITOR)
             return
         group = self.owners[key]
@@ -235,6 +260,8 @@ class MonitorConverter:
             timeout_s = read_heartbeat_timeout_s(draft)
         within_s = min(max(timeout_s, 5), 3600)
         job.set("within", format_duration(within_s))
+        if draft.read_switch(job.parameter("repwrite"), False):
+            draft.set(("protection", "root_disk"), dict(draft.get(path)))
         before = MonitorBehaviour(tolerates_hang_s=timeout_s, actions=(RecoveryStage("reset-host"),) if resets else ())
         monitor_comparison.record_comparison(draft, element, path, before, before._replace(tolerates_hang_s=within_s))
         self.record(element, path, [])
@@ -301,6 +328,11 @@ def _account_for_link_test(job: MonitorJob) -> None:
     if job.draft.read_switch(switch, False) and (recovery["restarts"] or "final" in recovery):
         switch.mark_changed(job.key("watch"), "a lost link causes a failover, but no restart and no final action")
         job.draft.add_difference(switch)
+    elif switch.text != "1":
+        text = (
+            "the health check always tests the link; a lost link causes a failover, but no restart and no final action"
+        )
+        job.draft.add_note(SAFETY, "link-test", job.element, job.key("watch"), text, "see docs/reference/recovery.md")
 
 
 def _is_for_all_groups(monitor: Element) -> bool:

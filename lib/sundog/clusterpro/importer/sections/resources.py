@@ -42,13 +42,6 @@ def convert_resources(draft: Draft, groups: dict[str, ImportedGroup], plan: Netw
                 draft.get(path)["needs"] = draft.get(path).pop("needs")
         _check_pools_of_datasets(draft, group)
     _convert_failed_stops(draft, [element for group in groups.values() for element in group.members.values()])
-    if groups:
-        text = (
-            "Sundog checks the health of every resource, also of one that had no monitor, and recovers it. It does not "
-            "watch the processes of a synchronous start script; a lost link causes a failover, but no restart and no "
-            "final action"
-        )
-        draft.add_note(SAFETY, "health-checks", draft.root, (), text, "set 'watch: off' where that is not wanted")
     if any(element.tag == "exec" for group in groups.values() for element in group.members.values()):
         text = (
             "a start script that fails runs up to three times; its processes are killed in between, without the "

@@ -6,6 +6,7 @@ from sundog.clusterpro.importer.yaml_writer import format_duration
 
 DEFAULT_HEARTBEAT_TIMEOUT_S = 90
 MAX_HEARTBEAT_TIMEOUT_S = 60
+#: NEC's notes on clpcfset give these two for the PID monitor. For other types they are assumed.
 DEFAULT_RESTARTS = 3
 DEFAULT_MOVES = 1
 #: CLUSTERPRO counts restarts without a window.
@@ -43,8 +44,6 @@ def convert_settings(draft: Draft) -> None:
     _convert_heartbeat_timeout(draft)
     _convert_shutdown_monitor(draft)
     _convert_recovery_defaults(draft)
-    text = "by default, Sundog resets a host that runs a group and can start no process or cannot write its root disk"
-    draft.add_note(SAFETY, "host-protection", draft.root, (), text, "set 'protection' where that is not wanted")
     for path, (text, action) in _UNSUPPORTED.items():
         for element in draft.root.all(path):
             element.mark_unsupported(text, action)
