@@ -110,6 +110,12 @@ DIFFERENCES = {
     ],
     "compared-monitors": [with_monitor("miiw", "parameters/object=net0"), with_monitor("ipw", PING)],
     "start-wait": [custom("firstmonwait=300")],
+    "waits-for-group": [
+        add(
+            "group@base/resource@fip@b resource/fip@b/parameters/ip=10.243.0.9",
+            text=add("depend/act/depend@base", "</group>"),
+        )
+    ],
     "waits-for-health-check": [
         with_monitor("volmgrw", "target=volmgr1 polling/reconfirmation=9", ""),
         with_monitor("volmgrw", f"target=volmgr1 {NO_ACTION}", ""),

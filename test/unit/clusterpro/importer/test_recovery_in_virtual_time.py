@@ -26,7 +26,7 @@ SLACK_S = 2
 #: These ask only for a value, which `complete` supplies. They excuse no difference.
 VALUE_TODOS = ("missing-script", "foreign-device", "password-needed")
 #: These concern a fault that several checks or nodes have at once. They excuse no difference for a single check.
-SHARED_FAULT_TODOS = {"compared-monitors", "waits-for-health-check", "link-tolerance"}
+SHARED_FAULT_TODOS = {"compared-monitors", "waits-for-group", "waits-for-health-check", "link-tolerance"}
 GROUP = "relation/type=grp relation/name=failover1"
 SCRIPT = "parameters/path=/opt/check relation/type=rsc relation/name=exec-db"
 ONCE = "emergency/threshold/restart=1"

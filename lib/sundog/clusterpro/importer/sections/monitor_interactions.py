@@ -46,6 +46,9 @@ def add_todos_for_interactions(checks: list[DescribedCheck]) -> None:
         if polling.interval_s < polling.start_wait_s <= MAX_START_WAIT_S and not monitor.check.is_health_check:
             text = "the monitor also runs during start_wait; start_wait ends at the first good check"
             monitor.add_todo("start-wait", text, _ACCEPT)
+        if monitor.check.group and monitor.check.job.draft.get((*monitor.check.group.path, "after")):
+            text = "this monitor's recovery waits while a group in 'after' is down or fails a check"
+            monitor.add_todo("waits-for-group", text, _ACCEPT)
         of_group = [one for one in health_checks if one.check.group is monitor.check.group and one is not monitor]
         if not monitor.check.is_health_check:
             _check_waiting(monitor, of_group, monitor.tolerance_s + polling.interval_s)
