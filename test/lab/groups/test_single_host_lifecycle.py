@@ -10,14 +10,17 @@ GROUP = "svc:/system/sundog/group:web"
 FATAL_MONITOR = (
     "  fatal: {type: command, run: '/usr/bin/test ! -f /var/run/broken', every: 1s, recovery: {final: reset-host}}\n"
 )
+HOLD = "/var/run/hold"
+HELD_STOP = f"/bin/echo begun > {HOLD}.seen; while [ -e {HOLD} ]; do sleep 0.1; done; kill $(cat /var/tmp/pid)"
 
 
 @pytest.fixture(scope="module")
 def built(tmp_path_factory):
-    def add_monitor(text):
+    def extend(text):
+        text = text.replace("start: /opt/web/start", f"start: /opt/web/start, stop: '{HELD_STOP}'")
         return text.replace("\nmonitors:\n", f"\nmonitors:\n{FATAL_MONITOR}")
 
-    with single_host(tmp_path_factory.mktemp("single"), add_monitor) as host:
+    with single_host(tmp_path_factory.mktemp("single"), extend) as host:
         yield host
 
 
@@ -48,17 +51,17 @@ def as_ann(site, line):
 def test_a_stop_signals_only_the_coordinator_and_failfast_outlasts_it(site):
     skipped = len(site.read_journal("n1"))
     pid = site.pid("n1")
-    site.sh("n1", f"kill -STOP {pid}")
+    site.sh("n1", f"rm -f {HOLD}.seen; touch {HOLD}")
     try:
         # This process stands for a command of the coordinator. The lab's contracts are control groups.
         procs = f"$(grep -rlx {pid} --include=cgroup.procs /system/contract 2> /dev/null | head -1)"
         command = site.sh("n1", f"sleep 1000 > /dev/null 2>&1 & echo $! > {procs}; echo $!").strip()
         site.sh("n1", "svcadm disable -t sundog")
-        site.until("SIGTERM is pending", lambda: site.sh("n1", f"grep 'ShdPnd.*4000$' /proc/{pid}/status", check=False))
+        site.until("the coordinator stops the group", lambda: site.sh("n1", f"cat {HOLD}.seen", check=False))
         assert site.sh("n1", "svcs -Ho state,nstate sundog/failfast").split() == ["online", "-"]
         site.sh("n1", f"kill -0 {command}")
     finally:
-        site.sh("n1", f"kill -CONT {pid}")
+        site.sh("n1", f"rm {HOLD}")
     site.until("Sundog is disabled", lambda: site.state("n1", "system/sundog:default") == "disabled")
     assert site.state("n1", "sundog/failfast") == "disabled"
     assert site.errors("n1", skipped) == []
