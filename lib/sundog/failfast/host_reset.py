@@ -6,9 +6,9 @@ failfast/server.py, this module uses only the standard library.
 
 from __future__ import annotations
 
+import _signal  # type: ignore[import-not-found]
 import ctypes
 import os
-import signal
 import time
 
 from sundog.failfast import linux_reset
@@ -36,7 +36,7 @@ class ResetChild:
     pipe.
     """
 
-    ACTION_BY_SIGNAL = {signal.SIGUSR1: "reset", signal.SIGUSR2: "panic"}
+    ACTION_BY_SIGNAL = {_signal.SIGUSR1: "reset", _signal.SIGUSR2: "panic"}
 
     def __init__(self) -> None:
         parent_pipe, self._alive_pipe = os.pipe()
@@ -49,15 +49,15 @@ class ResetChild:
 
     def _wait(self, parent_pipe: int) -> None:
         """Wait in the child until failfast exits. SMF sends its SIGTERM to the child too, so that signal is ignored."""
-        signal.signal(signal.SIGTERM, signal.SIG_IGN)
+        _signal.signal(_signal.SIGTERM, _signal.SIG_IGN)
         for number in self.ACTION_BY_SIGNAL:
-            signal.signal(number, self._execute_action)
+            _signal.signal(number, self._execute_action)
         os.read(parent_pipe, 1)
         os._exit(0)
 
     def _execute_action(self, number: int, frame: object) -> None:
         try:
-            args = EXPIRY_ACTIONS[self.ACTION_BY_SIGNAL[signal.Signals(number)]]
+            args = EXPIRY_ACTIONS[self.ACTION_BY_SIGNAL[number]]
             uadmin(*args)
             os.execve(UADMIN, [UADMIN, *map(str, args)], {"PATH": "/usr/sbin:/usr/bin"})
         finally:

@@ -7,10 +7,10 @@ would be reset.
 
 from __future__ import annotations
 
+import _signal  # type: ignore[import-not-found]
 import errno
 import fcntl
 import os
-import signal
 import sys
 
 from sundog.directories import make_run_directory
@@ -134,7 +134,7 @@ def run_failfast() -> int:
 
     sock = listen()
     keeper = FailfastState()
-    signal.signal(signal.SIGTERM, lambda *_: handle_sigterm(keeper, expire))
+    _signal.signal(_signal.SIGTERM, lambda *_: handle_sigterm(keeper, expire))
     lock_in_memory()
     if keeper.at is not None:
         log_line("restored a deadline that expires in %.3f s" % (keeper.at - now()))

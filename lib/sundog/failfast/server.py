@@ -10,12 +10,12 @@ are kept in a mapped file, so that a restarted failfast restores them. failfast/
 
 from __future__ import annotations
 
+import _signal  # type: ignore[import-not-found]
+import _socket
 import ctypes
 import mmap
 import os
 import select
-import signal
-import socket
 import struct
 import time
 import zlib
@@ -206,7 +206,7 @@ class BmcWatchdog:
             self._pid = 0
             self._handle_exit(instant, status == 0)
         elif instant >= self._kill_at:
-            os.kill(self._pid, signal.SIGKILL)
+            os.kill(self._pid, _signal.SIGKILL)
 
     def _handle_exit(self, instant: float, ok: bool) -> None:
         action = self._pending.pop(0) if self._pending else ""
@@ -345,7 +345,7 @@ def lock_in_memory() -> None:
         log_line("warning: not locked in memory: %s" % os.strerror(ctypes.get_errno()))
 
 
-def listen(path: str = SOCKET) -> socket.socket:
+def listen(path: str = SOCKET) -> _socket.socket:
     """Bind the socket where only root can reach it; `path` becomes a link to it. Raises OSError."""
     sock, private_path = sockets.bind_privately(path)
     sockets.publish(path, private_path)
@@ -354,7 +354,7 @@ def listen(path: str = SOCKET) -> socket.socket:
 
 
 def serve(
-    sock: socket.socket,
+    sock: _socket.socket,
     keeper: FailfastState,
     expire: Callable[[str], None] = reset_host,
     clock: Callable[[], float] = now,
@@ -390,7 +390,7 @@ def _wait_ms(keeper: FailfastState, instant: float) -> int | None:
     return int(max(0.0, min(keeper.at - instant, longest_s)) * 1000) + 1
 
 
-def _serve_request(sock: socket.socket, keeper: FailfastState) -> None:
+def _serve_request(sock: _socket.socket, keeper: FailfastState) -> None:
     try:
         datagram, sender = sock.recvfrom(_MAX_DATAGRAM_BYTES)
         reply = keeper.handle_request(datagram)
@@ -418,7 +418,7 @@ def is_disabled(wait_s: float) -> bool:
         output = os.read(read_fd, 100) if select.select([read_fd], [], [], wait_s)[0] else b""
         os.close(read_fd)
         if not output:
-            os.kill(pid, signal.SIGKILL)
+            os.kill(pid, _signal.SIGKILL)
             return True  # do not wait for svcs, which may hang in the kernel
         os.waitpid(pid, 0)
     except OSError:

@@ -7,8 +7,8 @@ now a symbolic link, and the process that is restarted first moves the other's s
 
 from __future__ import annotations
 
+import _socket
 import os
-import socket
 import stat
 
 from sundog.directories import make_run_directory
@@ -21,15 +21,15 @@ COORDINATOR = "coordinator"
 
 
 def bind_privately(
-    path: str, create_socket: Callable[[int, int], socket.socket] = socket.socket
-) -> tuple[socket.socket, str]:
+    path: str, create_socket: Callable[[int, int], _socket.socket] = _socket.socket
+) -> tuple[_socket.socket, str]:
     """Bind a socket with the name of `path` in the private directory beside it. Return the socket and its path.
 
     Raises OSError.
     """
     private_path = _private_path(path)
     remove_if_exists(private_path)
-    sock = create_socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+    sock = create_socket(_socket.AF_UNIX, _socket.SOCK_DGRAM)
     sock.setblocking(False)
     try:
         sock.bind(private_path)
