@@ -1,0 +1,25 @@
+"""The state of a process in the format of Solaris. monitord/test_stopped_resources.py has real processes of Linux."""
+
+import struct
+
+import pytest
+
+from sundog.errors import SundogError
+from sundog.system.process_states import is_stopped
+
+
+@pytest.mark.parametrize(
+    ("threads", "expected"), [("T", True), ("TZT", True), ("TS", False), ("O", False), ("Z", None)]
+)
+def test_a_process_is_stopped_if_all_its_living_threads_are(tmp_path, threads, expected):
+    entries = [struct.pack("26xc101x", letter.encode()) for letter in threads]
+    (tmp_path / "7").mkdir()
+    (tmp_path / "7/lpsinfo").write_bytes(struct.pack("2q", len(entries), 128) + b"".join(entries))
+    assert is_stopped(7, str(tmp_path)) is expected
+
+
+def test_only_a_missing_process_counts_as_exited(tmp_path):
+    assert is_stopped(7, str(tmp_path)) is None
+    (tmp_path / "7/lpsinfo").mkdir(parents=True)
+    with pytest.raises(SundogError):
+        is_stopped(7, str(tmp_path))
