@@ -29,7 +29,7 @@ _TABLE = __file__.rpartition("/")[0] + "/aliases.txt"
 _PROBING_MODULES = (
     "_frozen_importlib",
     "importlib._bootstrap",
-    "sundog.config.schema",
+    "sundog.config.plugin_sections",
     "sundog.config.sections.monitors",
     "sundog.daemon.operations",
     "sundog.kinds",

@@ -13,6 +13,7 @@ from sundog.alertd.dispatcher import AlertDispatcher
 from sundog.alertd.messages import is_wanted_by as is_wanted_by
 from sundog.alertd.queue import QUEUE_DIRECTORY
 from sundog.alertd.sender_thread import log_line as log_line
+from sundog.alertd.settings import parse_alert_settings
 from sundog.config.model import Cluster
 from sundog.control.client import CONTROL, Control
 from sundog.errors import ConfigProblem
@@ -28,7 +29,7 @@ KEEPALIVE_OPTION = "--signs"
 
 
 class ActiveConfigReader:
-    """Returns this node's active configuration, and reads it again when the file changes."""
+    """Returns the alert settings of this node's active configuration, and reads them again when the file changes."""
 
     def __init__(self, path: str) -> None:
         self._path = path
@@ -40,18 +41,12 @@ class ActiveConfigReader:
             file_status = os.stat(self._path)
             signature = [file_status.st_mtime_ns, file_status.st_ino, file_status.st_size]
             if signature != self._seen:
-                with open(self._path, encoding="utf-8", errors="replace") as file:
-                    self._cluster = self._read() if "alerts" in file.read() else None
+                with open(self._path, encoding="utf-8-sig", errors="replace") as file:
+                    self._cluster = parse_alert_settings(file.read(), self._path)
                 self._seen = signature
         except OSError:
             pass  # The file is being replaced.
         return self._cluster
-
-    def _read(self) -> Optional[Cluster]:
-        from sundog.config.load import validate_file
-        from sundog.resource import parameters
-
-        return validate_file(self._path, parameters(), in_force=True).cluster
 
 
 def run_alertd(

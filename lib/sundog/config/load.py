@@ -3,8 +3,8 @@
 `load` reads a file and `parse` reads a text; both raise on errors. `validate_file` and `validate` return all problems
 instead.
 
-The argument `types` maps the name of each resource type to its parameter class (see config/schema.py). Files that the
-configuration references are read from its directory and become part of the `Cluster`.
+The argument `types` maps the name of each resource type to its parameter class (config/plugin_sections.py). Files that
+the configuration references are read from its directory and become part of the `Cluster`.
 """
 
 from functools import lru_cache, partial
