@@ -23,12 +23,15 @@ print(*(
 """
 #: For the modules of each process, the large modules that it must not load.
 UNWANTED = {
-    "sundog.failfast.main": "typing re threading sundog.kinds",
+    "sundog.failfast.main": "typing re threading enum collections sundog.kinds",
     "sundog.monitord.main": "typing re threading socket enum",
     "sundog.monitord.loop sundog.resource.exec sundog.resource.floating_ip sundog.monitor.tcp": (
-        "_hashlib ssl yaml asyncio subprocess sundog.config.model"
+        "_hashlib ssl yaml asyncio subprocess dataclasses sundog.config.model"
     ),
-    "sundog.alertd.main sundog.alert.mail": "_hashlib ssl smtplib email asyncio subprocess sundog.core.node",
+    "sundog.resource.parts.exec_legacy": "_hashlib",
+    "sundog.alertd.main sundog.alert.mail": (
+        "_hashlib ssl smtplib email asyncio subprocess sundog.core.node sundog.config.schema sundog.resource"
+    ),
     "sundog.daemon.main": "click email http.client sundog.resource.zone sundog.monitor.http sundog.fence.redfish",
     "sundog.cli.main sundog.cli.status sundog.cli.group": "yaml ssl asyncio sundog.config.model",
 }

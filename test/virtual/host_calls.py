@@ -113,7 +113,7 @@ _REPLACEMENTS = {
     "sundog.method.load_type": lambda name: VirtualType(_machine(), runtime.current().unit),
     "sundog.method_server.starter.is_available": lambda: False,
     "sundog.monitord.loop.AlertdSupervisor": lambda: SimpleNamespace(tick=_nothing),
-    "sundog.monitord.loop.os": SimpleNamespace(write=_nothing),  # the keepalives for its supervisor
+    "sundog.monitord.loop.os": SimpleNamespace(write=_nothing, getppid=_nothing),  # the keepalives for its supervisor
     "sundog.monitord.loop.run_check": _run_check,
     "sundog.monitord.loop.spawner": SimpleNamespace(enable=_nothing, prepare=_nothing),
     "sundog.monitord.loop.threading": SimpleNamespace(stack_size=_nothing),

@@ -115,12 +115,11 @@ def list_unsupported(monitor: "Monitor", platform: str) -> list[Problem]:
 
 
 def _list_unsupported(type_name: str, params: Any, zone: str, platform: str) -> list[Problem]:
-    kind = MONITORS.module(type_name)
-    if platform not in getattr(kind, "PLATFORMS", (platform,)):
+    if platform not in (MONITORS.hook(type_name, "PLATFORMS") or (platform,)):
         return [Problem(f"monitor type {type_name} needs Solaris or illumos", "use a monitor of type command")]
     if platform == SOLARIS:
         return []
-    keys = [key for key in getattr(kind, "SOLARIS_KEYS", ()) if getattr(params, key) is not None]
+    keys = [key for key in MONITORS.hook(type_name, "SOLARIS_KEYS") or () if getattr(params, key) is not None]
     return [
         Problem(f"the key '{key}' of monitor type {type_name} needs Solaris or illumos", "remove the key")
         for key in (["zone"] if zone else []) + keys

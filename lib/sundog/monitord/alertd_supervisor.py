@@ -11,8 +11,8 @@ from sundog.system import process
 from sundog.system.log import log
 from sundog.system.run import spawn
 
-#: Times are counted in ticks, one a second. The delay before alertd is restarted doubles from the first value up to the
-#: second, until alertd has run for a while.
+#: Times are the seconds that `tick` is given, so a pause of the host does not count. The delay before alertd is
+#: restarted doubles from the first value up to the second, until alertd has run for a while.
 FIRST_RESTART_DELAY = 3
 MAX_RESTART_DELAY = 60
 #: An alertd that has sent no keepalive for this long is killed. Other nodes send its alerts long before that.
@@ -36,17 +36,17 @@ class AlertdSupervisor:
         self._start = start
         self._pid: Optional[int] = None
         self._keepalive_fd = -1  # the pipe from the process's standard output
-        self._age = self._silence = self._pause = 0
-        self._next_pause = FIRST_RESTART_DELAY
+        self._age = self._silence = self._pause = 0.0
+        self._next_pause: float = FIRST_RESTART_DELAY
         # identifies the configuration file; None: start with any file
         self._started_with: Optional[tuple[int, int]] = None
 
-    def tick(self) -> None:
-        """Start or check alertd. Called once a second, and never blocks."""
+    def tick(self, interval_s: float = 1.0) -> None:
+        """Start or check alertd. Called every `interval_s`, and never blocks."""
         if self._pid is not None:
-            self._check_process(self._pid)
-        elif self._pause > 0:
-            self._pause -= 1
+            self._check_process(self._pid, interval_s)
+        elif self._pause >= interval_s:
+            self._pause -= interval_s
         else:
             with contextlib.suppress(OSError):  # no configuration, or the process table is full
                 self._start_if_wanted()
@@ -74,16 +74,16 @@ class AlertdSupervisor:
         with open(self._config, "rb") as file:
             return b"alerts" in file.read()
 
-    def _check_process(self, pid: int) -> None:
-        self._age += 1
-        self._silence += 1
+    def _check_process(self, pid: int, interval_s: float) -> None:
+        self._age += interval_s
+        self._silence += interval_s
         with contextlib.suppress(BlockingIOError):
             if os.read(self._keepalive_fd, 4096):
                 self._silence = 0
         status = process.wait(pid, 0)
         if status is not None:
             self._handle_exit(status)
-        elif self._silence == HANGS_AFTER:
+        elif self._silence - interval_s < HANGS_AFTER <= self._silence:
             log(f"sundog-monitord: alertd (process {pid}) has hung for {HANGS_AFTER} s, and is killed")
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGKILL)

@@ -22,10 +22,12 @@ from sundog.monitord.scheduler import CheckScheduler
 from sundog.system import spawner
 from sundog.system.log import log
 
+#: While a check runs, the loop wakes at this interval, because late timers show that the host is starved of CPU.
 TICK_S = 1.0
-TIMINGS_INTERVAL_S = 5.0
-#: The coordinator counts all results as unknown when these keepalives stop.
+#: Otherwise it wakes only to send a keepalive. The coordinator counts all results as unknown when those stop.
 KEEPALIVE_INTERVAL_S = 2.0
+SUPERVISOR_INTERVAL_S = 10.0
+TIMINGS_INTERVAL_S = 5.0
 #: Messages of the routing socket come in bursts, so the checks that they trigger are delayed and rate-limited.
 ROUTE_DELAY_S = 0.05
 ROUTE_MIN_INTERVAL_S = 1.0
@@ -47,7 +49,7 @@ def read_installed_version() -> str:
 
 
 class CheckLoop:
-    """The worker's main loop. It writes a keepalive to `keepalive_fd` every second."""
+    """The worker's main loop. It writes keepalives for the supervisor to `keepalive_fd`."""
 
     def __init__(
         self,
@@ -58,6 +60,7 @@ class CheckLoop:
     ) -> None:
         threading.stack_size(STACK_BYTES)
         self._keepalive_fd = keepalive_fd
+        self._supervisor_pid = os.getppid()
         self._route = route
         self._control = control
         self._events: "queue.SimpleQueue[Callable[[float], None]]" = runtime.current().create_queue()
@@ -68,7 +71,7 @@ class CheckLoop:
         self._alertd = AlertdSupervisor()
         self._history = result_history.HistoryWriter(log_line, folder)
         self._timings_at = 0.0
-        self._alive_at = 0.0
+        self._is_keepalive_due = True
         self._checked: set[str] = set()  # GROUP.NAME of the checks completed since then
         self._installed = read_installed_version()
         self._is_old = False
@@ -91,14 +94,12 @@ class CheckLoop:
             listen_to_routes,
         ):
             runtime.current().start_thread(work, "service")
-        tick_at = runtime.current().monotonic()
+        keepalive_at = supervisor_at = runtime.current().monotonic()
         while not self._is_old:
             now = runtime.current().monotonic()
-            if now >= tick_at:
-                os.write(self._keepalive_fd, b".")
-                self._alertd.tick()
-                tick_at = now + TICK_S
-            at = min(tick_at, self._scheduler.next_at(), self._network_check_at)
+            at = min(keepalive_at, self._scheduler.next_at(), self._network_check_at)
+            if self._scheduler.has_running_checks and now < keepalive_at - TICK_S:
+                at = min(at, keepalive_at - TICK_S)
             try:
                 event = self._events.get(timeout=max(at - now, 0.0))
             except queue.Empty:
@@ -107,6 +108,14 @@ class CheckLoop:
             self._starvation.record_delay(now, now - at)
             if event is not None:
                 event(now)
+            if now >= keepalive_at:
+                keepalive_at = now + KEEPALIVE_INTERVAL_S
+                self._is_keepalive_due = True
+                self._alertd.tick(KEEPALIVE_INTERVAL_S)
+            # An orphaned worker learns from the failed write that it must exit.
+            if now >= supervisor_at or os.getppid() != self._supervisor_pid:
+                supervisor_at = now + SUPERVISOR_INTERVAL_S
+                os.write(self._keepalive_fd, b".")
             self._run_due_work(now)
 
     def _run_due_work(self, now: float) -> None:
@@ -125,8 +134,8 @@ class CheckLoop:
                 requests.clear()
         if self._scheduler.samples:
             self._store_samples(now)
-        if now >= self._alive_at and self._sender.is_idle:
-            self._alive_at = now + KEEPALIVE_INTERVAL_S
+        if self._is_keepalive_due and self._sender.is_idle:
+            self._is_keepalive_due = False
             self._sender.send([{"op": "monitor-alive", "checked": sorted(self._checked)}])
             self._checked.clear()
 
@@ -145,7 +154,7 @@ class CheckLoop:
             if first:
                 self._is_old = read_installed_version() not in ("", self._installed)
                 self._sender.discard_pending()
-                self._alive_at = now
+                self._is_keepalive_due = True
             self._connection_pools.follow(watched["groups"])
             self._scheduler.verified = set(watched.get("verified", ()))
             self._scheduler.update_groups(now, watched["groups"], first)

@@ -39,7 +39,7 @@ exit status:
   2  called with arguments: nothing was done
 """
 )
-#: The worker sends a keepalive every second. It is replaced after SILENT_TIMES waits of SILENT_S without one.
+#: The worker sends a keepalive every 10 s. It is replaced after SILENT_TIMES waits of SILENT_S without one.
 SILENT_S = 20.0
 SILENT_TIMES = 3
 #: No new worker is started while this many killed workers hang in the kernel.

@@ -254,6 +254,10 @@ class CheckScheduler:
         """Return the time at which `run_due` next has work to do."""
         return self._timers[0][0] if self._timers else float("inf")
 
+    @property
+    def has_running_checks(self) -> bool:
+        return bool(self._running or self._inspected)
+
     def run_due(self, now: float) -> None:
         while self._timers and self._timers[0][0] <= now:
             at, _, item = heapq.heappop(self._timers)

@@ -32,9 +32,9 @@ class Monitord:
         )
         return self.pids[-1]
 
-    def looks(self, times):
+    def looks(self, times, interval_s=1):
         for _ in range(times):
-            self.alerts.tick()
+            self.alerts.tick(interval_s)
         return len(self.pids)
 
     def has_ended(self):
@@ -61,14 +61,15 @@ def test_crashed_alertd_is_restarted_with_backoff(tmp_path):
     os.waitpid(monitord.pids[-1], 0)
 
 
-def test_alertd_without_keepalives_is_killed(tmp_path):
+@pytest.mark.parametrize("interval_s", [1, 2])
+def test_alertd_without_keepalives_is_killed(tmp_path, interval_s):
     monitord = Monitord(tmp_path, "printf .; exec /bin/sleep 1000")
     monitord.looks(1)
     try:
         assert select.select([monitord.alerts._keepalive_fd], [], [], 60)[0]
-        monitord.looks(HANGS_AFTER)
+        monitord.looks(HANGS_AFTER // interval_s, interval_s)
         assert os.waitid(os.P_PID, monitord.pids[0], os.WEXITED | os.WNOWAIT | os.WNOHANG) is None
-        monitord.looks(1)
+        monitord.looks(1, interval_s)
         assert monitord.has_ended().si_status == signal.SIGKILL
     finally:
         os.kill(monitord.pids[0], signal.SIGKILL)

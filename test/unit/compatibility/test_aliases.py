@@ -86,6 +86,8 @@ import sundog.daemon.main, sundog.method, sundog.monitord.main, sundog.alertd.ma
 from sundog import aliases
 from sundog.cli.main import run
 assert run(["check", sys.argv[1]]) == 0 and run(["--help"]) == 0
+from sundog.monitor import _list_unsupported
+assert not _list_unsupported("tcp", None, "", "linux")
 assert not aliases._entries
 """
     run_python(program, str(TOP / "lib/sunlab/demo/files/cluster.yaml"))

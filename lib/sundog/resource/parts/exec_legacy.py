@@ -12,7 +12,6 @@ Such a start leaves an idle placeholder process in the contract. The instance th
 definition, even under a coordinator of 0.1.0 that has not been restarted yet.
 """
 
-import hashlib
 import shlex
 import signal
 import sys
@@ -107,4 +106,6 @@ def _identity_key(kind: str, fmri: str, start: str) -> str:
 
 
 def _digest(start: str) -> str:
+    import hashlib  # imported late: it loads OpenSSL, and monitord needs it only for an instance of 0.1.0
+
     return hashlib.sha256(start.encode()).hexdigest()[:12]
