@@ -18,6 +18,7 @@ class ZfsFuseMounts:
         self.pid = _find_zfs_fuse_pid()
         self._open = self._list_connections()
         self.before = len(self._open)
+        self.names_connections = any(_CONNECTION in details for _, details in self._open)
 
     def count(self) -> int:
         return len(self._list_connections())
@@ -42,13 +43,24 @@ class ZfsFuseMounts:
 
         A kernel that does not name the connections leaves only a count, which another command's unmount can fulfil.
         """
-        if not any(_CONNECTION in details for _, details in self._open):
+        if not self.names_connections:
             self.wait_for_unmounts(len(devices))
             return
-        lines = [f"{_CONNECTION}\t{os.minor(device)}\n" for device in devices]
-        self._open = {entry for entry in self._open if any(line in entry[1] for line in lines)}
-        self.before = len(self._open)
-        self.wait_for_unmounts(self.before)
+        deadline = time.monotonic() + TIMEOUT_S
+        for device in devices:
+            while self._is_closing(device) and time.monotonic() < deadline:
+                time.sleep(POLL_INTERVAL_S)
+
+    def _is_closing(self, device: int) -> bool:
+        """Return whether zfs-fuse still has the unmounted file system open.
+
+        A new mount may get its device number at once, and after the close also the number of its descriptor.
+        """
+        with open("/proc/self/mountinfo", encoding="utf-8") as file:
+            is_reused = any(f" 0:{os.minor(device)} " in line and " - fuse.zfs " in line for line in file)
+        wanted = f"{_CONNECTION}\t{os.minor(device)}\n"
+        connections = {entry for entry in self._list_connections() if wanted in entry[1]}
+        return bool(connections & self._open) and len(connections) > (1 if is_reused else 0)
 
     def wait_for_unmounts(self, unmounted: int, timeout_s: float = TIMEOUT_S) -> None:
         """Wait until zfs-fuse has flushed and closed `unmounted` file systems, or until the timeout expires.
