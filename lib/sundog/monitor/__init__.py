@@ -26,7 +26,7 @@ NEWER_KEYS lists the settings that a node of an earlier version would refuse, as
 FORMAT_4_KEYS lists the keys that 0.2.0 would refuse too.
 """
 
-from typing import TYPE_CHECKING, Any, Mapping, Optional
+from typing import TYPE_CHECKING, Any, Callable, Mapping, Optional, Sequence
 
 from sundog import platforms
 from sundog.config.monitor_fields import PasswordFile
@@ -65,6 +65,7 @@ def ask(
     overdue: bool = False,
     verified: bool = False,
     variables: Mapping[str, str] = {},
+    on_resolved: Callable[[Sequence[str]], None] = lambda addresses: None,
 ) -> State:
     """Run one check and return its result. Blocks for up to `within_s` seconds.
 
@@ -74,6 +75,7 @@ def ask(
     * `overdue`: several extended checks have timed out, so a stalled response is bad too.
     * `verified`: the same check has been good before, so a missing object has been lost.
     * `variables`: the environment variables for an operator's command.
+    * `on_resolved`: learns the server's address, or its possible addresses, whenever the check uses a host name.
     """
     platform = platforms.current().name
     missing = _list_unsupported(type_name, params, zone, platform) or MONITORS.lacking(type_name)
@@ -83,6 +85,7 @@ def ask(
     call.reserve = reserve
     call.verified = verified
     call.variables = variables
+    call.on_resolved = on_resolved
     check = MONITORS.hook(type_name, f"ask_on_{platform}") or MONITORS.module(type_name).ask
     try:
         try:

@@ -1,6 +1,6 @@
 """The definition of a health check, and the order to run it once. Times and durations are monotonic seconds."""
 
-from typing import Any, Mapping, NamedTuple, Optional
+from typing import Any, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.errors import SundogError
 from sundog.monitord.retry_rules import RetryRules
@@ -30,6 +30,21 @@ class CheckSpec(NamedTuple):
     resource_instance: str = ""
     surroundings: Mapping[str, Any] = {}  # see resource/parts/group_surroundings.py
     retry_rules: Optional[RetryRules] = None
+    #: For a monitor that uses a host name: those processes are the server's only if it leads into these networks.
+    resource_networks: Optional[tuple[str, ...]] = None
+
+    def is_own_server(self, addresses: Sequence[str]) -> bool:
+        """Return whether a check whose host name has led to one of `addresses` has reached the resource's processes."""
+        if self.resource_networks is None:
+            return True
+        from ipaddress import ip_address, ip_network
+
+        networks = [ip_network(network) for network in self.resource_networks]
+        try:
+            parsed = [ip_address(address) for address in addresses]
+        except ValueError:  # the text comes from a zone
+            return False
+        return bool(parsed) and all(any(address in network for network in networks) for address in parsed)
 
     @property
     def confirms_timeouts(self) -> bool:
@@ -83,6 +98,7 @@ def parse_spec(definition: Mapping[str, Any]) -> CheckSpec:
     wait_s = definition.get("start_wait_s")
     tries = int(definition.get("tries", 2))
     retry_s = definition.get("retry_every_s")
+    location = definition.get("named_server", definition)
     return CheckSpec(
         str(definition["type"]),
         dict(definition["params"]),
@@ -95,8 +111,9 @@ def parse_spec(definition: Mapping[str, Any]) -> CheckSpec:
         str(definition.get("unit", "")),
         str(definition.get("question", "")),
         dict(definition.get("variables", {})),
-        str(definition.get("resource_zone", "")),
-        str(definition.get("resource_instance", "")),
+        str(location.get("resource_zone", "")),
+        str(location.get("resource_instance", "")),
         dict(definition.get("surroundings", {})),
         None if retry_s is None else RetryRules(tries, float(retry_s), str(definition["on_timeout"])),
+        tuple(location["networks"]) if "named_server" in definition else None,
     )

@@ -146,6 +146,7 @@ def _build_params(kind: Any, spec: CheckSpec) -> Any:
 def _run_monitor(order: CheckOrder, reserve: Optional[ConnectionPool]) -> ProbeResult:
     """Run a monitor's check, and return its result."""
     spec = order.spec
+    resolved: list[Sequence[str]] = [()]
     try:
         params = _build_params(MONITORS.module(spec.type), spec)
         result = ask(
@@ -158,6 +159,7 @@ def _run_monitor(order: CheckOrder, reserve: Optional[ConnectionPool]) -> ProbeR
             order.overdue,
             order.verified,
             spec.variables,
+            resolved.append,
         )
     except SundogError as error:
         return ProbeResult(UNKNOWN, str(error))
@@ -169,7 +171,7 @@ def _run_monitor(order: CheckOrder, reserve: Optional[ConnectionPool]) -> ProbeR
         result.detail,
         result.cure,
         result.warning,
-        may_hang=result.code == SILENT,
+        may_hang=result.code == SILENT and spec.is_own_server(resolved[-1]),
         timed_out=result.code in (SILENT, TIMED_OUT),
     )
 

@@ -36,6 +36,8 @@ PLATFORMS = ("solaris", "linux")
 IN_CONTRACT = ASKS_ALONE = IS_SURVEYED = True
 
 QUERY = "select 1 from pg_class limit 1"
+#: Its first line of output shows that it is not the zone that hangs.
+_LOOKUP = ("/bin/sh", "-c", 'echo started; exec getent hosts "$1"', "sh")
 #: The exit statuses of pg_isready, which do not depend on the server's language.
 ACCEPTING = 0
 REJECTING = 1
@@ -223,6 +225,15 @@ class PostgreSQLServer(Application):
 
     def ask(self, setup: ServerSetup, timeout_s: float) -> ServerReply:
         host = setup.settings["host"]
+        if not host.startswith("/") and host != "localhost":
+            from sundog.monitor.parts.name_lookup import LOOKUP_FRACTION, ResolverSilent, is_name
+
+            if is_name(host):  # psql would not tell a hung resolver from a hung server
+                lookup = self.shell.attempt([*_LOOKUP, host], None, LOOKUP_FRACTION * timeout_s)
+                if lookup.timed_out and lookup.out:
+                    error = ResolverSilent(host)
+                    return ServerReply(ReplyKind.NOT_READY, error.what, str(error))
+                timeout_s = max(timeout_s - lookup.took_s, 1)
         target = ["-h", host, "-p", setup.settings["port"], "-d", "postgres"]
         query = self.shell.attempt([setup.settings["client"], "-XwAtc", QUERY, *target], setup.user, timeout_s)
         if query.ok:

@@ -41,11 +41,12 @@ def inspect(monkeypatch):
     monkeypatch.setattr(hang_inspection, "MIN_STOPPED_S", 0.1)
     monkeypatch.setattr(process_activity, "list_pids", lambda *_: [servers[-1].pid])
 
-    def inspect_server(behaviour, is_stopped=False, is_host_idle=True):
+    def inspect_server(behaviour, is_stopped=False, is_host_idle=True, networks=None):
         command = [sys.executable, "-S", "-c", SERVER.format(BEHAVIOURS[behaviour])]
         server = subprocess.Popen(command, stdout=subprocess.PIPE, start_new_session=True)
         servers.append(server)
-        params = {"url": f"http://127.0.0.1:{int(server.stdout.readline())}/"}
+        host = "localhost" if networks else "127.0.0.1"
+        params = {"url": f"http://{host}:{int(server.stdout.readline())}/"}
         if is_stopped:
             server.send_signal(signal.SIGSTOP)
             os.waitid(os.P_PID, server.pid, os.WSTOPPED)
@@ -55,6 +56,7 @@ def inspect(monkeypatch):
         while not is_stopped and behaviour != "computing" and not is_sleeping(server.pid):
             pass
         assert probe.run_check(CommandCache(), order).result.may_hang
+        order = order._replace(spec=spec._replace(resource_networks=networks))
         return probe.run_check(CommandCache(), order._replace(kind=INSPECT)).result
 
     yield inspect_server
@@ -71,6 +73,12 @@ def is_sleeping(pid):
 def test_a_stopped_server_is_hung_even_on_a_busy_host(inspect):
     result = inspect("accepting", is_stopped=True, is_host_idle=False)
     assert result.state == BAD and "is stopped, by a signal or a debugger" in result.text
+
+
+@pytest.mark.parametrize(("network", "state"), [("127.0.0.0/8", BAD), ("10.0.0.9", UNKNOWN)])
+@pytest.mark.full
+def test_a_stopped_process_is_evidence_only_if_the_host_name_leads_to_it(inspect, network, state):
+    assert inspect("accepting", is_stopped=True, networks=(network,)).state == state
 
 
 @pytest.mark.parametrize(("flags", "state"), [(0x200003, UNKNOWN), (0x3, BAD)], ids=["gcore", "pstop"])

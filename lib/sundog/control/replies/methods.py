@@ -86,6 +86,14 @@ class ResourceCheckSpec(CheckSpec):
     surroundings: NotRequired[Annotated[CheckSurroundings, "Only for a database or web server."]]
 
 
+class NamedServer(TypedDict):
+    """Where the processes of a monitor's server are, provided that its host name leads into `networks`."""
+
+    networks: Annotated[list[str], "The group's addresses, and the loopback networks in the resource's zone."]
+    resource_zone: NotRequired[Annotated[str, "The zone that has the processes of the monitor's resource."]]
+    resource_instance: NotRequired[Annotated[str, "Without a zone: the SMF instance that has those processes."]]
+
+
 class MonitorCheckSpec(CheckSpec):
     """The health check of a monitor."""
 
@@ -93,6 +101,7 @@ class MonitorCheckSpec(CheckSpec):
     start_wait_s: Annotated[float, "The time that the service has to come up, in seconds."]
     resource_zone: NotRequired[Annotated[str, "The zone that has the processes of the monitor's resource."]]
     resource_instance: NotRequired[Annotated[str, "Without a zone: the SMF instance that has those processes."]]
+    named_server: NotRequired[Annotated[NamedServer, "Replaces those two if the monitor uses a host name."]]
     zone: NotRequired[Annotated[str, "The zone in which the check runs."]]
     question: NotRequired[Annotated[str, "A key for these settings, which `found` sends back."]]
 

@@ -20,6 +20,7 @@ from sundog.resource.parts.smf_instances import instance_properties
 #: States that only the status shows, besides those of a CheckResult.
 OFF = "off"
 WAITING = "waiting"
+_LOOPBACK_NETWORKS = ("127.0.0.0/8", "::1")
 
 
 def status_row(result: CheckResult, for_s: float) -> Plain:
@@ -84,30 +85,34 @@ def locate_processes(manager: ServiceManager, group: Group, monitor: Monitor) ->
     if resource is None or MONITORS.hook(monitor.type, "HAS_NO_SERVER"):
         return {}
     location = _locate_resource(manager, group, resource)
-    if not _has_local_target(group, monitor, location.get("resource_zone", "")):
-        return {}
     if monitor.is_resource_guessed:
         candidates = [one for one in group.resources if runs_programs(one) or _is_application(one)]
         if any(_locate_resource(manager, group, one) != location for one in candidates):
             return {}
-    return location
+    return _restrict_to_local_target(group, monitor, location)
 
 
-def _has_local_target(group: Group, monitor: Monitor, resource_zone: str) -> bool:
-    """Return whether the monitor connects to an address of the group, or stays within the zone of the resource."""
+def _restrict_to_local_target(group: Group, monitor: Monitor, location: Plain) -> Plain:
+    """Return `location` if the monitor connects to an address of the group, or stays within the zone of the resource.
+
+    Only a check can tell where a host name leads. The location then goes under a key of its own, so that a monitord
+    which does not know that condition does not use it.
+    """
     params = monitor.params
     if hasattr(params, "source") and "@HOST@" not in params.source:
-        return False  # an ODBC source names its own server
+        return {}  # an ODBC source names its own server
     host = str(getattr(params, "host", "") or urlsplit(getattr(params, "url", "")).hostname or "")
+    is_same_zone = monitor.zone == location.get("resource_zone", "")
     if getattr(params, "socket", None) or host == "localhost":
-        return monitor.zone == resource_zone
+        return location if is_same_zone else {}
+    networks = [claim.removeprefix("address ") for claim in group.holds if claim.startswith("address ")]
+    if is_same_zone:
+        networks += _LOOPBACK_NETWORKS
     try:
         address = ipaddress.ip_address(host)
     except ValueError:
-        return False
-    if address.is_loopback:
-        return monitor.zone == resource_zone
-    return any(f"address {address}" in resource.holds for resource in group.resources)
+        return {"named_server": {**location, "networks": networks}} if host and networks else {}
+    return location if any(address in ipaddress.ip_network(network) for network in networks) else {}
 
 
 def _is_application(resource: Resource) -> bool:

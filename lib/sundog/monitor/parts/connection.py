@@ -9,9 +9,9 @@ import socket
 import time
 from contextlib import suppress
 from functools import lru_cache
-from typing import Any, Callable, Mapping, Optional, Sequence
+from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
-from sundog.monitor.parts import zone_shell
+from sundog.monitor.parts import name_lookup, zone_shell
 from sundog.monitor.parts.check_errors import (
     CertificateUntrusted,
     CheckFailed,
@@ -48,6 +48,8 @@ class CheckContext:
         self.reserve: Optional[ConnectionPool] = None
         self.verified = False  # whether the same check has been good before
         self.variables: Mapping[str, str] = {}  # for an operator's command
+        #: Learns where a host name leads: the server that the check now waits for has one of these addresses.
+        self.on_resolved: Callable[[Sequence[str]], None] = lambda addresses: None
         self._last_reply_at = clock()
 
     @property
@@ -93,6 +95,18 @@ class CheckContext:
     def _has_recent_reply(self) -> bool:
         return self._deadline - self._last_reply_at < self.within_s / 2
 
+    def note_addresses(self, addresses: Sequence[str]) -> None:
+        """Record where a host name leads. The time that the lookup took does not count as the server's silence."""
+        self.progress()
+        self.on_resolved(addresses)
+
+    def resolve(self, host: str, port: int) -> Iterator[Any]:
+        """Yield the getaddrinfo entries to try, as the global zone resolves them. Raises `CheckInconclusive`."""
+        for entry in _resolve(host, port, self.left_s(format_endpoint(host, port), False)):
+            if name_lookup.is_name(host):
+                self.note_addresses([entry[4][0]])
+            yield entry
+
     def to(self, host: str, port: int) -> "ServerConnection":
         """Open a TCP connection, or a Unix socket if `host` is a path."""
         return ServerConnection(self, host, port)
@@ -136,25 +150,29 @@ class CheckContext:
             with ServerConnection(self, host, port, "udp") as conn:
                 conn.send(data)
                 return conn.until(fits)
-        family, _, _, _, address = _resolve(host, port)[0]
         where = format_endpoint(host, port)
-        with socket.socket(family, socket.SOCK_DGRAM) as sock:
-            while True:
-                sock.settimeout(min(UDP_RESEND_S, self.left_s(where, False)))
-                try:
+        errors: list[OSError] = []
+        for family, _, _, _, address in self.resolve(host, port):
+            try:
+                with socket.socket(family, socket.SOCK_DGRAM) as sock:
                     sock.connect(address)
-                    sock.send(data)
-                    while True:
-                        answer = sock.recv(65536)
-                        if fits(answer):
-                            return answer
-                        sock.settimeout(min(UDP_RESEND_S, self.left_s(where, False)))
-                except socket.timeout:
-                    continue
-                except ConnectionRefusedError:
-                    raise CheckFailed(f"nothing is listening at {where}") from None
-                except OSError as error:
-                    raise CheckInconclusive(f"{where} cannot be reached: {error.strerror}") from None
+                    return self._exchange_datagrams(sock, where, data, fits)
+            except OSError as error:
+                errors.append(error)
+        if any(isinstance(error, ConnectionRefusedError) for error in errors):
+            raise CheckFailed(f"nothing is listening at {where}")
+        raise CheckInconclusive(f"{where} cannot be reached: {errors[-1].strerror}")
+
+    def _exchange_datagrams(self, sock: socket.socket, where: str, data: bytes, fits: Callable[[bytes], bool]) -> bytes:
+        while True:
+            sock.settimeout(min(UDP_RESEND_S, self.left_s(where, False)))
+            with suppress(socket.timeout):
+                sock.send(data)
+                while True:
+                    answer = sock.recv(65536)
+                    if fits(answer):
+                        return answer
+                    sock.settimeout(min(UDP_RESEND_S, self.left_s(where, False)))
 
 
 def _find_account(user: str) -> Any:
@@ -174,18 +192,20 @@ def format_endpoint(host: str, port: int) -> str:
     return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 
-def _resolve(host: str, port: int) -> list[Any]:
+def _resolve(host: str, port: int, left_s: float = 60.0) -> list[Any]:
     """Resolve a host into getaddrinfo entries. A host that begins with a slash is a Unix socket. Raises
     `CheckInconclusive`.
     """
     if host.startswith("/"):
         return [(socket.AF_UNIX, socket.SOCK_STREAM, 0, "", host)]
     try:
+        if name_lookup.is_name(host):
+            return name_lookup.look_up(host, port, left_s)
         return socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
     except (OSError, UnicodeError) as error:
         raise CheckInconclusive(
             f"{host} cannot be resolved: {getattr(error, 'strerror', None) or error}",
-            "use an IP address, so that the check does not depend on DNS",
+            name_lookup.REMEDY,
             tells=True,
         ) from None
 
@@ -235,31 +255,59 @@ class ServerConnection:
             self._line, self._zlogin_pid = zone_shell.connect(self.call.zone, kind, host, port)
         except OSError as error:
             raise CheckInconclusive(f"zone {self.call.zone} cannot be entered: {error.strerror}") from None
-        shell_output = b""
         try:
-            while not shell_output.endswith(zone_shell.CONNECTED_MARK + b"\n") and len(shell_output) < MAX_LINE_BYTES:
-                more = b""
-                for _ in range(2):  # if the shell left input unread, one reset precedes its output
-                    with suppress(CheckFailed):
-                        more = self.receive(1)
-                        break
-                if not more:
-                    break
-                shell_output += more
+            self._wait_for_shell()
         except BaseException:
             self.close()
             raise
-        self.heard = False  # the server itself has sent nothing yet
-        if not shell_output.endswith(zone_shell.CONNECTED_MARK + b"\n"):
-            self.close()
-            if b"refused" in shell_output:
-                raise CheckFailed(f"nothing is listening at {self.where}")
-            raise CheckInconclusive(f"{self.where} cannot be reached: {quote_output(shell_output)}")
+
+    def _wait_for_shell(self) -> None:
+        """Follow the shell in the zone until it has connected."""
+        messages = b""
+        while len(messages) < MAX_LINE_BYTES:
+            line = self._read_shell_line()
+            if not line:
+                break
+            if line.endswith(zone_shell.CONNECTED_MARK + b"\n"):
+                return
+            _, mark, target = line.decode("utf-8", "replace").strip().partition(zone_shell.TARGET_MARK)
+            if not mark:
+                messages += line
+            elif name_lookup.is_name(target):
+                self._wait_for_lookup()
+            else:
+                self.call.note_addresses([target])
+        if b"refused" in messages:
+            raise CheckFailed(f"nothing is listening at {self.where}")
+        raise CheckInconclusive(f"{self.where} cannot be reached: {quote_output(messages)}")
+
+    def _read_shell_line(self) -> bytes:
+        """Return the shell's next line, or b"" at its end. No byte of the server is read."""
+        line = b""
+        while not line.endswith(b"\n") and len(line) < MAX_LINE_BYTES:
+            more = b""
+            for _ in range(2):  # if the shell left input unread, one reset precedes its output
+                with suppress(CheckFailed):
+                    more = self.receive(1)
+                    break
+            self.heard = False  # the server itself has sent nothing yet
+            if not more:
+                break
+            line += more
+        return line
+
+    def _wait_for_lookup(self) -> None:
+        self._line.settimeout(name_lookup.LOOKUP_FRACTION * self.call.left_s(self.where, True))
+        try:
+            with suppress(ConnectionError):  # the next read finds that the shell has ended
+                self._line.recv(1, socket.MSG_PEEK)
+        except socket.timeout:
+            raise name_lookup.ResolverSilent(self.host) from None
 
     def _connect(self, host: str, port: int) -> socket.socket:
         refused = False
         reason = ""
-        for family, kind, protocol, _, address in _resolve(host, port):
+        for family, kind, protocol, _, address in self.call.resolve(host, port):
             sock = socket.socket(family, kind, protocol)
             try:
                 sock.settimeout(self.call.left_s(self.where, False))

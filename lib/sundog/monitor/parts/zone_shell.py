@@ -12,6 +12,7 @@ import signal
 import socket
 from typing import Sequence
 
+from sundog.monitor.parts.name_lookup import is_name
 from sundog.system import process
 from sundog.system.run import CommandResult, spawn
 
@@ -19,9 +20,20 @@ ZLOGIN = "/usr/sbin/zlogin"
 SHELL = "/bin/bash"
 PLAIN_SHELL = "/bin/sh"
 CONNECTED_MARK = b"+"
+#: Precedes the name that the shell is about to look up, or the address of that name to which it is about to connect.
+TARGET_MARK = "sundog-target:"
+_CONNECT = "exec 3<>/dev/{kind}/{host}/{port}"
+#: bash would not tell which address it uses, nor whether it waits for the resolver. It gets the name only if getent(8)
+#: finds nothing. An lx zone has the database ahosts in place of ipnodes, which lists each address several times.
+_CONNECT_BY_NAME = (
+    "echo {mark}{host}; "
+    "{{ found=$(getent ipnodes {host}) || found=$(getent ahosts {host}) || found={host}; }} </dev/null 2>/dev/null; "
+    "set -f; IFS=$'\\n'; to=; for line in ${{found:-{host}}}; do before=$to; to=${{line%%[[:space:]]*}}; "
+    '[ "$to" != "$before" ] && echo {mark}$to && exec 3<>/dev/{kind}/$to/{port} && break; done'
+)
 #: When either end closes, both directions end, even during the connect. The bash of a Solaris 10 zone lacks `wait -n`.
 SCRIPT = (
-    "exec 4<&0; {{ read <&4; kill -9 $$; }} & exec 3<>/dev/{kind}/{host}/{port}; failed=$?; "
+    "exec 4<&0; {{ read <&4; kill -9 0; }} & {connect}; failed=$?; "
     "{{ kill -9 $!; wait $!; }} 2>/dev/null; [ $failed = 0 ] && echo + && {{ cat -u <&3 & a=$!; "
     "(trap 'kill -9 $!; exit' TERM; cat -u <&4 >&3 & wait $!; kill -9 $a) & "
     "wait $a; kill $!; }} 2>/dev/null; exit\n"
@@ -71,14 +83,20 @@ def decode_result(result: CommandResult, within_s: float) -> CommandResult:
 def connect(zone: str, kind: str, host: str, port: int) -> tuple[socket.socket, int]:
     """Connect from inside the zone. Return a socket, and the pid to pass to `reap`. Raises OSError.
 
-    The first data on the socket is `CONNECTED_MARK`, or the shell's error message.
+    The first data on the socket is `CONNECTED_MARK`, or the shell's error message. For a host name, lines with
+    `TARGET_MARK` precede it.
     """
+    import shlex
+
+    # localhost is in every zone's own hosts file.
+    template = _CONNECT_BY_NAME if is_name(host) and host != "localhost" else _CONNECT
+    command = template.format(mark=TARGET_MARK, kind=kind, host=shlex.quote(host), port=port)
     ours, theirs = socket.socketpair()
     with theirs:
         try:
             # The script goes to standard input, which needs no quoting. It is sent before the spawn, because a process
             # that exits at once would break the pipe.
-            ours.sendall(SCRIPT.format(kind=kind, host=host, port=port).encode())
+            ours.sendall(SCRIPT.format(connect=command).encode())
             pid = spawn([ZLOGIN, zone, SHELL], theirs.fileno(), theirs.fileno(), theirs.fileno())
         except BaseException:
             ours.close()

@@ -3,7 +3,8 @@
 import pytest
 
 from sundog.config.load import validate
-from sundog.daemon.monitors.specs_and_status_rows import locate_processes
+from sundog.daemon.monitors.specs_and_status_rows import locate_processes, monitor_spec
+from sundog.monitord.check_order import parse_spec
 from sundog.resource import parameters
 from unit.daemon.fake_manager import FakeManager
 from unit.two_nodes import TWO
@@ -27,7 +28,6 @@ PAGE = "type: http, url: 'http://127.0.0.1/'"
         pytest.param([POOL, SERVER], "type: disk, write: /tank, resource: server", False, id="disk"),
         pytest.param([ADDRESS, SERVER], "type: http, url: 'http://10.0.0.9/'", True, id="address of the group"),
         pytest.param([ADDRESS, SERVER], "type: http, url: 'http://10.0.0.77/'", False, id="another host"),
-        pytest.param([SERVER], "type: tcp, host: db.example.com, port: 1, resource: server", False, id="a name"),
         pytest.param([SERVER], "type: tcp, host: localhost, port: 1", True, id="localhost"),
         pytest.param([SERVER], "type: tcp, port: 1, zone: other", False, id="loopback of another zone"),
         pytest.param([SERVER], "type: postgresql, user: u, socket: /tmp/.s.PGSQL.5432", True, id="socket"),
@@ -36,6 +36,33 @@ PAGE = "type: http, url: 'http://127.0.0.1/'"
     ],
 )
 def test_processes_are_located_only_if_they_are_the_servers(resources, monitor, is_located):
+    group = read_group(resources, monitor)
+    expected = {"resource_instance": "svc:/system/sundog/resource/exec:web,server"} if is_located else {}
+    assert locate_processes(FakeManager(), group, group.monitors[0]) == expected
+
+
+@pytest.mark.parametrize(
+    ("keys", "addresses", "is_own"),
+    [
+        ("", ["10.0.0.9"], True),
+        ("", ["127.0.1.1", "::1"], True),
+        ("", ["10.0.0.77"], False),
+        ("", ["10.0.0.9", "10.0.0.77"], False),
+        ("", [], False),
+        ("", ["1.2"], False),
+        (", zone: other", ["10.0.0.9"], True),
+        (", zone: other", ["127.0.0.1"], False),
+    ],
+)
+def test_host_name_counts_as_the_address_to_which_it_has_led(keys, addresses, is_own):
+    group = read_group([ADDRESS, SERVER], f"type: tcp, host: db.example.com, port: 1, resource: server{keys}")
+    location = locate_processes(FakeManager(), group, group.monitors[0])
+    assert list(location) == ["named_server"]  # an earlier monitord finds no processes
+    spec = parse_spec({**monitor_spec(group.monitors[0]), **location})
+    assert spec.can_be_inspected and spec.is_own_server(addresses) == is_own
+
+
+def read_group(resources, monitor):
     text = f"""{TWO}groups:
   web:
     nodes: [n1, n2]
@@ -44,6 +71,4 @@ def test_processes_are_located_only_if_they_are_the_servers(resources, monitor, 
 """
     found = validate(text, name="c.yaml", types=parameters(), fetch=lambda name: "")
     assert found.cluster is not None, found.problems
-    group = found.cluster.groups["web"]
-    expected = {"resource_instance": "svc:/system/sundog/resource/exec:web,server"} if is_located else {}
-    assert locate_processes(FakeManager(), group, group.monitors[0]) == expected
+    return found.cluster.groups["web"]

@@ -74,7 +74,11 @@ class IsolatedDatabase(Database):
             self._socket.sendall(json.dumps({**request, "within_s": statement_timeout_s(call)}).encode() + b"\n")
             with self._socket.makefile("rb") as replies:
                 reply = json.loads(replies.readline(MAX_TOTAL_BYTES))
-        except socket.timeout:
+                while "addresses" in reply:
+                    call.note_addresses(reply["addresses"])
+                    self._socket.settimeout(call.left_s(subject, True))
+                    reply = json.loads(replies.readline(MAX_TOTAL_BYTES))
+        except (socket.timeout, CheckInconclusive):
             self.close()
             raise (call.unanswered if "statement" in request else call.late)(subject, heard) from None
         except (OSError, ValueError):

@@ -15,11 +15,11 @@ import socket
 import threading
 import time
 from contextlib import ExitStack, suppress
-from typing import Any, Optional
+from typing import Any, Callable, Optional
 
 from sundog.kinds import MONITORS
 from sundog.method_args import build_params
-from sundog.monitor.parts import zone_shell
+from sundog.monitor.parts import name_lookup, zone_shell
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive
 from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.sql.loopback_relay import relay
@@ -32,7 +32,10 @@ MAX_MESSAGE_LENGTH = 1000
 
 
 class DriverWorker:
-    def __init__(self) -> None:
+    """`send` passes a message to the parent ahead of a reply."""
+
+    def __init__(self, send: Callable[[dict[str, Any]], None] = lambda message: None) -> None:
+        self._send = send
         self._driver: Any = None
         self._connection: Any = None
         self._relay: Optional[tuple[str, int]] = None
@@ -74,10 +77,16 @@ class DriverWorker:
         host = str(self._params.host)
         port = int(self._params.port or 0)
         check = getattr(self._driver, "check", None)
+        call = CheckContext(within_s, self._zone)
+        call.on_resolved = lambda addresses: self._send({"addresses": addresses})
         with ExitStack() as stack:
             if self._zone or check:
-                self._relay = stack.enter_context(relay(CheckContext(within_s, self._zone), host, port, check))
+                self._relay = stack.enter_context(relay(call, host, port, check))
                 host, port = self._relay
+            elif name_lookup.is_name(host):
+                # The driver keeps the name, which it may need for TLS or know as an alias. It may use any address.
+                with suppress(OSError, UnicodeError):
+                    call.note_addresses([entry[4][0] for entry in name_lookup.look_up(host, port, within_s)])
             connection = self._driver.connect(host, port, password)
         self.logout()
         self._connection = connection
@@ -104,11 +113,15 @@ def main() -> None:
         resource.setrlimit(resource.RLIMIT_DATA, (MAX_MEMORY_BYTES, MAX_MEMORY_BYTES))
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))  # a core file would hold the password
     channel = socket.socket(fileno=0)
-    worker = DriverWorker()
+
+    def send(message: dict[str, Any]) -> None:
+        channel.sendall(json.dumps(message, default=str).encode() + b"\n")
+
+    worker = DriverWorker(send)
     requests: "queue.SimpleQueue[Optional[bytes]]" = queue.SimpleQueue()
     threading.Thread(target=_listen, args=(channel, requests), daemon=True).start()
     for request in iter(requests.get, None):
-        channel.sendall(json.dumps(worker.reply(json.loads(request)), default=str).encode() + b"\n")
+        send(worker.reply(json.loads(request)))
     worker.logout()
     os._exit(0)
 

@@ -184,13 +184,15 @@ class WebServer(Application):
 
     def _request(self, address: tuple[str, int], timeout_s: float, request: str = SERVER_REQUEST) -> ServerReply:
         from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, quote_output
+        from sundog.monitor.parts.name_lookup import ResolverSilent
 
         try:
             where, status = self._exchange(address, timeout_s, request)
         except CheckFailed as error:
             return ServerReply(ReplyKind.BROKEN, error.what)
         except CheckInconclusive as error:
-            return ServerReply(ReplyKind.SILENT if error.silent else ReplyKind.NOT_READY, error.what)
+            kind = ReplyKind.SILENT if error.silent else ReplyKind.NOT_READY
+            return ServerReply(kind, error.what, str(error) if isinstance(error, ResolverSilent) else "")
         if not status:
             # Only a working server closes a connection: a full nginx, or one that expects another protocol.
             return ServerReply(ReplyKind.ANSWERS, f"{where} accepts and closes connections")

@@ -1,0 +1,64 @@
+"""Looks up a host name within a time limit. getaddrinfo(3) cannot be interrupted, so it runs in a thread."""
+
+import socket
+import threading
+from typing import Any, Optional
+
+from sundog.monitor.parts.check_errors import CheckInconclusive
+
+#: A lookup may use this fraction of a check's remaining time. A check that used all of it would count as a timeout.
+LOOKUP_FRACTION = 0.8
+REMEDY = "use an IP address, so that the check does not depend on DNS"
+
+
+class ResolverSilent(CheckInconclusive):
+    """A lookup has not finished in time, which says nothing about the server."""
+
+    def __init__(self, host: str) -> None:
+        super().__init__(f"the resolver does not answer for {host}", REMEDY, tells=True)
+
+
+class _NameLookup(threading.Thread):
+    def __init__(self, host: str, port: int) -> None:
+        super().__init__(daemon=True)
+        self._endpoint = host, port
+        self.entries: list[Any] = []
+        self.error: Optional[Exception] = None
+
+    def run(self) -> None:
+        try:
+            self.entries = socket.getaddrinfo(*self._endpoint, type=socket.SOCK_STREAM)
+        except (OSError, UnicodeError) as error:
+            self.error = error
+        finally:
+            with _lock:
+                del _running[self._endpoint]
+
+
+_lock = threading.Lock()
+#: Checks share a lookup while it runs, so a hung resolver does not cost another thread for each check.
+_running: dict[tuple[str, int], _NameLookup] = {}
+
+
+def is_name(host: str) -> bool:
+    """Return whether `host` is neither an IP address nor the path of a socket."""
+    return not (host.startswith("/") or ":" in host or host.replace(".", "").isdigit())
+
+
+def look_up(host: str, port: int, left_s: float) -> list[Any]:
+    """Return the entries of getaddrinfo. Raises its errors, or `ResolverSilent`."""
+    with _lock:
+        lookup = _running.get((host, port))
+        if lookup is None:
+            lookup = _NameLookup(host, port)
+            try:
+                lookup.start()
+            except RuntimeError as error:  # the host has no thread to spare
+                raise OSError(str(error)) from None
+            _running[host, port] = lookup
+    lookup.join(LOOKUP_FRACTION * left_s)
+    if lookup.is_alive():
+        raise ResolverSilent(host)
+    if lookup.error:
+        raise lookup.error
+    return lookup.entries
