@@ -38,8 +38,8 @@ class ClonedServer(Application):
     def title(self) -> str:
         return super().title.replace(self.paths.directory, "")
 
-    def run_in_background(self, setup: ServerSetup, argv: Sequence[str]) -> int:
-        return super().run_in_background(setup, without_network(argv))
+    def run_in_background(self, setup: ServerSetup, argv: Sequence[str], stale: Sequence[str] = ()) -> int:
+        return super().run_in_background(setup, without_network(argv), stale)
 
     def is_run_by_service(self, name: str, words: Collection[str]) -> bool:
         """A drill never disables a service of the host."""

@@ -105,8 +105,8 @@ class ApacheServer(WebServer):
         """Apache refuses to start if its pid file is empty or names any process. It would detach into /."""
         pid_file = setup.settings["pid_file"]
         self.shell.create_volatile_directory(posixpath.dirname(pid_file), setup.user)
-        self.shell.remove([pid_file], setup.user)
-        return self.run_in_background(setup, self._command(setup, "-c", f'PidFile "{pid_file}"', "-D", "FOREGROUND"))
+        command = self._command(setup, "-c", f'PidFile "{pid_file}"', "-D", "FOREGROUND")
+        return self.run_in_background(setup, command, stale=[pid_file])
 
     def read_facts(self, setup: ServerSetup) -> ServerFacts:
         from sundog.resource.parts.application.survey.apache import read_facts

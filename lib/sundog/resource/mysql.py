@@ -233,8 +233,8 @@ class MySQLServer(Application):
                 "stop that server, or give this one its own socket and port",
             )
         self.shell.create_volatile_directory(posixpath.dirname(socket), setup.user)
-        self.shell.remove([socket, f"{socket}.lock", f"{self.user_directory}/mysqld.pid"], setup.user)
-        return self.run_in_background(setup, [setup.installation.program, *setup.settings["options"]])
+        stale = [socket, f"{socket}.lock", f"{self.user_directory}/mysqld.pid"]
+        return self.run_in_background(setup, [setup.installation.program, *setup.settings["options"]], stale)
 
     def read_facts(self, setup: ServerSetup) -> ServerFacts:
         from sundog.resource.parts.application.survey.mysql import read_facts

@@ -43,6 +43,12 @@ ACCEPTING = 0
 REJECTING = 1
 #: Since version 10, this line of postmaster.pid has the server's state.
 STATE_LINE = 7
+_END_OF_VALUE = "sundog-end-of-value"
+#: Takes the names of parameters as one argument, and then the server's command line.
+_PRINT_PARAMETERS = (
+    "names=$1; program=$2; shift 2; "
+    f'for name in $names; do "$program" -C $name "$@" || exit; echo {_END_OF_VALUE}; done'
+)
 
 
 class Params(NamedTuple):
@@ -61,6 +67,10 @@ class Params(NamedTuple):
 def major_version(installation: Installation) -> str:
     """Return the version as the file PG_VERSION has it: "15", or "9.6" before version 10."""
     return ".".join(map(str, installation.numbers[: 1 if installation.numbers[0] >= 10 else 2]))
+
+
+def _split_list(value: str) -> list[str]:
+    return [item.strip().strip('"') for item in value.split(",") if item.strip()]
 
 
 class PostgreSQLServer(Application):
@@ -149,12 +159,14 @@ class PostgreSQLServer(Application):
             options += ["-c", f"config_file={self.params.config}", "-c", f"data_directory={self.subject}"]
         return options if self.params.port is None else [*options, "-p", self.params.port]
 
-    def _read_parameter(self, setup: ServerSetup, name: str) -> list[str]:
-        result = self.shell.run([setup.installation.program, "-C", name, *self._options()], setup.user)
-        if not result.ok:
+    def _read_parameters(self, setup: ServerSetup, *names: str) -> list[str]:
+        """Return the value of each parameter, as the server reads it from its configuration."""
+        command = [setup.installation.program, *self._options()]
+        result = self.shell.script(_PRINT_PARAMETERS, " ".join(names), *command, user=setup.user)
+        outputs = result.out.split(f"{_END_OF_VALUE}\n")[:-1]
+        if not result.ok or len(outputs) != len(names):
             raise explain_failure(self, "cannot read its configuration", result.said)
-        value = "".join(result.out.splitlines()[-1:])
-        return [item.strip().strip('"') for item in value.split(",") if item.strip()]
+        return ["".join(output.splitlines()[-1:]) for output in outputs]
 
     def read_settings(self, setup: ServerSetup) -> Mapping[str, Any]:
         if not setup.user.uid:
@@ -162,24 +174,23 @@ class PostgreSQLServer(Application):
                 f"{self.title} would run as root, which PostgreSQL refuses",
                 f"chown -R postgres {self.subject}, and do not set user to root",
             )
-        self._require_own_data(setup)
+        data, directories, port = self._read_parameters(setup, "data_directory", "unix_socket_directories", "port")
+        self._require_own_data(data)
         sockets = [
             posixpath.normpath(posixpath.join(self.subject, directory))
-            for directory in self._read_parameter(setup, "unix_socket_directories")
+            for directory in _split_list(directories)
             if not directory.startswith("@")
         ]
-        host = (sockets or self._read_parameter(setup, "listen_addresses") or ["*"])[0]
+        host = (sockets or _split_list(self._read_parameters(setup, "listen_addresses")[0]) or ["*"])[0]
         return {
-            "port": self._read_parameter(setup, "port")[0],
+            "port": port,
             "sockets": sockets,
             "host": "localhost" if host in ("*", "0.0.0.0", "::") else host,
         }
 
-    def _require_own_data(self, setup: ServerSetup) -> None:
+    def _require_own_data(self, directory: str) -> None:
         """A copied postgresql.conf may lead to another database, whose processes this resource would never find."""
-        result = self.shell.run([setup.installation.program, "-C", "data_directory", *self._options()], setup.user)
-        directory = "".join(result.out.splitlines()[-1:])
-        if result.ok and not self.shell.script('[ "$1" -ef "$2" ]', directory, self.subject).ok:
+        if not self.shell.script('[ "$1" -ef "$2" ]', directory, self.subject).ok:
             raise ConfigProblem(
                 f"the configuration in {self.subject} sets data_directory to {directory}",
                 "remove data_directory from postgresql.conf, or set data to that directory and config to the file",
@@ -193,8 +204,7 @@ class PostgreSQLServer(Application):
             lock = f"{directory}/.s.PGSQL.{setup.settings['port']}.lock"
             if self._is_stale_lock(lock):
                 stale.append(lock)
-        self.shell.remove(stale, setup.user)
-        return self.run_in_background(setup, [setup.installation.program, *self._options()])
+        return self.run_in_background(setup, [setup.installation.program, *self._options()], stale)
 
     def _is_stale_lock(self, path: str) -> bool:
         """Return whether a socket's lock file exists, and does not belong to another server that is running."""

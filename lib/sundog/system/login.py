@@ -7,15 +7,21 @@ default and limit privileges (pam_unix_cred(7)). su(8) does that too, but it run
 csh or /bin/false, removes LD_* from the environment, and writes to its logs at every health check.
 
 The command replaces this process, and keeps its pid, session, descriptors, working directory and environment. This file
-imports nothing from Sundog, because it is run by its path.
+imports nothing from Sundog, because it is run by its path. Each command of a user waits for these imports, so they
+leave out the slow modules `typing` and `signal`.
 """
 
+from __future__ import annotations
+
+import _signal  # type: ignore[import-not-found]
 import ctypes
 import os
 import pwd
-import signal
 import sys
-from typing import Any, Sequence
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from typing import Any, Sequence
 
 SERVICE = b"sundog"
 #: The exit status that a shell uses for a command that cannot be executed.
@@ -78,8 +84,8 @@ def switch_user(user: str) -> None:
 
 def undo_python_startup(locale: str) -> None:
     """Undo what Python does at startup: it ignores two signals, and sets LC_CTYPE in the C locale (PEP 538)."""
-    for number in (signal.SIGPIPE, signal.SIGXFSZ):
-        signal.signal(number, signal.SIG_DFL)
+    for number in (_signal.SIGPIPE, _signal.SIGXFSZ):
+        _signal.signal(number, _signal.SIG_DFL)
     if locale == "-":
         os.environ.pop("LC_CTYPE", None)
     else:

@@ -10,14 +10,16 @@ import socket
 import subprocess
 from contextlib import ExitStack
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Condition
 from sundog.monitor.parts import zone_shell
-from sundog.resource.parts.application import discovery, shell
+from sundog.resource.parts.application import discovery, shell, start
 from sundog.resource.parts.application.server_log import ServerStartFailed
+from sundog.system.run import CommandFailed
 from unit.ports import free_port
 from unit.proc_files import read_proc_file
 from unit.resource.application.servers import (
@@ -336,6 +338,34 @@ def test_directory_that_the_boot_has_removed_is_created(create, top, monkeypatch
     server.replace(old, old.replace(str(server.top), f"{top}/run/server/sockets"))
     server.start()
     assert server.probe().condition is Condition.ONLINE
+
+
+def test_postgresql_starts_after_a_boot_with_three_logins(create, top, monkeypatch):
+    monkeypatch.setattr(shell, "_VOLATILE", re.compile(f"{top}/run"))
+    server = create("postgresql")
+    server.configure(f"unix_socket_directories='{top}/run'")
+    server.keys["bin"] = str(POSTGRES)
+    server.host.run_as = Mock(wraps=server.host.run_as)
+    server.start()
+    assert server.host.run_as.call_count == 3
+
+
+def test_stale_file_that_cannot_be_removed_prevents_the_launch(create):
+    server = create("postgresql")
+    server.pid_file.mkdir()
+    failed_start(server, CommandFailed)
+    assert server.log() == ""
+
+
+@pytest.mark.parametrize("recovery_s", [0.7, 5.0, 20.0])
+def test_start_returns_soon_after_the_recovery(monkeypatch, recovery_s):
+    pauses = []
+    monkeypatch.setattr(start, "time", Mock(sleep=pauses.append, monotonic=lambda: sum(pauses)))
+    monkeypatch.setattr(start.server_log, "read_sizes", lambda *_: {})
+    server = Mock(**{"shell.host.stretch": 1, "params.timeout.seconds": 300, "has_start_ended.return_value": False})
+    server.finish_start = lambda setup, _: setup if sum(pauses) >= recovery_s else None
+    start._wait_until_ready(server, Mock(), Mock(list_current=list), 0, {})
+    assert sum(pauses) < 1.1 * recovery_s
 
 
 def test_apache_gets_its_built_in_runtime_directory_and_those_of_included_files(create, monkeypatch):

@@ -43,6 +43,13 @@ def test_postgresql_follows_a_link_to_its_data_but_no_data_directory_of_a_copied
         server.start()
 
 
+def test_postgresql_without_a_unix_socket_is_checked_at_its_first_address(create):
+    server = create("postgresql")
+    server.configure("unix_socket_directories = ''\nlisten_addresses = '127.0.0.2, 127.0.0.1'")
+    settings = read_settings(server)
+    assert (settings["sockets"], settings["host"], settings["port"]) == ([], "127.0.0.2", str(server.port))
+
+
 def test_socket_is_found_in_a_long_option_file(mariadb, top):
     filler = "\r\n".join(f"replicate-ignore-table = shop.table_{number}" for number in range(300))
     mariadb.configure(f"{filler}\r\nsocket = {top}/shop.sock\r\nloose_log_error = shop\r\n{filler}")

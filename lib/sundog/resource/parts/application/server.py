@@ -17,6 +17,11 @@ RUN_DIRECTORY = "/var/run"
 LOG_DIRECTORY = "/var/log"
 #: The timeout of each question to a server that is starting.
 START_QUERY_S = 5.0
+#: The files are gone when this script returns, so a start never reads the pid file of a crashed server.
+_RUN_IN_BACKGROUND = (
+    'cd "$1" || exit; log=$2; shift 2; until [ "$1" = -- ]; do rm -f "$1" || exit; shift; done; shift; '
+    '"$@" >>"$log" 2>&1 </dev/null & echo $! '
+)
 
 
 class Installation(NamedTuple):
@@ -190,12 +195,10 @@ class Application(ABC):
     def launch(self, setup: ServerSetup) -> int:
         """Remove the files of a crashed server, and return `run_in_background`. No process of the server exists."""
 
-    def run_in_background(self, setup: ServerSetup, argv: Sequence[str]) -> int:
-        """Start a command with its output in the log file, and return its pid."""
-        script = 'cd "$1" || exit; log=$2; shift 2; "$@" >>"$log" 2>&1 </dev/null & echo $! '
-        return int(
-            self.shell.require(script, self.working_directory, self.log_file, *argv, user=setup.user).split()[-1]
-        )
+    def run_in_background(self, setup: ServerSetup, argv: Sequence[str], stale: Sequence[str] = ()) -> int:
+        """Remove the files `stale`, start a command with its output in the log file, and return its pid."""
+        arguments = [self.working_directory, self.log_file, *stale, "--", *argv]
+        return int(self.shell.require(_RUN_IN_BACKGROUND, *arguments, user=setup.user).split()[-1])
 
     def capture(self, setup: ServerSetup, argv: Sequence[str]) -> tuple[bool, str]:
         """Run a command as the server's user. Return whether it succeeded, and its output of any length."""

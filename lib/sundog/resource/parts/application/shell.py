@@ -2,6 +2,9 @@
 
 Files are handled by commands too. A zone's symbolic links then never lead into the global zone, and storage that hangs
 causes a timeout instead of a blocked thread. Scripts are one line each, because a user's login shell may be csh.
+
+A command of the server's user needs a login, which costs many times as much as a command of root. A start therefore
+combines such commands in few scripts.
 """
 
 import posixpath
@@ -136,4 +139,5 @@ class ServerShell:
         top = _VOLATILE.match(posixpath.normpath(path))
         if top is not None and not self.exists(path):
             self.require('[ -e "$1" ] || { mkdir -m 755 "$1" && chown "$2" "$1"; }', top[0], f"{user.uid}:{user.gid}")
-            self.script('umask 22; mkdir -p "$1"', path, user=user)
+            if top[0] != path:
+                self.script('umask 22; mkdir -p "$1"', path, user=user)

@@ -16,6 +16,8 @@ LONGEST_START_S = 12 * 3600
 BUSY_FRACTION = 0.02
 FIRST_PAUSE_S = 0.05
 LONGEST_PAUSE_S = 2.0
+#: The pause between two looks at a starting server, as a fraction of the time so far. It adds to the downtime.
+PAUSE_FRACTION = 0.05
 
 
 class StartProgress(NamedTuple):
@@ -76,11 +78,10 @@ def _wait_until_ready(
     timeout_s = server.params.timeout.seconds * stretch
     began_at = progress_at = time.monotonic()
     progress = StartProgress(log_sizes, frozenset(), 0)
-    pause_s = FIRST_PAUSE_S
     has_ended = False
     while True:
-        time.sleep(pause_s)
-        pause_s = min(pause_s * 1.5, LONGEST_PAUSE_S, timeout_s / 4)
+        pause_s = max(FIRST_PAUSE_S, PAUSE_FRACTION * (time.monotonic() - began_at))
+        time.sleep(min(pause_s, LONGEST_PAUSE_S, timeout_s / 4))
         running = tracker.list_current()
         final = server.finish_start(setup, running)
         if final is not None:

@@ -124,8 +124,8 @@ class WebServer(Application):
         for directory in dict.fromkeys(map(posixpath.dirname, _VOLATILE_PATH.findall(configuration))):
             self.shell.create_volatile_directory(directory, setup.user)
 
-    def run_in_background(self, setup: ServerSetup, argv: Sequence[str]) -> int:
-        return super().run_in_background(setup, [SH, "-c", _WITH_ALL_DESCRIPTORS, "sh", *argv])
+    def run_in_background(self, setup: ServerSetup, argv: Sequence[str], stale: Sequence[str] = ()) -> int:
+        return super().run_in_background(setup, [SH, "-c", _WITH_ALL_DESCRIPTORS, "sh", *argv], stale)
 
     def choose_addresses(self, configured: Iterable[Optional[tuple[str, int]]]) -> list[tuple[str, int]]:
         given = configured if self.params.listen is None else [parse_address(self.params.listen)]
