@@ -34,7 +34,8 @@ class Sundog:
     name = "Sundog"
     service = "sundog"
     address = "10.78.0.100"
-    hosts = ("n1", "n2", "n3")
+    hosts: "tuple[str, ...]" = ("n1", "n2", "n3")
+    group = "tcp"
     fencing = "none; failfast on every host"
 
     def __init__(self, lab: Lab, timeout_s: float) -> None:
@@ -67,7 +68,7 @@ class Sundog:
                 node,
                 ["svcadm", "enable", "svc:/system/sundog/failfast:default", "svc:/system/sundog/coordinator:default"],
             )
-        wait_for(f"the group of {self.name} online", lambda: "tcp" in shop.groups_online(self.lab, self.hosts[-1]))
+        wait_for(f"the group of {self.name} online", lambda: self.group in shop.groups_online(self.lab, self.hosts[-1]))
 
     def cut(self, host: str) -> None:
         self.lab.kill(host)
@@ -167,12 +168,24 @@ class Peers:
                 machine.cut()
 
 
+def primitive(name: str, agent: str, values: dict[str, str], interval_s: int = 1) -> str:
+    """Return the CIB's element for a resource with one of ClusterLabs' agents and a recurring monitor."""
+    pairs = "".join(f'<nvpair id="{name}-{key}" name="{key}" value="{value}"/>' for key, value in values.items())
+    monitor = f'<op id="{name}-mon" name="monitor" interval="{interval_s}s" timeout="10s"/>'
+    return (
+        f'<primitive id="{name}" class="ocf" provider="heartbeat" type="{agent}">'
+        f'<instance_attributes id="{name}-attributes">{pairs}</instance_attributes>'
+        f"<operations>{monitor}</operations></primitive>"
+    )
+
+
 class Pacemaker(Peers):
     name = "Pacemaker + Corosync"
     service = "pacemaker"
     address = "10.78.0.110"
     hosts = ("p1", "p2", "p3")
     programs = ("corosync", "pacemaker")
+    disks: "tuple[str, ...]" = ()
 
     def __init__(self, lab: Lab, folder: Path, timeout_s: float) -> None:
         self.key = new_authkey()
@@ -198,11 +211,15 @@ class Pacemaker(Peers):
                 "until corosync-quorumtool -s >/dev/null 2>&1 || [ $? = 2 ]; do sleep 0.05; done",
                 "pacemakerd >/run/pacemaker.out 2>&1 </dev/null &",
             ],
+            self.disks,
         )
 
     def start(self) -> None:
         for machine in self.machines.values():
             machine.boot()
+        self.configure()
+
+    def configure(self) -> None:
         wait_for("Pacemaker's three hosts", lambda: self.online() == 3)
         self.tell(["crm_attribute", "-n", "stonith-enabled", "-v", "false"])
         self.tell(["crm_attribute", "-t", "rsc_defaults", "-n", "resource-stickiness", "-v", "100"])
@@ -216,18 +233,6 @@ class Pacemaker(Peers):
 
     def configuration(self) -> "list[tuple[str, str]]":
         """Return the parts of the CIB, in the order in which they are loaded."""
-
-        def pairs(of: str, kind: str, values: dict[str, str]) -> str:
-            rows = "".join(f'<nvpair id="{of}-{key}" name="{key}" value="{value}"/>' for key, value in values.items())
-            return f'<{kind} id="{of}-{kind}">{rows}</{kind}>'
-
-        def primitive(of: str, agent: str, values: dict[str, str]) -> str:
-            monitor = f'<operations><op id="{of}-mon" name="monitor" interval="1s" timeout="10s"/></operations>'
-            return (
-                f'<primitive id="{of}" class="ocf" provider="heartbeat" type="{agent}">'
-                f"{pairs(of, 'instance_attributes', values)}{monitor}</primitive>"
-            )
-
         return [
             ("resources", primitive("ip", "IPaddr2", {"ip": self.address, "cidr_netmask": "24", "nic": "net0"})),
             (

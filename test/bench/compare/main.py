@@ -8,7 +8,7 @@ detection time: the two peers, and Sundog without and with a fence device. One c
 
 The idle CPU and memory of the daemons are measured first. In each round, the owner of each product then loses power in
 turn, and boots again. Downtime lasts from the cut to the first reply from another host to a poll sent after the cut.
-The results go to compare.md, compare.json and compare-TIMEOUTs.svg in FOLDER.
+The results go to compare.md, compare.json and compare-TIMEOUTs.svg in FOLDER. pools.py measures groups with a pool.
 """
 
 import argparse
@@ -196,7 +196,7 @@ def main() -> int:
     parser.add_argument("--seconds", type=float, default=20, help="how long CPU is counted")
     parser.add_argument("--out", type=Path, metavar="FOLDER")
     options = parser.parse_args()
-    peers.install()
+    peers.install(*peers.PACEMAKER_PACKAGES, "keepalived")
     folder = options.out or Path(tempfile.mkdtemp(prefix="sundog-compare-"))
     folder.mkdir(parents=True, exist_ok=True)
     results = {}

@@ -30,22 +30,31 @@ _CIB = (
     "/var/lib/pacemaker/cores /var/log/pacemaker /var/log/cluster && chown -R hacluster:haclient "
     "/var/lib/pacemaker /var/log/pacemaker"
 )
-PACKAGES = ("pacemaker", "pacemaker-cli-utils", "corosync", "resource-agents", "keepalived")
+#: zfs-fuse's own directory, which a host with disks has on tmpfs.
+_ZFS = "/var/lib/zfs"
+DISK_DIRECTORY = f"{_ZFS}/dsk"
+PACEMAKER_PACKAGES = ("pacemaker", "pacemaker-cli-utils", "corosync", "resource-agents")
 
 
-def install() -> None:
+def install(*packages: str) -> None:
     """Install the missing Debian packages, with their services disabled."""
-    subprocess.run([Path(__file__).parents[3] / "lib/sunlab/packages", "lab", *PACKAGES], check=True)
+    subprocess.run([Path(__file__).parents[3] / "lib/sunlab/packages", "lab", *packages], check=True)
 
 
 class Host:
-    """One host of a peer cluster. `files` maps paths to their content; `start` has the shell lines run at boot."""
+    """One host of a peer cluster. `files` maps paths to their content; `start` has the shell lines run at boot.
 
-    def __init__(self, lab: Lab, name: str, files: dict[str, str], start: Sequence[str]) -> None:
+    A host with `disks` has these disks of the lab in DISK_DIRECTORY, and runs the same zfs-fuse as a node of the lab.
+    """
+
+    def __init__(
+        self, lab: Lab, name: str, files: dict[str, str], start: Sequence[str], disks: Sequence[str] = ()
+    ) -> None:
         self.lab = lab
         self.name = name
         self.files = files
         self.start = start
+        self.disks = disks
         self.process: Optional["subprocess.Popen[bytes]"] = None
         self.pid = 0
 
@@ -85,11 +94,19 @@ class Host:
 
     def _script(self) -> str:
         lines = ["set -e", "mount --make-rprivate /", f"hostname {self.name}"]
+        if self.disks:
+            lines += self._attach_disks()
         lines += [
             f"mount -t tmpfs -o mode={mode} none {place} && chown {owner} {place}"
             for place, (owner, mode) in _OWN.items()
         ]
         lines += [_CIB]
+        if self.disks:
+            lines += [
+                "mkdir -p /run/zfs /run/lock/zfs",
+                f"LD_PRELOAD={_ZFS}/memory.so zfs-fuse --no-daemon --no-kstat-mount >/run/zfs-fuse.out 2>&1 &",
+                "until zpool list >/dev/null 2>&1; do sleep 0.05; done",
+            ]
         for path, text in self.files.items():
             lines += [
                 f"mkdir -p {os.path.dirname(path)}",
@@ -98,6 +115,18 @@ class Host:
             ]
         # The shell stays as process 1, and reaps orphans while it waits.
         return "\n".join([*lines, *self.start, "touch /run/booted", "while :; do sleep 1000 & wait $!; done"])
+
+    def _attach_disks(self) -> list[str]:
+        """Return the lines that take the disks and zfs-fuse's library from the lab, before a new /run hides them."""
+        places = self.lab.places
+        lines = [
+            f"mount -t tmpfs none {_ZFS}",
+            f"mkdir {DISK_DIRECTORY}",
+            f"cp {places.image}/usr/lib/sunlab/zfs-fuse/memory.so {_ZFS}",
+        ]
+        for disk in self.disks:
+            lines += [f"touch {DISK_DIRECTORY}/{disk}", f"mount --bind {places.disks / disk} {DISK_DIRECTORY}/{disk}"]
+        return lines
 
     def _find(self) -> bool:
         assert self.process is not None
@@ -130,7 +159,7 @@ class Host:
             capture_output=True,
             text=True,
             check=False,
-            timeout=30,
+            timeout=120,
         )
 
     def processes(self) -> list[int]:
