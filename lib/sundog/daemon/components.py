@@ -106,6 +106,7 @@ class Daemon(LocalNode):
     strays: StrayScanner
     survey: StraySurvey
     confirmer: StopConfirmer
+    ledger_changed: Callable[[], None]
     network_changed: Callable[[], None]
 
     def __init__(

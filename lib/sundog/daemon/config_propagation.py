@@ -1,8 +1,9 @@
 """Passes the core's active configuration and timeouts on to the components that keep a copy of them."""
 
-from typing import Protocol
+from typing import Callable, Protocol
 
 from sundog.config.model import Cluster
+from sundog.daemon.config.secret_replication import SecretReplicator
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.methods.host_service_restarts import HostServices
 from sundog.daemon.methods.suspensions import Suspensions
@@ -17,10 +18,12 @@ from sundog.net.heartbeat_links import HeartbeatLinks
 class PropagationContext(Coordinator, Protocol):
     host_services: HostServices
     lan: HeartbeatLinks
+    ledger_changed: Callable[[], None]
     node_timestamps: NodeTimestamps
     pinger: Pinger
     quorum_devices: QuorumDevices
     replication: ReplicationComponent
+    secrets: SecretReplicator
     suspensions: Suspensions
     timeout_multipliers: TimeoutMultipliers
 
@@ -31,6 +34,8 @@ def propagate_config(daemon: PropagationContext, old: Cluster) -> None:
     daemon.timeout_multipliers.follow()
     daemon.suspensions.follow()
     daemon.host_services.follow()
+    daemon.secrets.wake()
+    daemon.ledger_changed()
     if daemon.cluster is not old:
         daemon.pinger.configure(daemon.cluster)
         daemon.replication.bridge.follow_configuration()

@@ -482,6 +482,7 @@ class DaemonRun:
             reservations,
         )
         daemon.timeout_multipliers = TimeoutMultipliers(daemon, self.host.manager, self.slow_pool, paths.run, paths.var)
+        daemon.ledger_changed = self.readiness.ledger_changed
         daemon.network_changed = self.readiness.network_changed
         daemon.pools = PoolDeviceRecorder(
             loop, self.host.pool_commands(), execution, lambda: self.node.ledger, daemon.submit, daemon.log
@@ -533,6 +534,7 @@ class DaemonRun:
         daemon.exchange = HealthExchange(
             daemon, daemon.board, daemon.peers, daemon.control.notify_watchers, daemon.defects
         )
+        daemon.journal.follow(lambda entry: daemon.exchange.assess_soon())
 
     def _attach_strays(self, daemon: Daemon) -> None:
         probes = StandbyProbes(daemon, self.host, daemon.peers, os.path.join(self.paths.var, "probe-trust"))

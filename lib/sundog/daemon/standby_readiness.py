@@ -86,6 +86,9 @@ class Readiness:
     def start_preflight(self) -> None:
         self.daemon.start_task(self._run_preflight())
 
+    def ledger_changed(self) -> None:
+        self._rechecks.wake()
+
     def network_changed(self) -> None:
         self._rechecks.check_soon()
         self.daemon.start_task(self._check_network())

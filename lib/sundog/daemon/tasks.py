@@ -1,7 +1,7 @@
-"""Background work of the event loop: tasks whose failures are reported, and calls that run in threads."""
+"""Background work of the event loop: tasks whose failures are reported, their timers, and calls that run in threads."""
 
 import asyncio
-from typing import Any, Callable, Coroutine, Mapping
+from typing import Any, Callable, Coroutine, Mapping, Optional
 
 from sundog import runtime
 from sundog.errors import NoThread, SundogError
@@ -42,13 +42,40 @@ class TaskSet:
         await asyncio.gather(*self._running, return_exceptions=True)
 
 
-async def sleep_aligned(interval_s: float) -> None:
-    """Sleep until the loop's clock is the next multiple of the interval.
+class Alarm:
+    """Wakes one task at the earliest time that was set. Later times are dropped, so the task sets its own anew."""
+
+    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+        self._loop = loop
+        self._timer: Optional[asyncio.TimerHandle] = None
+        self._is_due = asyncio.Event()
+
+    def set(self, at: float) -> None:
+        if self._timer is not None:
+            if self._timer.when() <= at:
+                return
+            self._timer.cancel()
+        self._timer = self._loop.call_at(at, self._is_due.set)
+
+    async def wait(self) -> None:
+        """Wait for the time that was set, which may have passed while the task was busy."""
+        await self._is_due.wait()
+        self._is_due.clear()
+        self._timer = None
+
+
+def next_aligned(now: float, interval_s: float) -> float:
+    """Return the next multiple of the interval.
 
     Waking the process costs more than most periodic work, so tasks whose intervals divide each other wake together.
     """
+    return now - now % interval_s + interval_s
+
+
+async def sleep_aligned(interval_s: float) -> None:
+    """Sleep until the loop's clock is the next multiple of the interval."""
     now = asyncio.get_running_loop().time()
-    await asyncio.sleep(interval_s - now % interval_s)
+    await asyncio.sleep(next_aligned(now, interval_s) - now)
 
 
 def is_abandoned_error(context: Mapping[str, Any]) -> bool:

@@ -10,13 +10,14 @@ from functools import partial
 from typing import Any, Callable, Mapping, NamedTuple, Optional, TypeVar
 
 from sundog.core.ledger.ledger import Member
-from sundog.daemon.tasks import in_thread
+from sundog.daemon.tasks import Alarm, in_thread, next_aligned
 from sundog.errors import SundogError
 from sundog.peer_requests import PeerClient
 from sundog.secret.store import SecretStore, SecretUpdate
 from sundog.system import host_speed
 
-_POLL_S = 0.5
+#: Offers that become due within this interval are sent together.
+_BATCH_S = 0.5
 _RETRY_S = 5.0
 #: Multiplied by the number of other nodes, so that a large cluster costs each node no more than a small one.
 _OFFER_INTERVAL_S = 30.0
@@ -51,6 +52,7 @@ class SecretReplicator:
         self._log = tell
         self._offers: dict[str, SecretOffer] = {}
         self._has_secrets = asyncio.Event()
+        self._alarm = Alarm(loop)
         self._semaphore = asyncio.Semaphore(_MAX_CONCURRENT)
         self._last_error = ""
 
@@ -69,7 +71,13 @@ class SecretReplicator:
         await self._has_secrets.wait()
         while True:
             await asyncio.gather(*(self.send(node) for node in self._peers.others() if self._is_due(node)))
-            await asyncio.sleep(host_speed.scale(_POLL_S))
+            for node in self._peers.others():
+                self.wake(self._offers[node].due_at if node in self._offers else 0.0)
+            await self._alarm.wait()
+
+    def wake(self, at: float = 0.0) -> None:
+        """Look for due offers at that time, or now. Call this when the ledger or the configuration changes."""
+        self._alarm.set(next_aligned(max(at, self._loop.time()), host_speed.scale(_BATCH_S)))
 
     def _is_due(self, node: str) -> bool:
         offer = self._offers.get(node)
@@ -97,6 +105,7 @@ class SecretReplicator:
         retry_soon = failure and member is not None and member.joined
         pause_s = _RETRY_S if retry_soon else _OFFER_INTERVAL_S * len(self._peers.others())
         self._offers[node] = SecretOffer(member, self._loop.time() + pause_s)
+        self.wake(self._offers[node].due_at)
         return failure
 
     async def _exchange(self, node: str) -> None:

@@ -14,14 +14,13 @@ from sundog.core.group import failure_rechecks, pool_device_records
 from sundog.core.ledger.failure_causes import Recheck
 from sundog.core.ledger.ledger import Failure, Ledger
 from sundog.core.messages.events import Event, Rechecked
-from sundog.daemon.tasks import in_thread, sleep_aligned
+from sundog.daemon.tasks import Alarm, in_thread, next_aligned
 from sundog.errors import SundogError
 from sundog.system import host_speed
 
 CHECK_INTERVAL_S = 10.0
-_POLL_S = 0.25
-#: While no failure waits for a recheck, the ledger is only read when other periodic tasks wake the process anyway.
-_IDLE_POLL_S = 0.5
+#: Changes within this interval share one check.
+_BATCH_S = 0.25
 #: A check that reads all disks may be slow, so the pause after a check is at least this multiple of its duration.
 _PAUSE_FACTOR = 3.0
 
@@ -56,10 +55,16 @@ class FailureRechecker:
         self._passes = passes
         self._results: dict[str, Recheck] = {}
         self._next_at = 0.0
+        self._alarm = Alarm(loop)
+
+    def wake(self) -> None:
+        """Look for failures that need a check. Call this when the ledger changes."""
+        self._alarm.set(next_aligned(self._loop.time(), host_speed.scale(_BATCH_S)))
 
     def check_soon(self) -> None:
         """Check at the next opportunity, because something has changed on this host."""
         self._next_at = 0.0
+        self.wake()
 
     async def run(self) -> None:
         seen: Optional[Ledger] = None
@@ -70,7 +75,7 @@ class FailureRechecker:
                 before = due
                 due = failure_rechecks.failures_to_recheck(seen, self._node)
                 if any(name not in before or before[name].epoch != one.epoch for name, one in due.items()):
-                    self.check_soon()
+                    self._next_at = 0.0
             if due and self._loop.time() >= self._next_at:
                 began_at = self._loop.time()
                 self._next_at = float("inf")
@@ -78,7 +83,9 @@ class FailureRechecker:
                     await self._check(due)
                 now = self._loop.time()
                 self._next_at = min(self._next_at, now + max(CHECK_INTERVAL_S, _PAUSE_FACTOR * (now - began_at)))
-            await sleep_aligned(host_speed.scale(_POLL_S if due else _IDLE_POLL_S))
+            if due:
+                self._alarm.set(next_aligned(max(self._next_at, self._loop.time()), host_speed.scale(_BATCH_S)))
+            await self._alarm.wait()
 
     async def _check(self, due: Mapping[str, Failure]) -> None:
         cluster = self._cluster()

@@ -9,7 +9,7 @@ from concurrent.futures import Executor
 from typing import Callable, Collection, Optional
 
 from sundog.daemon.groups.state_machine import ACTIVE, IDLE, GroupStateMachine
-from sundog.daemon.tasks import TaskSet
+from sundog.daemon.tasks import TaskSet, next_aligned
 from sundog.errors import SundogError
 from sundog.platforms.service_manager import ServiceManager
 from sundog.system import host_speed
@@ -92,7 +92,9 @@ class StatePoller:
         if self._is_polling:
             self._poll_again = self._poll_again or delay_s < POLL_INTERVAL_S
             return
-        at = max(self._loop.time() + host_speed.scale(delay_s), self._not_before)
+        now = self._loop.time()
+        within_s = host_speed.scale(delay_s)
+        at = max(next_aligned(now, within_s) if delay_s == POLL_INTERVAL_S else now + within_s, self._not_before)
         if self._timer is not None:
             if self._timer.when() <= at:
                 return

@@ -9,7 +9,8 @@ from sundog.system import host_speed
 
 FULL = "full"
 LOW = "low"
-CHECK_INTERVAL_S = 2.0
+#: The host probes have the same interval by default, so their threads and this one wake the loop together.
+CHECK_INTERVAL_S = 5.0
 #: Less than this is too little for the next ledger or for a few journal entries.
 _FULL_BYTES = 128 << 10
 _LOW_FRACTION = 0.1

@@ -13,7 +13,7 @@ from sundog.control.operation_table import BadRequest
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.health_reports.aggregator import REFRESH_S, HealthAggregator
 from sundog.daemon.health_reports.exception_guard import HEALTH, InternalErrors
-from sundog.daemon.tasks import sleep_aligned
+from sundog.daemon.tasks import Alarm, next_aligned
 from sundog.health import evidence_codec
 from sundog.peer_requests import PeerClient
 from sundog.system import host_speed
@@ -21,6 +21,10 @@ from sundog.system import host_speed
 OPERATION = "health-exchange"
 #: The health is assessed at this interval, or less often if that would take more than `_CPU_SHARE` of the time.
 _ASSESS_INTERVAL_S = 0.5
+#: The interval while there is no problem and nothing is logged. The poll of the units wakes the process then anyway.
+_IDLE_INTERVAL_S = 1.0
+#: The collector passes a changed report on after this time, together with those that arrive meanwhile.
+_FORWARD_DELAY_S = 0.05
 _MAX_ASSESS_INTERVAL_S = 2.0
 _CPU_SHARE = 0.01
 _RETRY_S = 2.0
@@ -55,6 +59,15 @@ class HealthExchange:
         self._defects = defects
         self._sent: dict[str, SentMessage] = {}
         self._busy: set[str] = set()
+        self._alarm = Alarm(daemon.loop)
+        self._not_before = 0.0  # keeps the assessments within their share of the CPU
+
+    def assess_soon(self) -> None:
+        """Do not wait for the idle interval, because the health may have changed."""
+        self._assess_at(next_aligned(self._clock(), host_speed.scale(_ASSESS_INTERVAL_S)))
+
+    def _assess_at(self, at: float) -> None:
+        self._alarm.set(max(at, self._not_before))
 
     async def run(self) -> None:
         previous: object = ([], {})
@@ -62,6 +75,7 @@ class HealthExchange:
             began = runtime.current().thread_time()
             evidence, problems = self._aggregator.assess()
             took_s = runtime.current().thread_time() - began
+            self._not_before = self._clock() + min(took_s / _CPU_SHARE, _MAX_ASSESS_INTERVAL_S)
             drills = {
                 node: (report.running_drill, report.drill_results)
                 for node, report in evidence.reports.items()
@@ -72,9 +86,9 @@ class HealthExchange:
                 self._changed()
             with self._defects.suppress(HEALTH):
                 await self._begin_exchanges()
-            pause_s = min(took_s / _CPU_SHARE, _MAX_ASSESS_INTERVAL_S)
-            interval_s = host_speed.scale(_ASSESS_INTERVAL_S)
-            await (asyncio.sleep(pause_s) if pause_s > interval_s else sleep_aligned(interval_s))
+            interval_s = max(host_speed.scale(_ASSESS_INTERVAL_S), 0.0 if problems else _IDLE_INTERVAL_S)
+            self._assess_at(next_aligned(self._clock(), interval_s))
+            await self._alarm.wait()
 
     async def _begin_exchanges(self) -> None:
         for peer in self._partners():
@@ -142,13 +156,19 @@ class HealthExchange:
         The collector waits longer, and so contacts only nodes that missed their own.
         """
         is_collector = self._aggregator.collector() == self._daemon.name
-        return self._clock() + (2 * REFRESH_S if is_collector else REFRESH_S)
+        # It is sent at the first assessment after that time.
+        return self._clock() + (2 * REFRESH_S if is_collector else REFRESH_S) - _ASSESS_INTERVAL_S
 
     def _receive(self, peer: str, text: Any) -> bool:
+        before = self._aggregator.current_reports()
         try:
             self._aggregator.receive(peer, json.loads(text))
         except (*evidence_codec.MALFORMED, RecursionError):
             return False
+        if self._aggregator.current_reports() != before:
+            self.assess_soon()
+            if self._aggregator.collector() == self._daemon.name:
+                self._assess_at(self._clock() + host_speed.scale(_FORWARD_DELAY_S))
         return True
 
     def handle_message(self, peer: str, text: str) -> str:

@@ -16,6 +16,7 @@ from sundog.daemon.groups.restart_tracking import HAS_STOPPED
 from sundog.daemon.groups.state_machine import ACTIVE, GroupStateMachine
 from sundog.daemon.methods.restart_gate import RestartGate
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
+from sundog.daemon.tasks import next_aligned
 from sundog.errors import SundogError
 from sundog.platforms.hold_files import HoldFiles
 from sundog.platforms.service_manager import StartRecord
@@ -107,7 +108,7 @@ class HostServices:
             self._read_at = began_at
             for callback in callbacks:
                 callback()
-            timer = loop.call_later(host_speed.scale(READ_INTERVAL_S), self._woken.set)
+            timer = loop.call_at(next_aligned(loop.time(), host_speed.scale(READ_INTERVAL_S)), self._woken.set)
             await self._woken.wait()
             timer.cancel()
         self._is_reading = False

@@ -9,6 +9,7 @@ from typing import Callable, Optional
 
 from sundog import platforms
 from sundog.config.model import Protection, Watchdog
+from sundog.daemon.tasks import next_aligned
 from sundog.solaris.ipmitool import INTERRUPTS, watchdog_command
 
 POLL_INTERVAL_S = 2.0
@@ -69,7 +70,7 @@ class FailfastSettings:
         """Query failfast's state, resend the unacknowledged settings, and schedule the next poll."""
         if self._timer is not None:
             self._timer.cancel()
-        self._timer = self.loop.call_later(POLL_INTERVAL_S, self.poll)
+        self._timer = self.loop.call_at(next_aligned(self.loop.time(), POLL_INTERVAL_S), self.poll)
         self._pending.clear()
         self._send_message("state", "")
         self._resend()

@@ -16,7 +16,7 @@ from sundog.daemon.protection.host_probes import (
     check_memory,
     check_process_start,
 )
-from sundog.daemon.tasks import TaskSet
+from sundog.daemon.tasks import TaskSet, next_aligned
 from sundog.system import host_speed
 
 #: The number of times that a probe runs within its `within` period.
@@ -121,7 +121,9 @@ class HostHealth:
             if self._spec(name).action != "ignore":
                 error = await self._probers[name].run_check(interval_s)
                 self._handle_result(name, began_at, error)
-            await asyncio.sleep(max(0.0, began_at + interval_s - self.loop.time()))
+            # A problem is timed from its first check. An aligned check could come just too early for the reset.
+            next_at = began_at + interval_s if self.problems[name].text else next_aligned(began_at, interval_s)
+            await asyncio.sleep(max(0.0, next_at - self.loop.time()))
 
     def _handle_result(self, name: str, began_at: float, error: Optional[str]) -> None:
         problem = self.problems[name]

@@ -78,6 +78,7 @@ class ReplicaReportExchange:
         """Send this node's message when it changes, and at intervals. `on_change` is called at each such change."""
         previous: object = None
         while True:
+            await self._bridge.wait_for_datasets()
             await sleep_aligned(host_speed.scale(_CHECK_INTERVAL_S))
             if not self._bridge.configured_datasets():
                 continue

@@ -60,6 +60,7 @@ class ReplicationBridge:
         self._round_seen_at: dict[tuple[str, int], float] = {}  # by group and `CopyReport.created`
         self._subscribers: set[asyncio.Event] = set()
         self._needs_upkeep = asyncio.Event()
+        self._reconfigured = asyncio.Event()
         self.started_at = daemon.loop.time()
         self.report = ServiceReport()
         self.reported_at: Optional[float] = None
@@ -71,6 +72,7 @@ class ReplicationBridge:
         self.follow_configuration()
 
     def follow_configuration(self) -> None:
+        self._reconfigured.set()
         self._needs_upkeep.set()
         self._notify_service()
 
@@ -173,6 +175,12 @@ class ReplicationBridge:
             for group in daemon.cluster.groups.values()
             if group.replica is not None and (daemon.name in group.nodes or group.name in ordered)
         }
+
+    async def wait_for_datasets(self) -> None:
+        """Wait until this node is to keep a copy of any dataset."""
+        while not self.configured_datasets():
+            self._reconfigured.clear()
+            await self._reconfigured.wait()
 
     def _list_shared(self) -> set[str]:
         daemon = self._daemon

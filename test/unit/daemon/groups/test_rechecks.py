@@ -48,8 +48,7 @@ def test_result_does_not_apply_to_a_later_failure():
 
 def test_failed_resource_and_its_dependencies_are_checked_and_an_error_is_no_result(monkeypatch):
     monkeypatch.setattr(daemon, "CHECK_INTERVAL_S", 0.0)
-    monkeypatch.setattr(daemon, "_POLL_S", 0.001)
-    monkeypatch.setattr(daemon, "_IDLE_POLL_S", 0.001)
+    monkeypatch.setattr(daemon, "_BATCH_S", 0.001)
     answers = [{"web"}, SundogError("dladm failed")]
     asked = []
     happened = []
