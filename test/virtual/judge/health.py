@@ -5,7 +5,7 @@ import asyncio
 _POLL_S = 0.4
 #: A check's result reaches the coordinator of its node within this time.
 _LOCAL_DELAY_S = 0.1
-#: A report travels to the leader and then to the other nodes. Each sends its news twice a second.
+#: A node sends its news within a second, and the leader forwards it to the other nodes.
 _REPORT_DELAY_S = 1.2
 
 
