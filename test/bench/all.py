@@ -20,6 +20,7 @@ BENCHMARKS = {
     "floor": "test/bench/floor.py --groups 1 --profile",
     "floor-20": "test/bench/floor.py --groups 20 --rounds 2",
     "idle": "test/bench/idle.py --timeout 1s",
+    "memory": "test/bench/memory.py",
     "idle-floor": "test/bench/idle_floor.py",
     "hang": "test/bench/database_load.py --minutes 2 --hangs all postmaster",
     "scale": "test/bench/scale.py --nodes 32 --rounds 2 --simulated 0",
