@@ -104,7 +104,8 @@ class Host:
         if self.disks:
             lines += [
                 "mkdir -p /run/zfs /run/lock/zfs",
-                f"LD_PRELOAD={_ZFS}/memory.so zfs-fuse --no-daemon --no-kstat-mount >/run/zfs-fuse.out 2>&1 &",
+                # Linux shares the processors among sessions, and each node of the lab has its own too.
+                f"LD_PRELOAD={_ZFS}/memory.so setsid zfs-fuse --no-daemon --no-kstat-mount >/run/zfs-fuse.out 2>&1 &",
                 "until zpool list >/dev/null 2>&1; do sleep 0.05; done",
             ]
         for path, text in self.files.items():

@@ -174,11 +174,14 @@ class PacemakerDatabase(Pacemaker, DatabaseClient):
     def __init__(self, lab: Lab, folder: Path, timeout_s: float, is_address_last: bool) -> None:
         super().__init__(lab, folder, timeout_s)
         self.is_address_last = is_address_last
+        self.settings["load-threshold"] = "never reached"
         self.settings["service"] = f"ocf:heartbeat:ZFS, pgsql and IPaddr2, monitor {CHECK_INTERVAL_S} s, stickiness 100"
 
     def configure(self) -> None:
         self.tell(["/bin/sh", "-ec", database_script(f"{DISK_DIRECTORY}/{PACEMAKER_DISK}")])
         super().configure()
+        # Each host sees the load of the whole machine, at which Pacemaker would run only one action at a time.
+        self.tell(["crm_attribute", "-n", "load-threshold", "-v", "10000%"])
 
     def configuration(self) -> "list[tuple[str, str]]":
         programs = postgresql_programs()

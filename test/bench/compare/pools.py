@@ -32,12 +32,16 @@ import peers  # noqa: E402
 from contestants import Pacemaker, Sundog, wait_for  # noqa: E402
 from pool_contestants import PacemakerDatabase, SundogDatabase, SundogZone, lay_out  # noqa: E402
 
+from bench.all import measure_busy_percent  # noqa: E402
 from sunlab.lab import Lab  # noqa: E402
 from sunlab.measure import poll_results  # noqa: E402
 
 GROUPS = ("zone", "database", "database-parallel")
 #: The time that a host gets to finish its work after a boot, before the next turn of any product.
-SETTLE_S = 6.0
+SETTLE_S = 5.0
+#: A turn then waits a limited time for other work on the machine to fall below this share of the processors.
+QUIET_PERCENT = 40
+QUIET_WITHIN_S = 20.0
 #: The client writes for a random time in this range, so that the cuts fall anywhere between two heartbeats.
 WRITE_S = (2.0, 3.0)
 DOWNTIME = "first write acknowledged"
@@ -49,6 +53,7 @@ class Turn(NamedTuple):
     steps: dict[str, float]  # in seconds after the cut
     acknowledged: int
     lost: int
+    busy_percent: float  # of all processors, before the client started
 
 
 def wait_for_write(log: Path, after: float) -> float:
@@ -61,9 +66,19 @@ def wait_for_write(log: Path, after: float) -> float:
     return min(read_times())
 
 
+def wait_for_quiet_machine() -> float:
+    """Return how busy the processors are at the end of the wait, in percent."""
+    deadline = time.monotonic() + QUIET_WITHIN_S
+    while True:
+        percent = measure_busy_percent()
+        if percent < QUIET_PERCENT or time.monotonic() > deadline:
+            return percent
+
+
 def take_turn(lab: Lab, contestant: Any, log: Path) -> Turn:
     time.sleep(SETTLE_S)
     old_owner = contestant.wait_for_owner(contestant.hosts[0])
+    busy_percent = wait_for_quiet_machine()
     log.write_text("")
     client = lab.popen("client", contestant.client_command(log))
     try:
@@ -79,9 +94,10 @@ def take_turn(lab: Lab, contestant: Any, log: Path) -> Turn:
     times = {**contestant.read_steps(owner), DOWNTIME: acknowledged_at}
     acknowledged = {write.number for write in poll_results.read(log) if write.ok}
     lost = acknowledged - contestant.take_writes(owner)
-    print(f"  {contestant.name}: {old_owner} to {owner} in {acknowledged_at - cut_at:.3f} s", flush=True)
+    summary = f"{old_owner} to {owner} in {acknowledged_at - cut_at:.3f} s; processors {busy_percent:.0f} % busy before"
+    print(f"  {contestant.name}: {summary}", flush=True)
     contestant.boot(old_owner)
-    return Turn({step: at - cut_at for step, at in times.items()}, len(acknowledged), len(lost))
+    return Turn({step: at - cut_at for step, at in times.items()}, len(acknowledged), len(lost), busy_percent)
 
 
 def create_contestants(lab: Lab, folder: Path, group: str, timeout_s: float) -> list[Any]:
