@@ -105,7 +105,8 @@ class MonitorConverter:
         draft = self.draft
         for group in self.groups.values():
             for name, spec in draft.get((*group.path, "resources"), {}).items():
-                if "watch" not in spec and spec["type"] not in ("exec", PLACEHOLDER):
+                is_script = "environment" in spec
+                if "watch" not in spec and not is_script and spec["type"] != PLACEHOLDER:
                     spec["watch"] = "off"
                     path = (*group.path, "resources", name)
                     text = f"{group.name}.{name} had no monitor of its own, so its health check is off"
