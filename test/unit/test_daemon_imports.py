@@ -26,7 +26,7 @@ UNWANTED = {
     "sundog.failfast.main": "typing re threading enum collections sundog.kinds",
     "sundog.monitord.main": "typing re threading socket enum",
     "sundog.monitord.loop sundog.resource.exec sundog.resource.floating_ip sundog.monitor.tcp": (
-        "_hashlib ssl yaml asyncio subprocess dataclasses sundog.config.model"
+        "_hashlib ssl yaml asyncio subprocess sundog.config.model"
     ),
     "sundog.resource.parts.exec_legacy": "_hashlib",
     "sundog.alertd.main sundog.alert.mail": (

@@ -29,10 +29,11 @@ KEEPALIVE_OPTION = "--signs"
 
 
 class ActiveConfigReader:
-    """Returns the alert settings of this node's active configuration, and reads them again when the file changes."""
+    """Returns this node's active configuration, and reads it again when the file changes."""
 
-    def __init__(self, path: str) -> None:
+    def __init__(self, path: str, only_alert_settings: bool = False) -> None:
         self._path = path
+        self._only_alert_settings = only_alert_settings
         self._seen: list[Any] = []
         self._cluster: Optional[Cluster] = None
 
@@ -42,11 +43,19 @@ class ActiveConfigReader:
             signature = [file_status.st_mtime_ns, file_status.st_ino, file_status.st_size]
             if signature != self._seen:
                 with open(self._path, encoding="utf-8-sig", errors="replace") as file:
-                    self._cluster = parse_alert_settings(file.read(), self._path)
+                    self._cluster = self._parse(file.read())
                 self._seen = signature
         except OSError:
             pass  # The file is being replaced.
         return self._cluster
+
+    def _parse(self, text: str) -> Optional[Cluster]:
+        if self._only_alert_settings:
+            return parse_alert_settings(text, self._path)
+        from sundog.config.load import validate_file
+        from sundog.resource import parameters
+
+        return validate_file(self._path, parameters(), in_force=True).cluster if "alerts" in text else None
 
 
 def run_alertd(
@@ -58,7 +67,7 @@ def run_alertd(
 ) -> None:
     """Send alerts. `read_config` returns the configuration, if `config` is not a cluster.yaml."""
     parent = os.getppid()
-    in_force = read_config or ActiveConfigReader(config)
+    in_force = read_config or ActiveConfigReader(config, only_alert_settings=True)
     with contextlib.ExitStack() as held:
         try:
             os.makedirs(os.path.join(var, QUEUE_DIRECTORY), 0o700, exist_ok=True)

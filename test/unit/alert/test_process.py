@@ -81,6 +81,7 @@ def test_alertd_runs_until_no_alert_is_configured(tmp_path, monkeypatch):
     looks = []
     file.write_text(TWO + OPS)
     assert list(ActiveConfigReader(str(file))().alerts) == ["ops"]
+    assert list(ActiveConfigReader(str(file), only_alert_settings=True)().alerts) == ["ops"]
     monkeypatch.setattr(main, "IDLE_S", 0)
     monkeypatch.setattr(main, "_send_keepalive", lambda: looks.append(1) or len(looks) < 3 or file.write_text(TWO))
     run_alertd(str(tmp_path), str(file), str(tmp_path / "control"), gives_signs=True)

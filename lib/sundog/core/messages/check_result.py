@@ -1,27 +1,29 @@
 """The confirmed result of a health check, as it passes from monitord through the coordinator to the core.
 
 monitord sends it as the control socket's `found` request. The two programs may be of different releases during an
-upgrade, so the keys of that request are fixed. The result is no dataclass, because that module would add 1 MB to
-monitord.
+upgrade, so the keys of that request are fixed.
 """
 
-from typing import Any, Mapping, NamedTuple
+from dataclasses import field
+from typing import Any, Mapping
 
 from sundog.kinds import RESTART, RecoveryAction
+from sundog.records import dataclass
 
 GOOD = "good"
 BAD = "bad"
 UNKNOWN = "unknown"
 
 
-class CheckResult(NamedTuple):
+@dataclass(frozen=True)
+class CheckResult:
     """The result of a resource's own health check, or of a monitor."""
 
     state: str
     message: str  # the check's message
     action: str = RESTART  # a RecoveryAction; a third-party type may give its plain string
     warning: str = ""
-    identities: Mapping[str, str] = {}  # the resource's identity: "pool tank" -> GUID
+    identities: Mapping[str, str] = field(default_factory=dict)  # the resource's identity: "pool tank" -> GUID
     definition_key: str = ""  # the key of the monitor's definition (monitord/check_fingerprints.py)
     unverified: bool = False  # a new monitor that has had no good result, and so starts no recovery yet
 

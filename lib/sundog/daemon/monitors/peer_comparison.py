@@ -5,6 +5,7 @@ COMPARED. Standbys are not marked as not ready, so the group still fails over if
 """
 
 import asyncio
+from dataclasses import replace
 from typing import Awaitable, Callable, Mapping, Sequence
 
 from sundog.config.model import Monitor
@@ -48,7 +49,7 @@ async def compare_with_peers(
 
     `report` returns whether to continue.
     """
-    interim = failure._replace(state=UNKNOWN)
+    interim = replace(failure, state=UNKNOWN)
     # Where a timeout counts, a repeated check that hangs would delay recovery beyond the configured time.
     is_confirmed = _counts_timeouts(monitor)
     while report(interim):
@@ -58,8 +59,8 @@ async def compare_with_peers(
                 report(failure)
                 return
         else:
-            interim = interim._replace(
-                warning=f"{failure.message}; no other node has a better result, so there is no failover"
+            interim = replace(
+                interim, warning=f"{failure.message}; no other node has a better result, so there is no failover"
             )
             report(interim)
         is_confirmed = False
