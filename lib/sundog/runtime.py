@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from concurrent.futures import Executor
     from datetime import datetime
     from queue import SimpleQueue
-    from socket import SocketType, socket
+    from socket import socket
     from threading import Thread
     from typing import Any, Callable, Coroutine, TypeVar
 
@@ -83,7 +83,7 @@ class Runtime:
     # ---- connections
 
     def create_socket(self, family: int, kind: int, protocol: int = 0) -> socket:
-        from socket import SocketType, socket
+        from socket import socket
 
         return socket(family, kind, protocol)
 
@@ -91,7 +91,7 @@ class Runtime:
         """Return a Unix stream socket, without the cost of importing `socket`."""
         return _socket.socket(_socket.AF_UNIX, _socket.SOCK_STREAM)
 
-    def wait_readable(self, sock: SocketType, within_s: float) -> bool:
+    def wait_readable(self, sock: _socket.socket, within_s: float) -> bool:
         """Block until the socket has data or the time has passed. Return whether it has data."""
         import select
 
