@@ -69,7 +69,8 @@ def next_aligned(now: float, interval_s: float) -> float:
 
     Waking the process costs more than most periodic work, so tasks whose intervals divide each other wake together.
     """
-    return now - now % interval_s + interval_s
+    after = now + 1e-6  # a rounded multiple may be just below the exact one
+    return after - after % interval_s + interval_s
 
 
 async def sleep_aligned(interval_s: float) -> None:

@@ -1,10 +1,11 @@
 """An idle coordinator wakes once a second and for messages, and still reacts in time."""
 
 import asyncio
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 
-from sundog.daemon.tasks import Alarm
+from sundog.daemon.tasks import Alarm, next_aligned
 from virtual.cluster import run_cluster
 from virtual.process import run_in_virtual_time
 from virtual.shapes import SHAPES
@@ -67,6 +68,52 @@ def test_unlogged_problem_of_an_idle_follower_reaches_the_other_in_time(tmp_path
         await cluster.until(lambda: other.run.daemon.board.current_reports()[source.name].problems, 1.2)
 
     run_cluster(tmp_path, RARE_HEARTBEATS, scene)
+
+
+def test_secrets_are_offered_as_soon_as_a_node_has_joined_again(tmp_path):
+    async def scene(cluster):
+        await settle(cluster)
+        node, secrets = cluster["n1"].run.node, cluster["n1"].run.daemon.secrets
+        cluster["n3"].power_off()
+        await cluster.until(lambda: not node.ledger.members["n3"].joined, 60)
+        secrets._exchange = exchange = AsyncMock()
+        secrets._has_secrets.set()
+        await cluster.until(lambda: exchange.call_count == 2)
+        exchange.reset_mock()
+        cluster["n3"].power_on()
+        await cluster.until(lambda: node.ledger.members["n3"].joined, 40)
+        await asyncio.sleep(0.6)
+        exchange.assert_called_with("n3")
+
+    run_cluster(tmp_path, SHAPES["three nodes"], scene)
+
+
+@pytest.mark.parametrize(
+    ("pause_s", "has_clock_stopped", "step_s"), [(7.3, False, 0), (7.3, True, 0), (0, False, 3600), (0, False, -3600)]
+)
+def test_timers_keep_their_rate_after_a_pause_or_a_clock_step(tmp_path, pause_s, has_clock_stopped, step_s):
+    async def scene(cluster):
+        await settle(cluster)
+        standby = cluster["n3"]
+        standby.pause()
+        await asyncio.sleep(pause_s)
+        standby.clock.step(step_s)
+        standby.resume(has_clock_stopped)
+        board = standby.run.daemon.board
+        board.assess = Mock(wraps=board.assess)
+        await asyncio.sleep(10)
+        assert 9 <= board.assess.call_count <= 22
+
+    run_cluster(tmp_path, RARE_HEARTBEATS, scene)
+
+
+@pytest.mark.parametrize("interval_s", [0.25, 0.1, 10 / 6, 20 / 6])
+@pytest.mark.parametrize("uptime_s", [0.0, 497 * 86400.0])
+def test_a_task_that_wakes_exactly_on_time_waits_a_whole_interval(interval_s, uptime_s):
+    now = next_aligned(uptime_s, interval_s)
+    for _ in range(100):
+        before, now = now, next_aligned(now, interval_s)
+        assert now - before == pytest.approx(interval_s, abs=1e-6)
 
 
 @pytest.mark.parametrize(("delays_s", "busy_s", "woken_s"), [((5, 2), 0, 2), ((2, 5), 0, 2), ((2,), 3, 3)])
