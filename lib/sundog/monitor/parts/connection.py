@@ -4,6 +4,7 @@ Nothing that a server sends is trusted: neither its length, nor its protocol, no
 seconds.
 """
 
+import errno
 import io
 import socket
 import time
@@ -308,7 +309,13 @@ class ServerConnection:
         refused = False
         reason = ""
         for family, kind, protocol, _, address in self.call.resolve(host, port):
-            sock = socket.socket(family, kind, protocol)
+            try:
+                sock = socket.socket(family, kind, protocol)
+            except OSError as error:
+                if error.errno != errno.EAFNOSUPPORT:  # a kernel without IPv6
+                    raise
+                reason = error.strerror or str(error)
+                continue
             try:
                 sock.settimeout(self.call.left_s(self.where, False))
                 sock.connect(address)

@@ -2,12 +2,15 @@
 
 import socket
 import threading
+import time
 from typing import Any, Optional
 
 from sundog.monitor.parts.check_errors import CheckInconclusive
 
 #: A lookup may use this fraction of a check's remaining time. A check that used all of it would count as a timeout.
 LOOKUP_FRACTION = 0.8
+#: A lookup may never return. Another replaces it after this time, which doubles so that few threads are lost.
+_FIRST_PATIENCE_S = 60.0
 REMEDY = "use an IP address, so that the check does not depend on DNS"
 
 
@@ -19,8 +22,10 @@ class ResolverSilent(CheckInconclusive):
 
 
 class _NameLookup(threading.Thread):
-    def __init__(self, host: str, port: int) -> None:
+    def __init__(self, host: str, port: int, patience_s: float) -> None:
         super().__init__(daemon=True)
+        self.patience_s = patience_s
+        self.lost_at = time.monotonic() + patience_s
         self._endpoint = host, port
         self.entries: list[Any] = []
         self.error: Optional[Exception] = None
@@ -32,7 +37,8 @@ class _NameLookup(threading.Thread):
             self.error = error
         finally:
             with _lock:
-                del _running[self._endpoint]
+                if _running.get(self._endpoint) is self:
+                    del _running[self._endpoint]
 
 
 _lock = threading.Lock()
@@ -49,8 +55,8 @@ def look_up(host: str, port: int, left_s: float) -> list[Any]:
     """Return the entries of getaddrinfo. Raises its errors, or `ResolverSilent`."""
     with _lock:
         lookup = _running.get((host, port))
-        if lookup is None:
-            lookup = _NameLookup(host, port)
+        if lookup is None or time.monotonic() >= lookup.lost_at:
+            lookup = _NameLookup(host, port, 2 * lookup.patience_s if lookup else _FIRST_PATIENCE_S)
             try:
                 lookup.start()
             except RuntimeError as error:  # the host has no thread to spare
