@@ -51,7 +51,7 @@ class ActiveConfigReader:
 
     def _parse(self, text: str) -> Optional[Cluster]:
         if self._only_alert_settings:
-            return parse_alert_settings(text, self._path)
+            return parse_alert_settings(text, self._path, self._cluster)
         from sundog.config.load import validate_file
         from sundog.resource import parameters
 
@@ -79,7 +79,7 @@ def run_alertd(
         except OSError:
             pass  # The disk is full. Continue, because that needs an alert too.
         dispatcher = AlertDispatcher(var, in_force, Control(control, ANSWER_S))
-        while os.getppid() == parent and (cluster := in_force()) is not None and cluster.alerts:
+        while (cluster := in_force()) is not None and cluster.alerts and os.getppid() == parent:
             _prepare_spawner(cluster)
             dispatcher.woken.clear()
             is_busy = dispatcher.run_once()
@@ -87,6 +87,9 @@ def run_alertd(
                 break
             dispatcher.woken.wait(BUSY_S if is_busy else IDLE_S)
         dispatcher.finish(ANSWER_S)
+    if cluster is None and gives_signs:
+        log_line(f"the alerts in {config} cannot be read; run 'sundog check {config}'")
+        sys.exit(1)  # After status 0, monitord would wait for another file.
 
 
 def _prepare_spawner(cluster: Cluster) -> None:

@@ -17,14 +17,17 @@ from sundog.config.yaml_parser import compose
 from sundog.kinds import ALERTS
 
 
-def parse_alert_settings(text: str, file_name: str) -> Optional[Cluster]:
-    """Return a cluster that has only its name, its alerts and the nodes of its groups; None if those are invalid."""
+def parse_alert_settings(text: str, file_name: str, previous: Optional[Cluster] = None) -> Optional[Cluster]:
+    """Return a cluster that has only its name, its alerts and the nodes of its groups; None if those are invalid.
+
+    The result is `previous` if the text cannot be parsed at all. No coordinator has accepted such a file.
+    """
     try:
         tree = compose(text, file_name)
     except ConfigError:
-        return None
+        return previous
     if not isinstance(tree, MappingNode):
-        return None
+        return previous
     sections = _entries(tree)
     keys = {
         "cluster": Key(Scalar(Name), required=True),

@@ -1,5 +1,6 @@
 """The alertd process: how monitord keeps it running, and how the coordinator and `alert test` use its reports."""
 
+import errno
 import os
 import select
 import signal
@@ -86,6 +87,38 @@ def test_alertd_runs_until_no_alert_is_configured(tmp_path, monkeypatch):
     monkeypatch.setattr(main, "_send_keepalive", lambda: looks.append(1) or len(looks) < 3 or file.write_text(TWO))
     run_alertd(str(tmp_path), str(file), str(tmp_path / "control"), gives_signs=True)
     assert len(looks) == 3
+
+
+@pytest.mark.parametrize("edited", ["", TWO + "\t" + OPS, TWO + OPS + "a: &a {b: c}\nd: {<<: *a}", "a: !include b"])
+def test_alerts_continue_while_the_file_cannot_be_parsed(tmp_path, edited):
+    file = tmp_path / "cluster.yaml"
+    read = ActiveConfigReader(str(file), only_alert_settings=True)
+    for text, alerts in ((TWO + OPS, ["ops"]), (edited, ["ops"]), (TWO, [])):
+        file.write_text(text)
+        assert list(read().alerts) == alerts
+
+
+def test_alertd_asks_for_a_restart_if_it_cannot_read_its_settings(tmp_path, monkeypatch):
+    """After status 0, monitord would wait for another file."""
+
+    def fail(*_, **__):
+        raise OSError(errno.ENFILE, "Too many open files in system")
+
+    file = tmp_path / "cluster.yaml"
+    file.write_text(TWO + OPS)
+    monkeypatch.setattr(main, "open", fail, raising=False)
+    with pytest.raises(SystemExit, match="1"):
+        run_alertd(str(tmp_path), str(file), str(tmp_path / "control"), gives_signs=True)
+
+
+def test_alertd_asks_for_a_restart_if_it_does_not_understand_new_alerts(tmp_path, monkeypatch):
+    """A new process may load a newer version of the type."""
+    file = tmp_path / "cluster.yaml"
+    file.write_text(TWO + OPS)
+    monkeypatch.setattr(main, "IDLE_S", 0)
+    monkeypatch.setattr(main, "_send_keepalive", lambda: file.write_text(TWO + "alerts: {ops: {type: pigeon}}"))
+    with pytest.raises(SystemExit, match="1"):
+        run_alertd(str(tmp_path), str(file), str(tmp_path / "control"), gives_signs=True)
 
 
 @pytest.mark.parametrize(

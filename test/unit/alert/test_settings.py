@@ -33,6 +33,17 @@ def test_the_settings_equal_those_of_the_whole_configuration(name):
     assert used_parts(parse_alert_settings(text, "cluster.yaml")) == used_parts(whole)
 
 
+def test_secret_files_filters_and_windows_line_ends_are_read_as_by_the_coordinator():
+    alerts = """"alerts":
+  ops: {type: mail, to: [ops@example.com], server: 127.0.0.1, user: u, password_file: /etc/sundog/absent}
+  "no": {type: command, run: /opt/page, groups: [web], when: [down]}
+  alive: {type: command, run: /opt/ping, ping: 1m}
+"""
+    text = f"---\n{alerts}{FILES['any node']}".replace("\n", "\r\n")
+    whole = parse(text, name="cluster.yaml", types=parameters(), files={})
+    assert used_parts(parse_alert_settings(text, "cluster.yaml")) == used_parts(whole)
+
+
 def test_a_mistake_in_another_section_does_not_end_the_alerts():
     assert list(parse_alert_settings(f"{NODES}groups: [web]\n[a]: b\n{OPS}", "cluster.yaml").alerts) == ["ops"]
 
