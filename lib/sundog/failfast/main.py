@@ -8,6 +8,7 @@ would be reset.
 from __future__ import annotations
 
 import _signal  # type: ignore[import-not-found]
+import _socket
 import errno
 import fcntl
 import os
@@ -132,7 +133,7 @@ def run_failfast() -> int:
     def expire(how: str) -> None:
         reset_host(how, reset_child)
 
-    sock = listen()
+    sock = listen(create_socket=_socket.socket)
     keeper = FailfastState()
     _signal.signal(_signal.SIGTERM, lambda *_: handle_sigterm(keeper, expire))
     lock_in_memory()

@@ -345,9 +345,11 @@ def lock_in_memory() -> None:
         log_line("warning: not locked in memory: %s" % os.strerror(ctypes.get_errno()))
 
 
-def listen(path: str = SOCKET) -> _socket.socket:
+def listen(
+    path: str = SOCKET, *, create_socket: Callable[[int, int], _socket.socket] = sockets.create_standard_socket
+) -> _socket.socket:
     """Bind the socket where only root can reach it; `path` becomes a link to it. Raises OSError."""
-    sock, private_path = sockets.bind_privately(path)
+    sock, private_path = sockets.bind_privately(path, create_socket)
     sockets.publish(path, private_path)
     sockets.hide_legacy_socket(os.path.join(os.path.dirname(path), sockets.COORDINATOR))
     return sock

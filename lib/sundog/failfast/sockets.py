@@ -20,8 +20,15 @@ if TYPE_CHECKING:
 COORDINATOR = "coordinator"
 
 
+def create_standard_socket(family: int, kind: int) -> _socket.socket:
+    """Return a `socket.socket`. failfast itself uses `_socket.socket`, and so avoids this import."""
+    import socket
+
+    return socket.socket(family, kind)
+
+
 def bind_privately(
-    path: str, create_socket: Callable[[int, int], _socket.socket] = _socket.socket
+    path: str, create_socket: Callable[[int, int], _socket.socket] = create_standard_socket
 ) -> tuple[_socket.socket, str]:
     """Bind a socket with the name of `path` in the private directory beside it. Return the socket and its path.
 

@@ -32,6 +32,11 @@ def is_hidden(path):
     return stat.S_IMODE(os.stat(os.path.dirname(os.path.realpath(path))).st_mode) == 0o700
 
 
+def test_callers_get_a_standard_socket_by_default(run):
+    with listen(f"{run}/failfast") as public, sockets.bind_privately(f"{run}/other")[0] as private:
+        assert isinstance(public, socket.socket) and isinstance(private, socket.socket)
+
+
 def test_a_new_coordinator_hides_an_earlier_failfast_and_has_its_deadline_acknowledged(run):
     async def scene(failfast):
         keeper = DeadlineKeeper(asyncio.get_running_loop(), f"{run}/coordinator", f"{run}/failfast", 1, lambda *_: None)
