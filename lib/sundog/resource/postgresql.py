@@ -36,8 +36,11 @@ PLATFORMS = ("solaris", "linux")
 IN_CONTRACT = ASKS_ALONE = IS_SURVEYED = True
 
 QUERY = "select 1 from pg_class limit 1"
-#: Its first line of output shows that it is not the zone that hangs.
-_LOOKUP = ("/bin/sh", "-c", 'echo started; exec getent hosts "$1"', "sh")
+#: Its first line of output shows that it is not the zone that hangs. It uses the same database as psql: ipnodes, or
+#: ahosts where that is unknown. The database hosts of glibc asks DNS even for a name that /etc/hosts maps to IPv4.
+_LOOKUP = 'echo started; getent ipnodes "$1"; s=$?; [ $s = 1 ] || exit $s; exec getent ahosts "$1"'
+#: The exit status of getent(8) for an unknown name, and after the resolver has given up on its servers.
+_NOT_RESOLVED = 2
 #: The exit statuses of pg_isready, which do not depend on the server's language.
 ACCEPTING = 0
 REJECTING = 1
@@ -235,19 +238,24 @@ class PostgreSQLServer(Application):
 
     def ask(self, setup: ServerSetup, timeout_s: float) -> ServerReply:
         host = setup.settings["host"]
+        unresolved = None
         if not host.startswith("/") and host != "localhost":
             from sundog.monitor.parts.name_lookup import LOOKUP_FRACTION, ResolverSilent, is_name
 
             if is_name(host):  # psql would not tell a hung resolver from a hung server
-                lookup = self.shell.attempt([*_LOOKUP, host], None, LOOKUP_FRACTION * timeout_s)
-                if lookup.timed_out and lookup.out:
+                lookup = self.shell.attempt(["/bin/sh", "-c", _LOOKUP, "sh", host], None, LOOKUP_FRACTION * timeout_s)
+                if lookup.out and (lookup.timed_out or lookup.rc == _NOT_RESOLVED):
                     error = ResolverSilent(host)
-                    return ServerReply(ReplyKind.NOT_READY, error.what, str(error))
+                    unresolved = ServerReply(ReplyKind.NOT_READY, error.what, str(error))
+                    if lookup.timed_out:
+                        return unresolved
                 timeout_s = max(timeout_s - lookup.took_s, 1)
         target = ["-h", host, "-p", setup.settings["port"], "-d", "postgres"]
         query = self.shell.attempt([setup.settings["client"], "-XwAtc", QUERY, *target], setup.user, timeout_s)
         if query.ok:
             return ServerReply(ReplyKind.ANSWERS, "read succeeded")
+        if unresolved is not None:
+            return unresolved
         ping_command = [setup.installation.sibling("pg_isready"), "-t", "0", *target]
         ping = (
             query if query.timed_out else self.shell.attempt(ping_command, setup.user, max(timeout_s - query.took_s, 1))

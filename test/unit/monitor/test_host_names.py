@@ -16,7 +16,7 @@ from sundog.monitor.parts.sql import child_process_driver
 from sundog.resource.parts.application.server import ReplyKind
 from sundog.resource.parts.application.web_server import WebServer
 from sundog.resource.postgresql import PostgreSQLServer
-from sundog.system.run import CommandResult
+from sundog.system.run import CommandResult, run
 from unit.fake_servers import fake_server, http_response, sends_http_response
 from unit.ports import free_port
 
@@ -90,9 +90,9 @@ def hung_port(monkeypatch):
 def zone_with(tmp_path, monkeypatch):
     """Return a function that makes a zone whose getent is the given shell text."""
 
-    def make(getent):
+    def make(getent, redirection=""):
         zlogin = tmp_path / "zlogin"
-        zlogin.write_text(f"#!/bin/bash\ngetent() {{ {getent}; }}\nexport -f getent\nshift\nexec $*\n")
+        zlogin.write_text(f"#!/bin/bash\ngetent() {{ {getent}; }}\nexport -f getent\nshift\nexec $* {redirection}\n")
         zlogin.chmod(0o755)
         monkeypatch.setattr(zone_shell, "ZLOGIN", str(zlogin))
         return "web1"
@@ -134,6 +134,13 @@ def test_zone_tries_each_address_of_its_own_resolver(zone_with, getent):
         state, reported = check("http", port, zone=zone_with(getent))
     assert (state.condition, reported) == (Condition.ONLINE, ADDRESSES), state
     assert check("http", free_port(), zone=zone_with(getent))[0].condition is Condition.FAILED
+
+
+def test_refusal_by_an_earlier_address_cannot_arrive_among_the_bytes_of_the_server(zone_with, tmp_path):
+    """zlogin has a pipe for each output, and copies standard output first (zlogin.c, doio)."""
+    with fake_server(sends_http_response(http_response(b""))) as port:
+        state, _ = check("http", port, zone=zone_with(IPNODES, f"2>{tmp_path}/late"))
+    assert (state.condition, (tmp_path / "late").read_text()) == (Condition.ONLINE, "")
 
 
 def test_zone_reports_the_silent_address(zone_with, hung_port):
@@ -193,9 +200,40 @@ def test_hung_resolver_is_no_hung_web_server(hung_resolver):
     assert reply.kind is ReplyKind.NOT_READY and reply.warning
 
 
-@pytest.mark.parametrize(("output", "kind"), [("started\n", ReplyKind.NOT_READY), ("", ReplyKind.SILENT)])
-def test_hung_resolver_is_no_hung_postgresql_but_a_hung_zone_is(output, kind):
-    shell = SimpleNamespace(attempt=lambda *_: CommandResult((), -9, output, "", True, 4.0))
+def ask_postgresql(attempt):
     settings = {"host": NAME, "port": "1", "client": "psql"}
     setup = SimpleNamespace(settings=settings, user=None, installation=SimpleNamespace(sibling=str))
-    assert PostgreSQLServer.ask(SimpleNamespace(shell=shell), setup, 5.0).kind is kind
+    return PostgreSQLServer.ask(SimpleNamespace(shell=SimpleNamespace(attempt=attempt)), setup, 5.0)
+
+
+@pytest.mark.parametrize(("output", "kind"), [("started\n", ReplyKind.NOT_READY), ("", ReplyKind.SILENT)])
+def test_hung_resolver_is_no_hung_postgresql_but_a_hung_zone_is(output, kind):
+    assert ask_postgresql(lambda *_: CommandResult((), -9, output, "", True, 4.0)).kind is kind
+
+
+@pytest.mark.parametrize("database", ["ipnodes", "ahosts"])
+@pytest.mark.parametrize(
+    ("getent_status", "client_status", "kind"),
+    [
+        (0, -9, ReplyKind.SILENT),
+        (0, 2, ReplyKind.REFUSED),
+        (2, -9, ReplyKind.NOT_READY),
+        (2, 2, ReplyKind.NOT_READY),
+        (2, 0, ReplyKind.ANSWERS),
+        (127, 2, ReplyKind.REFUSED),
+    ],
+)
+def test_postgresql_is_blamed_unless_its_lookup_fails(tmp_path, database, getent_status, client_status, kind):
+    """The database hosts of glibc would wait for DNS even for a name in /etc/hosts, which psql does not."""
+    getent = tmp_path / "getent"
+    getent.write_text(f"#!/bin/sh\necho $1 >{tmp_path}/asked\n[ $1 = {database} ] && exit {getent_status}\n")
+    getent.chmod(0o755)
+
+    def attempt(argv, user, timeout_s):
+        if argv[0] == "/bin/sh":
+            return run(["/usr/bin/env", f"PATH={tmp_path}", *argv], timeout_s=60)
+        return CommandResult((), client_status, "", "", client_status < 0, 0.0)
+
+    reply = ask_postgresql(attempt)
+    assert (reply.kind, bool(reply.warning)) == (kind, kind is ReplyKind.NOT_READY)
+    assert (tmp_path / "asked").read_text().strip() == database

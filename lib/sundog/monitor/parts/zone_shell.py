@@ -32,8 +32,9 @@ _CONNECT_BY_NAME = (
     '[ "$to" != "$before" ] && echo {mark}$to && exec 3<>/dev/{kind}/$to/{port} && break; done'
 )
 #: When either end closes, both directions end, even during the connect. The bash of a Solaris 10 zone lacks `wait -n`.
+#: Errors go to standard output, because zlogin may deliver standard error later, among the server's bytes.
 SCRIPT = (
-    "exec 4<&0; {{ read <&4; kill -9 0; }} & {connect}; failed=$?; "
+    "exec 4<&0 2>&1; {{ read <&4; kill -9 0; }} & {connect}; failed=$?; "
     "{{ kill -9 $!; wait $!; }} 2>/dev/null; [ $failed = 0 ] && echo + && {{ cat -u <&3 & a=$!; "
     "(trap 'kill -9 $!; exit' TERM; cat -u <&4 >&3 & wait $!; kill -9 $a) & "
     "wait $a; kill $!; }} 2>/dev/null; exit\n"
