@@ -64,6 +64,9 @@ class DoubleRun(NamedTuple):
     since: str
     until: str
 
+    def overlaps(self, other: "DoubleRun") -> bool:
+        return self.group == other.group and self.since <= other.until and other.since <= self.until
+
 
 class Incident(NamedTuple):
     """A failure and its consequences.

@@ -42,7 +42,7 @@ def incidents(
     history = history_files.read_history(folder)
     now = runtime.current().time()
     every = correlate.build_incidents(history, now, warnings=bool(wanted))
-    every = [*_incidents_of_earlier_ledger(history, now, {one.id for one in every}), *every]
+    every = [*_incidents_of_earlier_ledger(history, now, every), *every]
     every = restrict_to_groups(every, visible)
     listed = [one for one in every if planned or not _is_hidden(one)]
     found = [_find_by_id(wanted, every, listed, history, now, visible)] if wanted else listed
@@ -98,14 +98,18 @@ def _find_by_id(
     return found
 
 
-def _incidents_of_earlier_ledger(history: history_files.History, now: float, taken: set[str]) -> list[Incident]:
+def _incidents_of_earlier_ledger(history: history_files.History, now: float, later: list[Incident]) -> list[Incident]:
     """Return the incidents from before the ledger was started again. That restart ended any open incidents."""
     if not history.earlier:
         return []
     ended = history.local[len(history.earlier)]["time"]
+    taken = {one.id for one in later}
+    # After a split brain, the winner's history may have its own report of the same double run.
+    runs = [one.double_run for one in later if one.double_run]
     return [
         one._replace(id=f"{one.id}.old" if one.id in taken else one.id, ended=one.ended or ended, leaderless="")
         for one in correlate.build_incidents(history.earlier, min(now, correlate.parse_timestamp(ended)))
+        if not (one.double_run and any(map(one.double_run.overlaps, runs)))
     ]
 
 
