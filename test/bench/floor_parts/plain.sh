@@ -1,38 +1,54 @@
 #!/sbin/sh
-# The floor of floor.py: only the commands without which a group cannot start. usage: plain.sh start|stop COUNT
-# A start prints the time of its beginning and of its end. Like Sundog, it imports a pool from its known disks.
+# The floor of floor.py: only the commands without which a group cannot start or stop.
+# usage: plain.sh start|stop INTERFACE NAME=ADDRESS/PREFIX…
+# It prints the time of its beginning, and of the end of each step. Like Sundog, it imports a pool from its known disks,
+# finds the zone configured, waits until the address is usable, and shuts the zone down in order.
 set -e
+folder=${0%/*}
+action=$1
+interface=$2
+shift 2
 
-# Like svc.startd, try three times. With many zones at once, the lab's unmount sometimes finds a zone's root busy.
-retry() {
-    "$@" || "$@" || "$@"
+note() {
+    printf '%s %(%s.%N)T\n' $1 now >&3
 }
 
 start() {
-    /usr/sbin/zpool import -o cachefile=none -d /var/tmp/disks/$1 plain$1
-    retry /usr/sbin/zoneadm -z plain$1 attach
-    retry /usr/sbin/zoneadm -z plain$1 boot
-    /usr/sbin/ipadm create-addr -t -T static -d -a 10.79.0.$((150 + $1))/24 net0/plain$1
-    /usr/sbin/ipadm set-addrprop -t -p zone=plain$1 net0/plain$1
-    /usr/sbin/ipadm up-addr -t net0/plain$1
+    /usr/sbin/zpool import -o cachefile=none -d $folder/$1.disks $1
+    note pool
+    /usr/sbin/zoneadm -z $1 attach 3>&-
+    /usr/sbin/zoneadm -z $1 boot 3>&-
+    note zone
+    /usr/sbin/ipadm create-addr -t -T static -d -a $2 $interface/$1
+    /usr/sbin/ipadm set-addrprop -t -p zone=$1 $interface/$1
+    /usr/sbin/ipadm up-addr -t $interface/$1
+    while state=$(/usr/sbin/ipadm show-addr -p -o state $interface/$1) && [ $state = tentative ]; do
+        sleep 0.05
+    done
+    [ "$state" = ok ]
+    note address
 }
 
 stop() {
-    /usr/sbin/ipadm delete-addr net0/plain$1
-    /usr/sbin/zoneadm -z plain$1 shutdown || :
-    retry /usr/sbin/zoneadm -z plain$1 halt
-    retry /usr/sbin/zoneadm -z plain$1 detach
-    retry /usr/sbin/zpool export plain$1
+    /usr/sbin/ipadm delete-addr $interface/$1
+    note address
+    /usr/sbin/zoneadm -z $1 shutdown
+    /usr/sbin/zoneadm -z $1 halt # waits for the brand's last script
+    /usr/sbin/zoneadm -z $1 detach
+    note zone
+    /usr/sbin/zpool export $1
+    note pool
 }
 
-numbers=$(seq $2)
-date +%s.%N
+exec 3>&1 >&2
+note began
 jobs=
-for number in $numbers; do
-    $1 $number >&2 &
+for group; do
+    $action ${group%=*} ${group#*=} &
     jobs="$jobs $!"
 done
+status=0
 for job in $jobs; do
-    wait $job
+    wait $job || status=1
 done
-date +%s.%N
+exit $status
