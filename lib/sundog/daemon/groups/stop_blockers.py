@@ -72,6 +72,8 @@ def find_lingering_processes(host: Host, group: Group, manager: Optional[Service
         for resource in group.resources
         if trait(resource.type, "IN_CONTRACT")
     }
+    if not resources:
+        return {}
     pids = {
         name: members for name, members in platform.processes.list_lingering(host.run, resources).items() if members
     }
