@@ -106,4 +106,4 @@ if __name__ == "__main__":
     try:
         main()
     except BenchFailed as failed:
-        sys.exit("\n".join(str(error) for error in (failed.__context__, failed) if error))
+        sys.exit(str(failed))

@@ -16,6 +16,8 @@ FOLDER = f"/var/{PREFIX}"
 #: In the order in which they are stopped.
 SERVICES = " ".join(f"svc:/system/sundog{name}:default" for name in ("", "/monitor", "/coordinator", "/failfast"))
 DISABLE_SUNDOG = f"for service in {SERVICES}; do svcadm disable -st $service; done"
+#: A coordinator with a blocked group never exits.
+DISABLE_TIMEOUT_S = 600
 STATE_FILES = "/etc/sundog/* /var/sundog/* /var/sundog/*/* /var/run/sundog/*"
 ZONE = "create -b\nset zonepath=/{0}/{0}\nset brand={1}\nset autoboot=false\nset ip-type=shared\n"
 
@@ -32,9 +34,14 @@ class BenchHost:
         self._environment = environment
         self.name = self.run("uname -n").partition(".")[0]
 
-    def run(self, line: str, text: str = "") -> str:
+    def run(self, line: str, text: str = "", timeout_s: Optional[float] = None) -> str:
         argv = [*self._shell, f"set -e; export PATH=/usr/sbin:/usr/bin:/sbin LC_ALL=C; {line}"]
-        done = subprocess.run(argv, input=text, capture_output=True, text=True, env=self._environment, check=False)
+        try:
+            done = subprocess.run(
+                argv, input=text, capture_output=True, text=True, env=self._environment, timeout=timeout_s, check=False
+            )
+        except subprocess.TimeoutExpired:
+            raise BenchFailed(f"'{line}' did not end within {timeout_s} s") from None
         if done.returncode:
             raise BenchFailed(f"'{line}' failed with status {done.returncode}: {done.stderr.strip()}")
         return done.stdout.strip()
@@ -133,6 +140,9 @@ def set_up(hosts: Sequence[BenchHost], groups: Sequence[BenchGroup], brand: str)
             created.append(group)
             install_zone(hosts[0], group.name)
         yield
+    except BenchFailed as failed:
+        print(f"{failed}\ncleaning up", flush=True)
+        raise
     finally:
         remove_all(existing, created)
 
@@ -155,7 +165,7 @@ def remove_all(existing: Mapping[BenchHost, set[str]], groups: Sequence[BenchGro
     """Remove what `set_up` and the turns have added. If a step fails, the later ones are not safe, and are left out."""
     first = next(iter(existing))
     for host in existing:
-        host.run(DISABLE_SUNDOG)
+        host.run(DISABLE_SUNDOG, timeout_s=DISABLE_TIMEOUT_S)
     for name, disk, cidr in groups:
         for host in existing:
             host.run(
