@@ -118,6 +118,7 @@ class StepDispatcher:
 
     def before_tick(self, now: float) -> None:
         self._method_server.check_silence(now)
+        self._method_server.keep_for_arrivals()
 
     def after_tick(self, now: float) -> None:
         for handle in self._tick_handlers:

@@ -105,3 +105,17 @@ def test_no_second_server_is_started(monkeypatch):
     monkeypatch.setattr(starter, "keep_running", lambda seconds: True)
     node.control.handle_request("online", "web")
     assert node.starts == 1
+
+
+@pytest.mark.parametrize("outcome", [GroupEntry(ONLINE, "n2"), GroupEntry(STOPPING, "n2", target="n3"), None])
+def test_the_server_stays_only_while_a_group_is_on_its_way(monkeypatch, outcome):
+    node = Node(web=GroupEntry(STOPPING, "n2", target="n1"))
+    node.control.handle_ledger_change(NO_GROUPS)
+    stays = []
+    monkeypatch.setattr(starter, "keep_running", stays.append)
+    node.control.keep_for_arrivals()
+    node.control.keep_for_arrivals()
+    assert len(stays) == 2
+    node.node.ledger.groups = {"web": outcome} if outcome else {}
+    node.control.keep_for_arrivals()
+    assert len(stays) == 2 and node.starts == 1

@@ -38,6 +38,7 @@ class MethodServerControl:
         self._is_available = starter.is_available()
         self._started_at = float("-inf")
         self._silent: set[str] = set()
+        self._arriving: set[str] = set()  # the groups that are stopping elsewhere in order to move here
 
     def handle_request(self, request: str, group: str) -> None:
         """Expect the methods that an operator's request will probably run on this node."""
@@ -57,6 +58,18 @@ class MethodServerControl:
         self._expect(own, EXPECTED_WITHIN_S, _FEWEST_RESOURCES_WITHOUT_NOTICE)
         arriving = [group for group, entry in changing.items() if entry.owner != name and entry.target == name]
         self._expect(arriving, 2 * EXPECTED_WITHIN_S)
+        self._arriving.update(arriving)
+
+    def keep_for_arrivals(self) -> None:
+        """Keep the server while a group is on its way here. A zone may take minutes to shut down."""
+        if not self._arriving or not self._is_available:
+            return
+        entries = {group: self._daemon.node.ledger.groups.get(group, NEW_ENTRY) for group in self._arriving}
+        self._arriving = {
+            group for group, entry in entries.items() if entry.state == STOPPING and entry.target == self._daemon.name
+        }
+        if self._arriving:
+            starter.keep_running(2 * EXPECTED_WITHIN_S)
 
     def check_silence(self, now: float) -> None:
         """Expect the groups of a node that has just fallen silent. Only the leader hears all nodes."""
