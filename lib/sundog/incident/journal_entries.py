@@ -190,8 +190,14 @@ def merge_node_replies(answers: Mapping[str, Mapping[str, Any]], lines: int, eac
     # If a node has more entries than it sent, the merged log would have gaps before its first one.
     starts = [one[0][:2] for one in journals if lines > len(one) >= each]
     once: dict[tuple[str, ...], tuple[float, str, Entry]] = {}
-    for timed in (timed for journal in journals for timed in journal if not starts or timed[:2] >= max(starts)):
-        once.setdefault(entry_identity(timed[2]), timed)
+    for node, journal in zip(reached, journals):
+        for timed in journal:
+            if starts and timed[:2] < max(starts):
+                continue
+            identity = entry_identity(timed[2])
+            # Another node has only a shortened copy, without fields.
+            if identity not in once or timed[2].get("host") == node:
+                once[identity] = timed
     ordered = [entry for _, _, entry in sorted(once.values(), key=lambda timed: timed[:2])]
     return {
         "ok": True,

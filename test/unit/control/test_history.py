@@ -131,6 +131,14 @@ def test_merged_log_is_truncated_where_one_nodes_entries_would_be_missing():
     assert [one["time"] for one in told["entries"]] == list("5678") and told["truncated"]
 
 
+def test_merged_log_has_a_nodes_own_entry_instead_of_its_copy_among_the_final_log_lines():
+    copy = {"time": "2026-01-05T12:00:19.586Z", "code": "GROUP-BACK", "text": "group db is back", "host": "n1"}
+    own = {**copy, "fields": {"away_s": 1.2}}
+    answers = [("n1", {"ok": True, "entries": [own]}), ("n2", {"ok": True, "entries": [copy]})]
+    for ordered in (answers, answers[::-1]):
+        assert journal_entries.merge_node_replies(dict(ordered), 10, 10)["entries"] == [own]
+
+
 def test_log_continues_after_the_clocks_are_set_back(tmp_path, sundog, monkeypatch):
     async def scene(cluster):
         await wait_until_settled(cluster)
