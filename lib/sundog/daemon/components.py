@@ -170,6 +170,7 @@ class Daemon(LocalNode):
             self.log,
             self._read_states_if_older,
         )
+        execution.on_stop = self.health_tracker.end_checks
         self._interruptions = InterruptionReporter(self, self.health_tracker)
         self.requested_restarts = RequestedRestarts(execution, self.submit)
         self.suspensions = Suspensions(self, os.path.dirname(control.path))

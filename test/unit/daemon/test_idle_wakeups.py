@@ -132,3 +132,28 @@ def test_alarm_wakes_once_at_the_earliest_time(delays_s, busy_s, woken_s):
         assert loop.time() - began_at == pytest.approx(9, abs=0.01)
 
     run_in_virtual_time(scene())
+
+
+def test_health_checks_end_when_a_stop_begins_between_two_heartbeats(tmp_path):
+    async def scene(cluster):
+        await settle(cluster)
+        owner = cluster["n1"]
+        run_check = owner.run_check = Mock(wraps=owner.run_check)
+        await cluster.until(lambda: run_check.called, 60)
+        daemon = owner.run.daemon
+        checked_during_stop = []
+        note_outcome = daemon.execution.on_outcome
+
+        def on_outcome(*outcome):
+            checked_during_stop.append("web" in daemon.health_tracker.check_list()["groups"])
+            note_outcome(*outcome)
+
+        daemon.execution.on_outcome = on_outcome
+        assert (await owner.ask(op="request", request="offline", group="web"))["ok"]
+        await asyncio.sleep(5)
+        assert checked_during_stop and not any(checked_during_stop)
+        run_check.reset_mock()
+        await asyncio.sleep(60)
+        assert "web" not in {call.args[0].group for call in run_check.call_args_list}
+
+    run_cluster(tmp_path, RARE_HEARTBEATS, scene)

@@ -131,6 +131,8 @@ class GroupExecutor:
         self.confirmation: Callable[[Group, bool], Optional[Coroutine[Any, Any, str]]] = lambda group, gentle: None
         #: Called with a group's name after each order, poll and method.
         self.on_progress: Callable[[str], None] = lambda group: None
+        #: Called with a group's name when its stop begins, which may be long after the order.
+        self.on_stop: Callable[[str], None] = lambda group: None
         #: Called with the group and resource of each start method that begins.
         self.on_permit: Callable[[str, str], None] = lambda group, resource: None
         #: Called with the group, resource, method, success and error of each method.
@@ -262,6 +264,7 @@ class GroupExecutor:
         self.variables.record_stop(order.group, order.cause.code)
         self.requests.stop(order.group, track.deactivate(order.epoch, order.graceful))
         self.on_progress(order.group)
+        self.on_stop(order.group)
         self._begin_stop_checks(track)
 
     async def _prepare_stop(

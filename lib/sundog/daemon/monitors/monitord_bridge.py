@@ -172,7 +172,7 @@ class HealthTracker:
     def handle_event(self, event: Event) -> None:
         """Update the checks after an event, and notify monitord at once if a group has come online or gone offline."""
         if isinstance(event, (Restarted, Deactivated)):
-            self._online.pop(event.group, None)  # if the group is still online, a new run begins
+            self.end_checks(event.group)  # if the group is still online, a new run begins
         self._update_online_groups()
         if isinstance(event, Activated) and event.ok and event.group in self._online:
             self._first_results.record_online(self._online[event.group].group)
@@ -187,6 +187,12 @@ class HealthTracker:
             self.notify_monitord()
         if isinstance(event, Configured) or self._ledger().maintenance != self._maintenance:
             self._evaluate_all()
+
+    def end_checks(self, group: str) -> None:
+        """End the current run of a group's checks."""
+        if self._online.pop(group, None) is not None:
+            self.notify_monitord()
+            self._update_missing_timer()
 
     def notify_monitord(self) -> None:
         """Notify monitord that the result of `wanted` has changed, for example because of a timeout multiplier."""

@@ -14,6 +14,7 @@ from sundog.core.messages.check_result import CheckResult, failed_check
 from sundog.core.messages.events import (
     Activated,
     Configured,
+    Deactivated,
     IdentitiesFound,
     ResourceHealthy,
     ResourceUnhealthy,
@@ -117,6 +118,17 @@ def test_online_resources_are_checked_with_their_smf_properties(world: World) ->
         "needs": [],
     }
     assert web["resources"]["db"]["params"] == {"start": "/opt/db start", "probe": "/usr/bin/test -e /tank/%24USER"}
+
+
+def test_monitord_is_notified_if_the_end_of_a_stop_is_the_first_event(world: World) -> None:
+    async def scene() -> None:
+        world.phase(ACTIVE)
+        changed = asyncio.Event()
+        with world.watched.subscribe(changed):
+            world.phase(IDLE, Deactivated("web", 4, True))
+            assert changed.is_set() and world.watched.check_list()["groups"] == {}
+
+    run_in_virtual_time(scene())
 
 
 def test_monitord_is_notified_only_of_changes(world: World) -> None:
