@@ -119,9 +119,6 @@ class MethodShell:
     def is_parent_of(self, pid: int) -> bool:
         return pid in self._numbers
 
-    def exit_descriptor(self, pid: int) -> Optional[int]:
-        return None
-
     def wait(self, pid: int, within_s: float) -> Optional[int]:
         """Wait for a command as system/process.py does. Return its exit status, or None on timeout."""
         deadline = time.monotonic() + within_s

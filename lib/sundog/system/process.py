@@ -36,8 +36,6 @@ class ProcessStarter(Protocol):
 
     def is_parent_of(self, pid: int) -> bool: ...
 
-    def exit_descriptor(self, pid: int) -> Optional[int]: ...
-
     def wait(self, pid: int, within_s: float) -> Optional[int]: ...
 
 
@@ -129,11 +127,6 @@ def start_as(
     child.returncode = 0  # `wait` reaps it, not subprocess
     restore_child_class(child.pid)
     return child.pid
-
-
-def exit_descriptor(pid: int) -> Optional[int]:
-    """Return a descriptor that is readable when the process has exited, if there is one. `wait` may close it."""
-    return spawner.exit_descriptor(pid) if spawner is not None and spawner.is_parent_of(pid) else None
 
 
 def wait(pid: int, within_s: float = FOREVER) -> Optional[int]:

@@ -24,11 +24,6 @@ KILL_TIMEOUT_S = 1.5
 MAX_STUCK_PROCESSES = 4
 #: If a command has an output limit (`max_output_bytes`), output beyond this size is counted but discarded.
 KEPT_BYTES = 4096
-#: These commands leave no process behind that writes to their pipes, so their end of file need not be waited for.
-COMPLETE_AT_EXIT = frozenset(
-    [f"/usr/bin/{name}" for name in ("ctstat", "svcprop", "svcs")]
-    + [f"/usr/sbin/{name}" for name in ("fuser", "ipadm", "mount", "svcadm", "zfs", "zoneadm", "zpool")]
-)
 
 
 class CommandResult(NamedTuple):
@@ -263,24 +258,13 @@ class RunningCommand:
         """Read and write the pipes that are ready. Return False if none became ready within `wait_s`."""
         if not self.open_pipes:
             return False
-        ready = self.wait_for_pipes(max(wait_s, 0))
-        for fd in ready:
+        ready = self.poll.poll(max(wait_s, 0) * 1000)
+        for fd, _ in ready:
             if fd == self.stdin:
                 self.write(fd)
             else:
                 self.read(fd)
         return bool(ready)
-
-    def wait_for_pipes(self, wait_s: float) -> list[int]:
-        """Return the pipes that are ready. Their end of file can come long after the exit (system/spawner.py)."""
-        ends_at_exit = self.argv[0] in COMPLETE_AT_EXIT and not self.has_exited
-        exit_fd = process.exit_descriptor(self.pid) if ends_at_exit else None
-        if exit_fd is not None:
-            self.poll.register(exit_fd, select.POLLIN)
-        ready = [fd for fd, _ in self.poll.poll(wait_s * 1000) if fd != exit_fd]
-        if exit_fd is not None:
-            self.poll.unregister(exit_fd)
-        return ready
 
     def read(self, fd: int) -> None:
         chunk = os.read(fd, 65536)

@@ -7,9 +7,6 @@ command. So such a daemon calls `enable` before it creates a thread, and does no
 The spawner is in the daemon's process contract and scheduling class. If a signal has stopped the spawner, it is
 continued. If it still does not respond, it is killed. If it has died, it is replaced at the next command, which is the
 daemon's only later fork.
-
-illumos keeps its own copies of passed descriptors for up to eight clock ticks (esbq_timeout in os/strsubr.c).
-End of file on them thus comes up to 8 ms late, or 80 ms with a clock of 100 Hz. The status socket is not delayed.
 """
 
 import contextlib
@@ -107,10 +104,6 @@ class Spawner:
     def is_parent_of(self, pid: int) -> bool:
         return pid in self._statuses
 
-    def exit_descriptor(self, pid: int) -> Optional[int]:
-        status = self._statuses[pid]
-        return None if status is None else status.fileno()
-
     def wait(self, pid: int, within_s: float) -> Optional[int]:
         """Wait for a command as system/process.py does. Return its exit code, or None on timeout."""
         deadline = time.monotonic() + within_s
@@ -151,8 +144,7 @@ class Spawner:
                 setup.shutdown(socket.SHUT_WR)
             except OSError:
                 raise OSError(errno.EAGAIN, "the new process was killed or stopped") from None
-            _wait_for_any((setup, status), EXEC_TIMEOUT_S)
-            failure = _receive_number(setup) if _is_readable(setup, 0.0) else None
+            failure = _receive_number(setup) if _is_readable(setup, EXEC_TIMEOUT_S) else None
             if failure is not None:
                 raise OSError(failure, os.strerror(failure))
             unless_started.pop_all()
@@ -228,13 +220,8 @@ def prepare() -> None:
 
 
 def _is_readable(sock: socket.socket, within_s: float) -> bool:
-    return _wait_for_any((sock,), within_s)
-
-
-def _wait_for_any(sockets: Sequence[socket.socket], within_s: float) -> bool:
     poll = select.poll()
-    for sock in sockets:
-        poll.register(sock, select.POLLIN)
+    poll.register(sock, select.POLLIN)
     return bool(poll.poll(within_s * 1000))
 
 

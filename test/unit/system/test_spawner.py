@@ -224,32 +224,3 @@ def test_the_spawner_has_its_daemons_class_but_commands_do_not_and_it_exits_with
         pid, *classes = daemon.stdout.readline().split()
     assert classes == ["True", "True"]
     until(lambda: state(int(pid)) == "Z")
-
-
-def test_command_ends_while_the_kernel_still_holds_its_descriptors(helper, monkeypatch: pytest.MonkeyPatch) -> None:
-    """illumos closes its copies of passed descriptors late. Here it never does, and no timeout helps."""
-    held = []
-    send = helper._send
-    monkeypatch.setattr(helper, "_send", lambda kind, fds: (held.extend(map(os.dup, fds)), send(kind, fds)))
-    monkeypatch.setattr(spawner, "EXEC_TIMEOUT_S", LIMIT_S)
-    monkeypatch.setattr("sundog.system.run.EXIT_POLL_INTERVAL_S", LIMIT_S)
-    monkeypatch.setattr("sundog.system.run.COMPLETE_AT_EXIT", {"/usr/bin/seq"})
-    try:
-        result = run(["/usr/bin/seq", "1000"], timeout_s=2 * LIMIT_S)
-        with pytest.raises(CommandMissing):
-            run(["/no/such/command"], timeout_s=LIMIT_S)
-    finally:
-        for fd in held:
-            os.close(fd)
-    assert result.ok and len(result.out.split()) == 1000
-    assert result.took_s < LIMIT_S
-
-
-def test_output_beyond_a_full_pipe_is_complete_at_the_exit(helper, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("sundog.system.run.COMPLETE_AT_EXIT", {"/usr/bin/seq"})
-    assert len(run(["/usr/bin/seq", "200000"], timeout_s=LIMIT_S).out.split()) == 200000
-
-
-def test_process_that_a_shell_line_leaves_behind_can_still_write(helper, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("sundog.system.run.EXIT_POLL_INTERVAL_S", LIMIT_S)
-    assert sh("{ sleep 0.2; echo late; } &").out == "late\n"
