@@ -8,7 +8,7 @@ zlogin(1) are found too, although svc.startd neither watches nor signals them.
 
 import signal
 from functools import lru_cache
-from typing import Collection, Mapping, NamedTuple, Sequence
+from typing import Callable, Collection, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.platforms.processes import STOPPED as STOPPED
 from sundog.platforms.processes import ProcessStuck as ProcessStuck
@@ -70,14 +70,32 @@ def stopped_pids(run: Run, fmri: str) -> tuple[int, ...]:
 
 def select_if_all_stopped(run: Run, pids: Sequence[int]) -> tuple[int, ...]:
     """Return the pids, without zombies, if all of them are stopped. Raises SundogError."""
+    if not pids:
+        return ()
+    read_state = _make_state_reader(run)
     stopped = []
     for pid in sorted(set(pids)):
-        is_stopped = process_states.is_stopped(pid)
+        is_stopped = read_state(pid)
         if is_stopped:
             stopped.append(pid)
         elif is_stopped is not None:
             return ()
     return tuple(stopped)
+
+
+def _make_state_reader(run: Run) -> Callable[[int], Optional[bool]]:
+    """Return a function that tells whether a process is stopped, or None if it has exited. Raises CommandFailed."""
+    if isinstance(run, process_states.LocalRun):
+        return process_states.is_stopped
+    result = run([PS, "-e", "-o", "pid=", "-o", "s="], timeout_s=QUERY_TIMEOUT_S)
+    if not result.ok:
+        raise CommandFailed(result)
+    states = _parse_states(result.out)
+    return {int(pid): state[0] in "Tt" for pid, state in states.items() if state[0] != "Z"}.get
+
+
+def _parse_states(text: str) -> dict[str, str]:
+    return dict(line.split()[:2] for line in text.splitlines() if len(line.split()) > 1)
 
 
 def list_contracts(run: Run) -> list[Contract]:
@@ -119,7 +137,7 @@ class ContractTracker(ProcessTracker):
         return stopped_pids(run, name)
 
     def is_stopped(self, run: Run, pid: int) -> bool:
-        return bool(process_states.is_stopped(pid))
+        return bool(select_if_all_stopped(run, [pid]))
 
     def list_lingering(self, run: Run, names: Collection[str]) -> Mapping[str, Sequence[int]]:
         pids: dict[str, list[int]] = {name: [] for name in names}

@@ -1,14 +1,25 @@
 """Reads from proc(5) whether a process is stopped, in the format of Solaris or of Linux."""
 
 import struct
-from typing import Optional
+from typing import Any, Optional, Sequence
 
 from sundog.errors import SundogError
+from sundog.system.run import CommandResult, Run
 
 #: prheader_t: the number of the entries that follow, and the size of one.
 _HEADER = struct.Struct("@2l")
 #: In lwpsinfo_t, pr_sname follows the flags, the ID, two addresses, pr_stype and pr_state.
 _STATE_OFFSET = struct.calcsize("@2i2P2c")
+
+
+class LocalRun:
+    """A `Run` whose commands see this host's processes, so that an adapter may read /proc instead of running ps."""
+
+    def __init__(self, run: Run) -> None:
+        self._run = run
+
+    def __call__(self, argv: Sequence[str], **options: Any) -> CommandResult:
+        return self._run(argv, **options)
 
 
 def is_stopped(pid: int, proc: str = "/proc") -> Optional[bool]:

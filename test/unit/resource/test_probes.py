@@ -5,19 +5,16 @@ import socket
 import struct
 from pathlib import Path
 from typing import Any, Optional
-from unittest.mock import Mock
 
 import pytest
 
 from sundog.config.fields import Cidr, Command, FileName, Fmri, PoolName, ZoneName
-from sundog.errors import SundogError
 from sundog.kinds import MOVE, RESET, RESTART, Condition, Permit
 from sundog.resource import exec as exec_
 from sundog.resource import floating_ip, service, zone, zpool
 from sundog.resource.parts import pool_mount_check
 from sundog.solaris.net import address_conflicts
 from sundog.solaris.storage import pool_disk_cache
-from sundog.system import process_states
 from unit.scripted import contract, host
 
 NOTHING = (0, "", "")
@@ -373,52 +370,44 @@ def test_service_state_follows_smf(state: str, after: str, condition: Condition)
     assert script.asked[1] == f"svcs -H -o state,nstate,fmri {DB} {HTTP}"
 
 
-@pytest.fixture
-def stopped(monkeypatch: pytest.MonkeyPatch) -> set[int]:
-    """The pids of the stopped processes. All others run."""
-    pids = {41, 42}
-    monkeypatch.setattr(process_states, "is_stopped", pids.__contains__)
-    return pids
-
-
-def test_service_whose_processes_are_all_stopped_is_unhealthy(stopped: set[int]) -> None:
+def test_service_whose_processes_are_all_stopped_is_unhealthy() -> None:
     here, script = host(
         svcprop=NAMED,
         svcs=(0, f"online - {HTTP}\n", ""),
+        ps=(0, " 41 T\n 42 T\n 43 S\n", ""),
         ctstat=(0, contract(7, HTTP, 41, 42) + contract(8, DB, 43), ""),
     )
     assert service.probe(here, SERVICE).condition is UNKNOWN
     assert "41 42" in service.second_look(here, SERVICE).detail
     assert service.second_look(here, SERVICE).condition is FAILED
-    stopped.remove(42)
+    script.answers["ps"] = (0, " 41 T\n 42 S\n", "")
     assert service.probe(here, SERVICE).condition is ONLINE
 
 
-def test_exec_without_probe_command_is_checked_by_its_processes(stopped: set[int]) -> None:
+def test_exec_without_probe_command_is_checked_by_its_processes() -> None:
     app = exec_.Params(Command("/shop/bin/run &"))
     fmri = "svc:/system/sundog/resource/exec:web,app"
-    here, script = host(ctstat=(0, contract(7, fmri, 41), ""))
-    stopped.clear()
+    here, script = host(ctstat=(0, contract(7, fmri, 41), ""), ps=(0, " 41 S\n", ""))
     assert exec_.probe(here, app).condition is UNKNOWN
     here.fmri = fmri
     assert exec_.probe(here, app).condition is ONLINE
-    stopped.add(41)
+    script.answers["ps"] = (0, " 41 T\n", "")
     assert exec_.probe(here, app).condition is UNKNOWN
     assert exec_.second_look(here, app).condition is FAILED
 
 
-def test_probe_command_is_skipped_while_the_server_is_stopped(
-    stopped: set[int], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_probe_command_is_skipped_while_the_server_is_stopped(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
     app = exec_.Params(Command("/shop/bin/run &"), probe=Command(f"echo >> {tmp_path}/asked"))
-    here, script = host(ctstat=(0, contract(7, "svc:/system/sundog/resource/exec:web,app", 41), ""))
+    here, script = host(
+        ctstat=(0, contract(7, "svc:/system/sundog/resource/exec:web,app", 41), ""), ps=(0, " 41 T\n", "")
+    )
     here.fmri = "svc:/system/sundog/resource/exec:web,app"
     assert exec_.probe(here, app) == exec_.check_processes(here, app)
     assert "41" in exec_.probe(here, app).detail
     assert not (tmp_path / "asked").exists()
-    for read in (Mock(return_value=False), Mock(side_effect=SundogError("no memory"))):
-        monkeypatch.setattr(process_states, "is_stopped", read)
+    for answer in ((0, " 41 S\n", ""), (1, "", "ps: no memory\n")):
+        script.answers["ps"] = answer
         assert exec_.probe(here, app).condition is ONLINE
     assert (tmp_path / "asked").read_text() == "\n\n"
 
