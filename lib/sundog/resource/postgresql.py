@@ -36,11 +36,6 @@ PLATFORMS = ("solaris", "linux")
 IN_CONTRACT = ASKS_ALONE = IS_SURVEYED = True
 
 QUERY = "select 1 from pg_class limit 1"
-#: Its first line of output shows that it is not the zone that hangs. It uses the same database as psql: ipnodes, or
-#: ahosts where that is unknown. The database hosts of glibc asks DNS even for a name that /etc/hosts maps to IPv4.
-_LOOKUP = 'echo started; getent ipnodes "$1"; s=$?; [ $s = 1 ] || exit $s; exec getent ahosts "$1"'
-#: The exit status of getent(8) for an unknown name, and after the resolver has given up on its servers.
-_NOT_RESOLVED = 2
 #: The exit statuses of pg_isready, which do not depend on the server's language.
 ACCEPTING = 0
 REJECTING = 1
@@ -240,11 +235,19 @@ class PostgreSQLServer(Application):
         host = setup.settings["host"]
         unresolved = None
         if not host.startswith("/") and host != "localhost":
-            from sundog.monitor.parts.name_lookup import LOOKUP_FRACTION, ResolverSilent, is_name
+            from sundog.monitor.parts.name_lookup import (
+                LOOKUP_FRACTION,
+                NOT_RESOLVED,
+                SHELL_LOOKUP,
+                ResolverSilent,
+                is_name,
+            )
 
             if is_name(host):  # psql would not tell a hung resolver from a hung server
-                lookup = self.shell.attempt(["/bin/sh", "-c", _LOOKUP, "sh", host], None, LOOKUP_FRACTION * timeout_s)
-                if lookup.out and (lookup.timed_out or lookup.rc == _NOT_RESOLVED):
+                # The first line of output shows that it is not the zone that hangs.
+                script = f'{SHELL_LOOKUP}; echo started; lookup "$1"'
+                lookup = self.shell.attempt(["/bin/sh", "-c", script, "sh", host], None, LOOKUP_FRACTION * timeout_s)
+                if lookup.out and (lookup.timed_out or lookup.rc == NOT_RESOLVED):
                     error = ResolverSilent(host)
                     unresolved = ServerReply(ReplyKind.NOT_READY, error.what, str(error))
                     if lookup.timed_out:

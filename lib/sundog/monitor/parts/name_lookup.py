@@ -12,6 +12,15 @@ LOOKUP_FRACTION = 0.8
 #: A lookup may never return. Another replaces it after this time, which doubles so that few threads are lost.
 _FIRST_PATIENCE_S = 60.0
 REMEDY = "use an IP address, so that the check does not depend on DNS"
+#: Defines the shell function `lookup NAME`, for checks that use a zone's resolver. It asks the same database as
+#: getaddrinfo: ipnodes, or ahosts where getent(8) rejects that with status 1. The database hosts of glibc asks DNS even
+#: for a name that /etc/hosts maps to IPv4. Each line of output begins with an address, which ahosts repeats.
+SHELL_LOOKUP = (
+    'lookup() { lines=$(getent ipnodes "$1"); s=$?; '
+    'case $s in 0) echo "$lines";; 1) getent ahosts "$1";; *) return $s;; esac; }'
+)
+#: The status of `lookup` for an unknown name, and after the resolver has given up on its servers.
+NOT_RESOLVED = 2
 
 
 class ResolverSilent(CheckInconclusive):

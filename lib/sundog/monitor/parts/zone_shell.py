@@ -12,7 +12,7 @@ import signal
 import socket
 from typing import Sequence
 
-from sundog.monitor.parts.name_lookup import is_name
+from sundog.monitor.parts.name_lookup import SHELL_LOOKUP, is_name
 from sundog.system import process
 from sundog.system.run import CommandResult, spawn
 
@@ -24,10 +24,10 @@ CONNECTED_MARK = b"+"
 TARGET_MARK = "sundog-target:"
 _CONNECT = "exec 3<>/dev/{kind}/{host}/{port}"
 #: bash would not tell which address it uses, nor whether it waits for the resolver. It gets the name only if getent(8)
-#: finds nothing. An lx zone has the database ahosts in place of ipnodes, which lists each address several times.
+#: finds nothing.
 _CONNECT_BY_NAME = (
-    "echo {mark}{host}; "
-    "{{ found=$(getent ipnodes {host}) || found=$(getent ahosts {host}) || found={host}; }} </dev/null 2>/dev/null; "
+    "{define_lookup}; echo {mark}{host}; "
+    "{{ found=$(lookup {host}) || found={host}; }} </dev/null 2>/dev/null; "
     "set -f; IFS=$'\\n'; to=; for line in ${{found:-{host}}}; do before=$to; to=${{line%%[[:space:]]*}}; "
     '[ "$to" != "$before" ] && echo {mark}$to && exec 3<>/dev/{kind}/$to/{port} && break; done'
 )
@@ -91,7 +91,9 @@ def connect(zone: str, kind: str, host: str, port: int) -> tuple[socket.socket, 
 
     # localhost is in every zone's own hosts file.
     template = _CONNECT_BY_NAME if is_name(host) and host != "localhost" else _CONNECT
-    command = template.format(mark=TARGET_MARK, kind=kind, host=shlex.quote(host), port=port)
+    command = template.format(
+        define_lookup=SHELL_LOOKUP, mark=TARGET_MARK, kind=kind, host=shlex.quote(host), port=port
+    )
     ours, theirs = socket.socketpair()
     with theirs:
         try:
