@@ -113,9 +113,11 @@ def test_the_server_stays_only_while_a_group_is_on_its_way(monkeypatch, outcome)
     node.control.handle_ledger_change(NO_GROUPS)
     stays = []
     monkeypatch.setattr(starter, "keep_running", stays.append)
-    node.control.keep_for_arrivals()
-    node.control.keep_for_arrivals()
-    assert len(stays) == 2
+    for tick in range(100):
+        node.now = tick / 10
+        node.control.keep_for_arrivals()
+    assert stays == [10.0, 10.0]
+    node.now = 20.0
     node.node.ledger.groups = {"web": outcome} if outcome else {}
     node.control.keep_for_arrivals()
     assert len(stays) == 2 and node.starts == 1

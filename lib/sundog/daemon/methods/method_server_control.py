@@ -39,6 +39,7 @@ class MethodServerControl:
         self._started_at = float("-inf")
         self._silent: set[str] = set()
         self._arriving: set[str] = set()  # the groups that are stopping elsewhere in order to move here
+        self._kept_at = float("-inf")
 
     def handle_request(self, request: str, group: str) -> None:
         """Expect the methods that an operator's request will probably run on this node."""
@@ -68,7 +69,9 @@ class MethodServerControl:
         self._arriving = {
             group for group, entry in entries.items() if entry.state == STOPPING and entry.target == self._daemon.name
         }
-        if self._arriving:
+        now = self._daemon.loop.time()
+        if self._arriving and now >= self._kept_at + EXPECTED_WITHIN_S:
+            self._kept_at = now
             starter.keep_running(2 * EXPECTED_WITHIN_S)
 
     def check_silence(self, now: float) -> None:
