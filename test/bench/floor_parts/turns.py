@@ -44,21 +44,19 @@ class Contestant:
     def stop(self, host: BenchHost) -> Timing:
         raise NotImplementedError
 
-    def switch_over(self, owner: BenchHost, standby: BenchHost) -> tuple[Timing, Timing]:
-        """Return the part of each host, by its own clock."""
-        raise NotImplementedError
+    def leave(self, host: BenchHost, start: Timing) -> tuple[Timing, Timing, Timing]:
+        """Stop the groups that run on `host`. Return the stop, and the leaving and arriving parts of a switchover.
+
+        On one host, the stop and the start stand for those parts.
+        """
+        stop = self.stop(host)
+        return stop, stop, start
 
     def take_turn(self) -> dict[str, Timing]:
-        """On one host, the stop and the start stand for the two parts of a switchover."""
-        first, last = self.hosts[0], self.hosts[-1]
+        first = self.hosts[0]
         start = self.start(first)
         booted_s = self.wait_for_zones(first) - start.began_at
-        parts = None
-        if first is not last:
-            parts = self.switch_over(first, last)
-            self.wait_for_zones(last)
-        stop = self.stop(last)
-        leaving, arriving = parts or (stop, start)
+        stop, leaving, arriving = self.leave(first, start)
         downtime_s = leaving.took_s - leaving.steps["address"] + arriving.steps["address"]
         return {
             "start": start,
@@ -119,7 +117,16 @@ class SundogCluster(Contestant):
     def stop(self, host: BenchHost) -> Timing:
         return self._request(host, "offline", "", "GROUP-STOPPED")
 
+    def leave(self, host: BenchHost, start: Timing) -> tuple[Timing, Timing, Timing]:
+        standby = self.hosts[-1]
+        if standby is host:
+            return super().leave(host, start)
+        leaving, arriving = self.switch_over(host, standby)
+        self.wait_for_zones(standby)
+        return self.stop(standby), leaving, arriving
+
     def switch_over(self, owner: BenchHost, standby: BenchHost) -> tuple[Timing, Timing]:
+        """Return the part of each host, by its own clock."""
         offset = standby.run("wc -c < /var/sundog/journal")
         pool = ThreadPoolExecutor()
         arriving = pool.submit(standby.run, f"{ON_HOST} follow {offset} GROUP-ONLINE {self.names}")
