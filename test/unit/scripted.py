@@ -45,6 +45,8 @@ class Script:
         self.asked.append(line)
         prefixes = [key for key in self.answers if line == key or line.startswith(key + " ")]
         ordinary = [error for beginning, error in ORDINARY.items() if f"{line} ".startswith(f"{beginning} ")]
+        if not prefixes and line == "true":
+            return CommandResult(tuple(argv), 0, "", "", False, 0.0)
         if not prefixes and ordinary:
             return CommandResult(tuple(argv), 1, "", ordinary[0], False, 0.0)
         assert prefixes, f"the script has no result for '{line}'"

@@ -17,7 +17,8 @@ from sundog.kinds import RESET, Activity, Condition, Permit, Problem, State, acc
 from sundog.resource.parts import first_import_after_restore, pool_mount_check, pool_mounting
 from sundog.solaris.host import Host
 from sundog.solaris.storage import pool_disk_cache, zfs, zpool
-from sundog.system.run import CommandFailed
+from sundog.system import host_speed
+from sundog.system.run import CommandFailed, CommandNotRun
 
 if TYPE_CHECKING:
     from sundog.resource.parts.pool_stale_check import StaleDeviceCheck
@@ -43,6 +44,9 @@ WORKING = zpool.WORKING_STATES
 FULL_WARNING_PERCENTS = (98, 95, 90)
 DD = "/usr/bin/dd"
 READ_TIMEOUT_S = 5.0
+TRUE = "/usr/bin/true"
+#: On a host that needs longer for a command that does nothing, a read's timeout says nothing about the disk.
+RESPONSIVE_WITHIN_S = READ_TIMEOUT_S / 5
 MAX_DISKS_READ = 4  # disks of a pool that are read directly when ZFS does not respond
 
 
@@ -196,7 +200,12 @@ def refuse_broken(pool: str, health: str) -> None:
 
 
 def is_suspended(host: Host, params: Params, trouble: zpool.UnhealthyPools) -> bool:
-    """Return whether the pool is suspended.
+    """Return whether the pool is known to be suspended. In doubt, a start or stop lets its own commands decide."""
+    return read_suspension(host, params, trouble) is True
+
+
+def read_suspension(host: Host, params: Params, trouble: zpool.UnhealthyPools) -> Optional[bool]:
+    """Return whether the pool is suspended, or None if that is unknown.
 
     During a resilver, `zpool status` hides a suspension. The kernel is then queried, or failing that the disks are
     read.
@@ -206,7 +215,10 @@ def is_suspended(host: Host, params: Params, trouble: zpool.UnhealthyPools) -> b
     if params.pool not in trouble.resilvering:
         return False
     refuses = zpool.is_io_suspended(host.run, params.pool)
-    return second_look(host, params).condition is Condition.FAILED if refuses is None else refuses
+    if refuses is not None:
+        return refuses
+    condition = second_look(host, params).condition
+    return None if condition is Condition.UNKNOWN else condition is Condition.FAILED
 
 
 def stop(host: Host, params: Params) -> None:
@@ -255,10 +267,13 @@ def probe(host: Host, params: Params) -> State:
     if imported is None:
         return State(Condition.OFFLINE, f"pool {params.pool} is not imported")
     trouble = zpool.find_unhealthy(host.run)
-    health = "SUSPENDED" if is_suspended(host, params, trouble) else imported.health
+    suspended = read_suspension(host, params, trouble)
+    health = "SUSPENDED" if suspended else imported.health
     if health not in WORKING:
         # Even an export cannot succeed then: it waits for a write that never completes.
         return State(Condition.FAILED, f"pool {params.pool} is {health} on this host", RESET)
+    if suspended is None:
+        return State(Condition.UNKNOWN, f"pool {params.pool} does not respond during its resilver")
     mount_health = pool_mount_check.check_mounts(host.run, params.pool)
     if mount_health.failure:
         return State(Condition.FAILED, mount_health.failure)
@@ -302,14 +317,34 @@ def second_look(host: Host, params: Params) -> State:
     sample = disks[::step][:MAX_DISKS_READ]
     if not sample:
         return State(Condition.UNKNOWN, f"the disks of pool {params.pool} are unknown")
-    unreadable = [
-        disk
-        for disk in sample
-        if not host.run([DD, f"if={disk}", "of=/dev/null", "bs=8k", "count=1"], timeout_s=READ_TIMEOUT_S).ok
-    ]
+    conditions = {disk: check_disk(host, disk) for disk in sample}
+    unreadable = [disk for disk in sample if conditions[disk] is Condition.FAILED]
     if 2 * len(unreadable) > len(sample):
         return State(Condition.FAILED, f"pool {params.pool}: this host cannot read {', '.join(unreadable)}", RESET)
+    readable = [disk for disk in sample if conditions[disk] is Condition.ONLINE]
+    if 2 * len(readable) < len(sample):
+        return State(Condition.UNKNOWN, f"this host is too busy to check the disks of pool {params.pool}")
     return State(Condition.ONLINE, "zpool does not respond, but the disks can be read")
+
+
+def check_disk(host: Host, disk: str) -> Condition:
+    """Read a disk's first block. A timeout counts against it only if the host was responsive before and after."""
+    was_responsive = is_responsive(host)
+    read = host.run([DD, f"if={disk}", "of=/dev/null", "bs=8k", "count=1"], timeout_s=host_speed.scale(READ_TIMEOUT_S))
+    if read.timed_out and not (was_responsive and is_responsive(host)):
+        return Condition.UNKNOWN
+    return Condition.ONLINE if read.ok else Condition.FAILED
+
+
+def is_responsive(host: Host) -> bool:
+    """Return whether the host promptly runs a command that needs none of the pool's disks."""
+    within_s = host_speed.scale(RESPONSIVE_WITHIN_S)
+    try:
+        result = host.run([TRUE], timeout_s=within_s)
+    except CommandNotRun:
+        return False
+    # A command that ends late has no timeout if this process was kept waiting too.
+    return result.ok and result.took_s <= within_s * host.stretch
 
 
 def known(host: Host, params: Params) -> dict[str, str]:

@@ -143,3 +143,28 @@ def test_a_resilver_does_not_hide_a_suspension(kernel: Any, disk: Any, suspended
     else:
         zpool.stop(here, POOL)
     assert ("zpool export tank" in script.asked) is not suspended
+
+
+TIMEOUT = (-9, "", "")
+
+
+@pytest.mark.parametrize(
+    ("disk", "empty_commands", "condition"),
+    [
+        (TIMEOUT, [NOTHING], Condition.FAILED),
+        (TIMEOUT, [TIMEOUT], Condition.UNKNOWN),
+        (TIMEOUT, [TIMEOUT, NOTHING], Condition.UNKNOWN),
+        (TIMEOUT, [NOTHING, TIMEOUT], Condition.UNKNOWN),
+        ((1, "", "I/O error"), [TIMEOUT], Condition.FAILED),
+        (NOTHING, [TIMEOUT], Condition.ONLINE),
+    ],
+)
+def test_a_silent_disk_is_lost_only_on_a_responsive_host(disk: Any, empty_commands: Any, condition: Condition) -> None:
+    here, script = start_pool("tank yes")
+    script.answers.update({"zpool status": (0, RESILVERING, ""), "zfs list -H -o name tank": TIMEOUT, "dd": disk})
+    zpool.known(here, POOL)
+    for check in zpool.second_look, zpool.probe:
+        script.answers["true"] = list(empty_commands)
+        assert check(here, POOL).condition is condition
+    script.answers.update({"true": list(empty_commands), "zpool list": TIMEOUT})
+    assert bool(zpool.lost(here, POOL)) is (condition is Condition.FAILED)
