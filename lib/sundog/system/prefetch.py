@@ -1,7 +1,8 @@
 """Runs read-only commands side by side, before the code that needs their output asks for it.
 
 That code stays sequential and unaware. A result is used once, and only until the first command that was not prefetched:
-that command may change the host, so every query after it is run anew.
+that command may change the host, so every query after it is run anew. So is a query whose timeout has passed before it
+is needed: its result would be old, or cut off where its output filled the pipe.
 """
 
 import contextlib
@@ -27,10 +28,11 @@ class Prefetcher:
     def __init__(self) -> None:
         self._waits: dict[tuple[str, ...], Callable[[], CommandResult]] = {}
         self._pids: dict[tuple[str, ...], int] = {}
+        self._deadlines: dict[tuple[str, ...], float] = {}
         self._abandon_at = float("inf")
 
     def __call__(self, argv: Sequence[str], *, timeout_s: float, **options: Any) -> CommandResult:
-        if tuple(argv) in self._waits and not options:
+        if tuple(argv) in self._waits and not options and time.monotonic() < self._deadlines[tuple(argv)]:
             return self._waits.pop(tuple(argv))()
         self.discard()
         return run(argv, timeout_s=timeout_s, **options)
@@ -42,6 +44,7 @@ class Prefetcher:
 
     def _start(self, argv: Sequence[str], *, timeout_s: float) -> CommandResult:
         if tuple(argv) not in self._waits:
+            self._deadlines[tuple(argv)] = time.monotonic() + timeout_s
             self._waits[tuple(argv)] = start_command(argv, timeout_s=timeout_s, over=self._is_over, start=self._spawn)
         raise _CommandStarted
 

@@ -2,6 +2,7 @@
 
 import os
 import signal
+import time
 from pathlib import Path
 
 import pytest
@@ -70,3 +71,12 @@ def test_missing_command_fails_only_when_it_is_needed() -> None:
     missing = query("/nonexistent/command")
     with Host().prefetching(missing) as host, pytest.raises(CommandMissing):
         missing(host.run)
+
+
+def test_command_whose_time_ran_out_before_it_was_needed_is_run_anew(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Nobody reads its output until then, so it cannot end if that exceeds a pipe."""
+    count = query("/usr/bin/seq", "200000")
+    clock = time.monotonic
+    with Host().prefetching(count) as host:
+        monkeypatch.setattr(time, "monotonic", lambda: clock() + 3600)
+        assert len(count(host.run).split()) == 200000
