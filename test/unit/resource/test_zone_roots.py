@@ -5,6 +5,7 @@ import pytest
 from sundog.errors import SundogError
 from sundog.solaris.zone import root_datasets
 from sundog.solaris.zone.root_datasets import ZoneRootAmbiguous
+from sundog.system.run import CommandFailed
 from sunlab.fs.zfs import NOT_LEGACY_MESSAGE
 from unit.scripted import Answer, Script
 
@@ -95,3 +96,12 @@ def test_root_with_unchecked_packages_boots_only_where_it_last_ran(
 def test_a_zonepath_without_a_file_system_of_its_own_has_no_such_roots() -> None:
     """The parent's ROOT dataset may be the host's own."""
     assert root_datasets.list_roots(script("rpool\t/rpool\n", "rpool/ROOT/be1\ton\tbe1\t-\n"), "/rpool/web1") == []
+
+
+@pytest.mark.parametrize("status", [-9, -6], ids=["timeout", "crash"])
+@pytest.mark.parametrize(
+    "step", [root_datasets.list_roots, root_datasets.mount_last_root, root_datasets.record_mounted_root]
+)
+def test_an_unfinished_listing_does_not_mean_that_the_zone_has_no_roots(step, status: int) -> None:
+    with pytest.raises(CommandFailed):
+        step(Script({"zfs list": (status, "", "")}), "/tank/web1")

@@ -39,8 +39,13 @@ def list_roots(run: Run, zonepath: str) -> list[ZoneRoot]:
 
 
 def find_datasets(run: Run, zonepath: str) -> tuple[str, str]:
-    """Return the file systems that hold the zonepath and its root. Both are "" unless the zonepath has its own."""
+    """Return the file systems that hold the zonepath and its root. Both are "" unless the zonepath has its own.
+
+    Raises CommandFailed if the listing does not finish. Status 1 is normal: a path may be missing, or not on ZFS.
+    """
     listed = run([ZFS, "list", "-H", "-o", "name,mountpoint", zonepath, f"{zonepath}/root"], timeout_s=QUERY_TIMEOUT_S)
+    if listed.timed_out or listed.rc < 0:
+        raise CommandFailed(listed)
     mounts = [line.split("\t") for line in listed.out.splitlines()]  # one line for each file system
     if not mounts or mounts[0][1] != zonepath:
         return "", ""
