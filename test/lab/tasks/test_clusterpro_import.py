@@ -63,9 +63,12 @@ def test_imported_cluster_switches_over_and_survives_a_power_cut():
             lab.wait_booted(node, WITHIN_S)
             run(node, f"umask 077; echo {key} > /etc/sundog/key; getent passwd postgres || useradd postgres")
         run("n1", PREPARE)
-        report = json.loads(run("n1", "sundog import clusterpro /root/clp --out /root/new --json"))
+        report = json.loads(run("n1", "sundog import clusterpro /root/clp --out /root/new --json || [ $? = 1 ]"))
+        # NEC's defaults differ from Sundog's fixed rules. The site accepts that, so the result needs no edit.
+        accepted = {"failed-stop", "start-attempts", "restart-count", "failover-count", "refused-login"}
+        assert not report["ok"] and {note["code"] for note in report["todo"]} == accepted
         # No network is assumed: the host has told that it is a /23.
-        assert report["ok"] and [note["code"] for note in report["assumed"]] == ["monitor-defaults"]
+        assert report["valid"] and [note["code"] for note in report["assumed"]] == ["monitor-defaults"]
         steps = {step["code"]: step["action"] for step in report["steps"]}
         archive = run("n1", "cd /root && tar cf - new | base64")
         lab.exec("n2", ["/bin/sh", "-ec", "cd /root && base64 -d | tar xf -"], input=archive)

@@ -3,7 +3,7 @@
 The sections say what became of an element. The tables here say which of those changes alter what the cluster does, as
 opposed to its names, logs and means. They map a pattern of tags to the values that need no person: those that Sundog
 follows anyway, and NEC's default. Where a default differs from Sundog, every site is affected, and the section says so
-in a note of the kind SAFETY.
+in a note of its own.
 """
 
 from fnmatch import fnmatchcase

@@ -15,6 +15,8 @@ SOURCE = read_source(str(FOLDER))
 TEXT = SOURCE.data.decode()
 PASSWORD = "kept-out-of-yaml"
 NETWORKS = ("10.243.0.0/23", "192.168.243.0/24")
+#: NEC's defaults cause these in the sample and its variants. test_fixed_rules.py checks when each one appears.
+SAMPLE_TODOS = ("failed-stop", "start-attempts", "restart-count", "failover-count", "refused-login")
 
 
 def xml(settings):
@@ -40,6 +42,17 @@ def add(settings, before="</root>", text=TEXT):
     return text.replace(before, xml(settings) + before, 1)
 
 
+def _build_equivalent():
+    text = add("emergency/threshold/restart=0 emergency/threshold/fo=0", "</psqlw>")
+    for end in ("</exec>", "</volmgr>", "</fip>"):
+        text = add("act/retry=2 deact/action=9", end, text)
+    return text
+
+
+#: A variant whose import has no TODO at all.
+EQUIVALENT = _build_equivalent()
+
+
 def run(text=TEXT, files=None, **options):
     data = text if isinstance(text, bytes) else text.encode()
     source = SOURCE._replace(data=data, files=SOURCE.files if files is None else files)
@@ -47,15 +60,23 @@ def run(text=TEXT, files=None, **options):
 
 
 def ready(text=TEXT, **options):
-    """Return the configuration of an import that needs no person, and that knows every element."""
+    """Return the configuration of an import that adds no TODO to the sample's, and that knows every element."""
     result = run(text, **options)
-    assert result.report.is_ready, result.report.notes_of("todo")
+    assert is_as_ready_as_sample(result), added_todos(result)
     assert [entry.path for entry in result.report.elements if not entry.is_known] == []
     return yaml.safe_load(result.cluster_yaml)
 
 
+def added_todos(result):
+    return [note for note in result.report.notes_of("todo") if note.code not in SAMPLE_TODOS]
+
+
+def is_as_ready_as_sample(result):
+    return result.report.is_valid and not added_todos(result)
+
+
 def todo(result):
-    return [note.code for note in result.report.notes_of("todo")]
+    return [note.code for note in added_todos(result)]
 
 
 def faults(text):

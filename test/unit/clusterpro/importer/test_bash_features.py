@@ -4,7 +4,7 @@ import pytest
 
 from sundog.clusterpro.importer.bash_features import find_bash_features
 from sundog.language import translate_line
-from unit.clusterpro.importer.samples import SOURCE, run
+from unit.clusterpro.importer.samples import SOURCE, added_todos, is_as_ready_as_sample, run
 
 START = "scripts/failover1/exec-db/start.sh"
 FUNCTION = b"f() { local a; }\n"
@@ -12,10 +12,10 @@ FUNCTION = b"f() { local a; }\n"
 
 def test_import_names_the_line_and_the_remedy():
     script = b"\xef\xbb\xbf#! /bin/sh\r\n" + FUNCTION * 2
-    (note,) = run(files={**SOURCE.files, START: script}).report.notes_of("todo")
+    (note,) = added_todos(run(files={**SOURCE.files, START: script}))
     assert (note.code, note.text) == ("needs-bash", f"line 2 of {START} uses 'local' of bash, but /bin/sh is ksh93")
     assert "uses" not in translate_line(note.text, "ja") and "#!/bin/bash" in note.action
-    assert run(files={**SOURCE.files, START: script.replace(b"/sh", b"/bash")}).report.is_ready
+    assert is_as_ready_as_sample(run(files={**SOURCE.files, START: script.replace(b"/sh", b"/bash")}))
 
 
 @pytest.mark.parametrize(

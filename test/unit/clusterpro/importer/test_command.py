@@ -9,12 +9,13 @@ import pytest
 
 from sundog.cli.main import run
 from sundog.config import install
-from unit.clusterpro.importer.samples import FOLDER, NETWORKS, PASSWORD, TEXT, line_of
+from unit.clusterpro.importer.samples import EQUIVALENT, FOLDER, NETWORKS, PASSWORD, SAMPLE_TODOS, TEXT, line_of
 
 
 @pytest.fixture
 def command(tmp_path, monkeypatch, capsys):
     shutil.copytree(FOLDER, tmp_path / "clp")
+    (tmp_path / "clp/clp.conf").write_bytes(EQUIVALENT.encode())
     monkeypatch.chdir(tmp_path)
 
     def command(*words, out="out", networks=NETWORKS):
@@ -36,6 +37,13 @@ def test_result_passes_the_check_and_only_the_secret_has_the_password(command, t
     assert status == 0 and json.loads(output)["elements"] == json.loads(files["report.json"])["elements"]
     assert [name for name, data in files.items() if data and PASSWORD.encode() in data] == ["secrets/psqlw1-password"]
     assert os.stat("out/secrets/psqlw1-password").st_mode & 0o777 == 0o600
+    assert run(["check", "--offline", "out/cluster.yaml"]) == 0
+
+
+def test_defaults_that_sundog_cannot_follow_give_status_1_and_a_valid_result(command, tmp_path):
+    (tmp_path / "clp/clp.conf").write_bytes(TEXT.encode())
+    status, output = command("--json")
+    assert status == 1 and {note["code"] for note in json.loads(output)["todo"]} == set(SAMPLE_TODOS)
     assert run(["check", "--offline", "out/cluster.yaml"]) == 0
 
 
@@ -80,7 +88,7 @@ def test_pipe_and_loop_among_the_scripts_are_reported(command):
 
 
 def test_terminal_is_asked_until_the_answer_is_valid(command, tmp_path, monkeypatch):
-    (tmp_path / "clp/clp.conf").write_bytes(TEXT.replace(PASSWORD, "8000f00d" * 4).encode())
+    (tmp_path / "clp/clp.conf").write_bytes(EQUIVALENT.replace(PASSWORD, "8000f00d" * 4).encode())
     answers = iter(["", "10.9.0.0/24", " 10.243.0.0/22 "])
     monkeypatch.setattr("sundog.cli.parts.password_prompt.is_interactive", lambda: True)
     monkeypatch.setattr("click.termui.visible_prompt_func", lambda _: next(answers))

@@ -38,10 +38,10 @@ def test_table_shows_both_sides_and_marks_the_difference():
     assert set(re.findall("[a-z]{2,}", japanese)) == {"failover"}
 
 
-def test_ordinary_monitors_with_their_defaults_need_no_person():
+def test_ordinary_monitors_with_their_defaults_have_equal_tables():
     words = "fipw@a/target=fip1 fipw@a/relation/type=rsc fipw@a/relation/name=fip1 volmgrw@b/target=volmgr1"
     text = custom("", GROUP, add(f"{words} pidw@c/target=r", "</monitor>", DAEMON))
-    assert ready(text)
+    assert run(text).report.is_valid and todo(run(text)) == ["link-test"]
     assert [row.differences for row in run(text).report.monitors] == [[]] * 6
 
 
@@ -84,7 +84,8 @@ def test_address_check_that_cuts_the_retries_for_a_lost_link_short_needs_a_perso
 
 
 def test_monitor_that_only_reports_is_not_held_up_by_anything():
-    assert ready(with_monitor("ipw", f"{PING} {NO_ACTION} firstmonwait=300 polling/interval=1", GROUP, ADDRESS_CHECK))
+    result = run(with_monitor("ipw", f"{PING} {NO_ACTION} firstmonwait=300 polling/interval=1", GROUP, ADDRESS_CHECK))
+    assert result.report.is_valid and todo(result) == todo(run(ADDRESS_CHECK)) == ["link-test"]
 
 
 def test_omitted_actions_are_marked_as_assumed():
@@ -135,8 +136,8 @@ DIFFERENCES = {
         *(add(setting, "</group>") for setting in ("exclusive=1", "depend/act/timeout=60", "depend/deact/depend@x")),
         add("networkpartition/npaction=1", "</cluster>"),
         add("witnesshb@w/device=700", "<diskhb "),
-        TEXT.replace("6000", "300000"),
     ],
+    "heartbeat-timeout": [TEXT.replace("6000", "300000")],
 }
 
 
@@ -144,9 +145,12 @@ DIFFERENCES = {
     ("code", "index"), [(code, index) for code, texts in DIFFERENCES.items() for index in range(len(texts))]
 )
 def test_difference_needs_a_person(code, index):
-    result = run(DIFFERENCES[code][index])
-    assert todo(result) == [code] and "# TODO: " in result.cluster_yaml and result.report.is_valid
+    text = DIFFERENCES[code][index]
+    result = run(text)
+    link_test = ["link-test"] if "<fipw" in text and "<monmii" not in text else []
+    assert sorted(todo(result)) == sorted([code, *link_test])
+    assert "# TODO: " in result.cluster_yaml and result.report.is_valid
 
 
-def test_default_that_is_written_out_needs_no_person():
+def test_default_that_is_written_out_adds_no_todo():
     assert ready(add("act/action=1 deact/action=4 deact/retry=0 act/preaction/use=0", "</exec>"))

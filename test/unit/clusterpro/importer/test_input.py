@@ -11,7 +11,18 @@ import pytest
 import yaml
 
 from sundog.clusterpro.importer.errors import InputRefused
-from unit.clusterpro.importer.samples import PASSWORD, SOURCE, TEXT, add, faults, line_of, run, todo
+from unit.clusterpro.importer.samples import (
+    PASSWORD,
+    SOURCE,
+    TEXT,
+    add,
+    added_todos,
+    faults,
+    is_as_ready_as_sample,
+    line_of,
+    run,
+    todo,
+)
 
 SPELLINGS = {
     "EUC-JP": TEXT.replace("UTF-8", "EUC-JP").encode("euc_jp"),
@@ -61,7 +72,7 @@ def test_truncated_undecodable_and_oversized_files_are_refused():
 
 def test_missing_script_is_named_in_both_files():
     result = run(files={})
-    note = result.report.notes_of("todo")[0]
+    note = added_todos(result)[0]
     assert todo(result) == ["missing-script"] * 2 and not result.report.is_valid
     assert note.line == line_of("start.sh")
     assert result.cluster_yaml.splitlines()[note.target_line - 1] == "  - scripts/failover1/exec-db/start.sh"
@@ -86,7 +97,7 @@ def test_text_of_users_stays_text():
     result = run(text, files)
     config = yaml.safe_load(result.cluster_yaml)
     resources = config["groups"]["group-1st-group-x"]["resources"]
-    assert result.report.is_ready and "mode" not in config and "no" in resources
+    assert is_as_ready_as_sample(result) and "mode" not in config and "no" in resources
     assert resources["exec-db"]["start"] == "/opt/app/run '$(reboot);' x"
     assert config["clusterpro"]["groups"] == [
         {"name": "1st group: $(x)", "group": "group-1st-group-x", "comment": 'a mode: single x: "y" #\\'}

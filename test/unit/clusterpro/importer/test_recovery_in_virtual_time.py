@@ -17,7 +17,7 @@ import yaml
 from sundog import runtime
 from sundog.monitord.health_state import BAD, SECONDARY, UNKNOWN, ProbeResult
 from unit.clusterpro.importer.expected_recovery import expect_recovery, expect_stall
-from unit.clusterpro.importer.samples import TEXT, add, run
+from unit.clusterpro.importer.samples import SAMPLE_TODOS, TEXT, add, run
 from virtual import threads
 from virtual.cluster import run_cluster
 
@@ -27,6 +27,8 @@ SLACK_S = 2
 VALUE_TODOS = ("missing-script", "foreign-device", "password-needed")
 #: These concern a fault that several checks or nodes have at once. They excuse no difference for a single check.
 SHARED_FAULT_TODOS = {"compared-monitors", "waits-for-group", "waits-for-health-check", "link-tolerance"}
+#: These concern a fault that returns, a refusal, a lost link, or a failed start or stop. They excuse nothing here.
+OTHER_FAULT_TODOS = {*SAMPLE_TODOS, "refused-request", "link-test"}
 GROUP = "relation/type=grp relation/name=failover1"
 SCRIPT = "parameters/path=/opt/check relation/type=rsc relation/name=exec-db"
 ONCE = "emergency/threshold/restart=1"
@@ -194,10 +196,11 @@ def test_monitor_recovers_as_under_clusterpro_or_has_a_todo(tmp_path, monkeypatc
     monitor = next(found for found in root.findall(f"monitor/*[@name='{name}']") if found.tag != "types")
     result = import_file(file)
     report = result.report.plain()
-    assert {note["code"] for note in report["todo"]} <= SHARED_FAULT_TODOS or file not in SAMPLES, report["todo"]
+    unrelated = SHARED_FAULT_TODOS | OTHER_FAULT_TODOS
+    assert {note["code"] for note in report["todo"]} <= unrelated or file not in SAMPLES, report["todo"]
     row = next(row for row in report["monitors"] if row["name"] == name)
     codes = {note["code"] for note in report["todo"] if f"{note['path']}/".startswith(f"{row['path']}/")}
-    if codes.difference(VALUE_TODOS, SHARED_FAULT_TODOS):
+    if codes.difference(VALUE_TODOS, unrelated):
         pytest.skip(f"{name} has a TODO: {sorted(codes)}")
     hangs = fault == "hangs"
     if monitor.tag == "userw":

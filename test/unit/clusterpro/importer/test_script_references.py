@@ -5,7 +5,7 @@ import pytest
 from sundog.clusterpro.importer.conversion import convert
 from sundog.clusterpro.importer.options import ImportOptions
 from sundog.clusterpro.importer.source import Unreadable
-from unit.clusterpro.importer.samples import NETWORKS, SOURCE, TEXT, run, todo
+from unit.clusterpro.importer.samples import NETWORKS, SOURCE, TEXT, added_todos, is_as_ready_as_sample, run, todo
 
 FOLDER = "scripts/failover1/exec-db/"
 START = FOLDER + "start.sh"
@@ -24,14 +24,14 @@ def test_shared_library_travels_with_what_it_reads(line):
         "scripts/gone/exec1/stop.sh": b"",
     }
     result = run(files=files_with(f"# was old.sh\n{line}\nsh ./stop.sh\n", others))
-    assert result.report.is_ready
+    assert is_as_ready_as_sample(result)
     assert result.files.keys() - SOURCE.files.keys() == {"scripts/common/lib.sh", "scripts/common/site.env"}
 
 
 def test_large_neighbour_travels_only_if_a_script_names_it():
     others = {FOLDER + "core": b"\xff" * (3 << 20), FOLDER + "schema.sql": b"x" * 300_000}
     result = run(files=files_with("psql -f schema.sql\n", others))
-    assert result.report.is_ready and result.files.keys() - SOURCE.files.keys() == {FOLDER + "schema.sql"}
+    assert is_as_ready_as_sample(result) and result.files.keys() - SOURCE.files.keys() == {FOLDER + "schema.sql"}
 
 
 def test_needed_file_that_cannot_travel_needs_a_person():
@@ -40,7 +40,7 @@ def test_needed_file_that_cannot_travel_needs_a_person():
         files=files_with(". ./site.env\n. ./設定.sh\n", {FOLDER + "設定.sh": b"", FOLDER + "start.sh~": b""}),
         unreadable={FOLDER + "site.env": link, FOLDER + "unused": link},
     )
-    first, second = convert(source, ImportOptions(networks=NETWORKS)).report.notes_of("todo")
+    first, second = added_todos(convert(source, ImportOptions(networks=NETWORKS)))
     assert first.text == f"line 1 of {START} names {FOLDER}site.env, which was not copied: {link.reason}"
     assert second.text.startswith(f"line 2 of {START} names {FOLDER}設定.sh")
 
@@ -71,7 +71,7 @@ def test_needed_file_that_cannot_travel_needs_a_person():
 )
 def test_command_that_cannot_reach_sundog_needs_a_person(line, named):
     harmless = "# /opt/nec/clusterpro/bin/clpstat\nclpstat -g; su clpuser -c true\n"
-    (note,) = run(files=files_with(harmless + line)).report.notes_of("todo")
+    (note,) = added_todos(run(files=files_with(harmless + line)))
     assert note.text.startswith(f"line 3 of {START}") and named in note.text
 
 
@@ -86,7 +86,7 @@ def test_command_that_cannot_reach_sundog_needs_a_person(line, named):
     ],
 )
 def test_call_that_works_needs_nobody(line):
-    assert run(files=files_with(line)).report.is_ready
+    assert is_as_ready_as_sample(run(files=files_with(line)))
 
 
 @pytest.mark.parametrize("command", ["/usr/sbin/clpmdctrl -a md1", "/usr/sbin/clpcl -r --web"])

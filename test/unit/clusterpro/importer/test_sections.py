@@ -7,7 +7,17 @@ from pathlib import Path
 import pytest
 import yaml
 
-from unit.clusterpro.importer.samples import PASSWORD, SOURCE, TEXT, add, ready, run, todo
+from unit.clusterpro.importer.samples import (
+    PASSWORD,
+    SOURCE,
+    TEXT,
+    add,
+    added_todos,
+    is_as_ready_as_sample,
+    ready,
+    run,
+    todo,
+)
 
 NO_DISK = re.sub(r"(?s)<diskhb .*</diskhb>", "", TEXT)
 SECRET = "/etc/sundog/m-password"
@@ -27,7 +37,9 @@ def group(text=TEXT, **options):
 
 
 def test_defaults_of_order_timeouts_and_recovery_are_those_of_clusterpro():
-    config = ready(TEXT.replace("6000", ""))
+    result = run(TEXT.replace("6000", ""))
+    assert result.report.is_valid and todo(result) == ["heartbeat-timeout"]
+    config = yaml.safe_load(result.cluster_yaml)
     resources, monitor = (config["groups"]["failover1"][key] for key in ("resources", "monitors"))
     assert resources["exec-db"]["needs"] == ["volmgr1", "fip1"] and resources["volmgr1"]["needs"] == ["fip1"]
     assert (resources["exec-db"]["timeout"], resources["exec-db"]["stop_timeout"]) == ("30m", "30m")
@@ -91,8 +103,8 @@ def test_resource_types(kind, settings, expected):
 
 
 def test_group_cannot_start_without_its_unsupported_storage():
-    report = run(with_resource("md", "fs=ext4")).report
-    assert not report.is_valid and ["zfs-replica" in note.action for note in report.notes_of("todo")] == [True]
+    result = run(with_resource("md", "fs=ext4"))
+    assert not result.report.is_valid and ["zfs-replica" in note.action for note in added_todos(result)] == [True]
 
 
 @pytest.mark.parametrize(
@@ -121,7 +133,11 @@ def test_group_cannot_start_without_its_unsupported_storage():
 )
 def test_monitor_types(kind, settings, expected):
     result = run(with_monitor(kind, " ".join(f"parameters/{word}" for word in settings.split())))
-    assert result.report.is_valid and todo(result) == (["compared-monitors"] if kind in ("ipw", "miiw") else [])
+    codes = {
+        **dict.fromkeys(("ipw", "miiw"), ["compared-monitors"]),
+        **dict.fromkeys(("odbcw", "httpw", "ftpw", "smtpw", "nfsw", "wlsw", "wasw"), ["refused-request"]),
+    }
+    assert result.report.is_valid and todo(result) == codes.get(kind, [])
     monitor = yaml.safe_load(result.cluster_yaml)["groups"]["failover1"]["monitors"]["m"]
     assert {"resource=exec-db", *expected.split()} <= {f"{key}={value}" for key, value in monitor.items()}
 
@@ -159,7 +175,7 @@ def test_scripts_travel_with_their_neighbours_and_without_cr_lf():
     files = {**SOURCE.files, **{f"scripts/monitor.s/m/{name}": data for name, data in own.items()}}
     result = run(with_monitor("genw", script), {**files, "scripts/old/x.sh": b""})
     recovery = yaml.safe_load(result.cluster_yaml)["groups"]["failover1"]["monitors"]["m"]["recovery"]
-    assert result.report.is_ready and recovery["script_before"] == ["move"]
+    assert is_as_ready_as_sample(result) and recovery["script_before"] == ["move"]
     assert result.files == {**files, "scripts/monitor.s/m/genw.sh": b"#!/bin/sh\n# \xc9\xbd\n"}
     assert [entry.path for entry in result.report.files if entry.status == "not supported"] == ["scripts/old/x.sh"]
 

@@ -13,6 +13,7 @@ from sundog.clusterpro.importer.source import read_source
 from sundog.console.builder.wizards.clusterpro_upload import convert_upload
 from sundog.console.builder.wizards.new_cluster import plan_cluster
 from sundog.errors import SundogError
+from unit.clusterpro.importer.samples import SAMPLE_TODOS
 
 MAIN = "cluster.yaml"
 CLUSTERPRO = Path(__file__).parents[3] / "data/clusterpro/solaris"
@@ -108,7 +109,7 @@ def test_a_mistake_in_the_links_does_not_block_the_earlier_step_of_the_nodes():
 def test_an_import_asks_only_for_what_clp_conf_lacks_and_keeps_the_rest():
     imported = convert_upload("clp.tar", clusterpro_archive())
     assert "scripts/failover1/exec-db/start.sh" in imported["files"]
-    assert {"node-address", "password-needed"} == {note["code"] for note in imported["report"]["todo"]}
+    assert {"node-address", "password-needed", *SAMPLE_TODOS} == {note["code"] for note in imported["report"]["todo"]}
     untouched = plan_cluster(imported["files"], {})
     assert errors(untouched) == [(f"node.{node}.addresses", "placeholder") for node in ("n1", "n2")]
     answers = {f"node.n{n}.addresses": f"192.168.243.{n}, 10.243.0.{n}, 10.243.1.{n}" for n in (1, 2)}

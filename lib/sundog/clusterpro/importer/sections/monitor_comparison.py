@@ -82,18 +82,12 @@ def record_omission(draft: Draft, element: Element, text: str, action: str) -> N
 
 
 def note_general_differences(draft: Draft, checks: list[ImportedCheck]) -> None:
-    """State the rules of Sundog's recovery that no setting of either product changes."""
-    tags = {check.job.element.tag for check in checks if check.group is not None}
-    if tags:
+    """State the rules that are a TODO only if they can shift a recovery by more than one check interval."""
+    if any(check.group is not None for check in checks):
         text = (
-            "restarts are counted for each resource within restart_window, also after a good check; a group does not "
-            "fail over again when it has failed on two nodes; start_wait ends at the first good check; a monitor "
-            "waits while the health check of a needed resource fails"
+            "start_wait ends at the first good check; a monitor waits while the health check of a needed resource fails"
         )
-        draft.add_note(SAFETY, "recovery-counts", draft.root, (), text, "see docs/reference/recovery.md")
-    if tags - {"ipw", "miiw", "diskw", "genw", "psw", "mtw", "fipw", "volmgrw", "pidw", "vmw", "ddnsw"}:
-        text = "a refused login, or a database without a free connection, starts no recovery"
-        draft.add_note(SAFETY, "inconclusive-checks", draft.root, (), text, "try 'sundog monitor test'")
+        draft.add_note(SAFETY, "recovery-waits", draft.root, (), text, "see docs/reference/recovery.md")
 
 
 def _identify(element: Element) -> MonitorComparison:

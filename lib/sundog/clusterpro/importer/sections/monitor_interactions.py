@@ -8,13 +8,14 @@ from typing import NamedTuple
 
 from sundog.clusterpro.importer.behaviour import MonitorBehaviour
 from sundog.clusterpro.importer.draft import TODO
+from sundog.clusterpro.importer.elements import KeyPath
 from sundog.clusterpro.importer.sections.monitor_comparison import ImportedCheck
 from sundog.clusterpro.importer.sections.monitor_timing import MAX_START_WAIT_S
 
 _NETWORK_MONITORS = ("ipw", "miiw")
 #: The health checks that can fail for the same cause as a monitor. For a monitor that is not listed, all can.
 _SAME_CAUSE = {"ipw": ("fipw",), "miiw": ("fipw",), "diskw": ("volmgrw",), "psw": ("pidw", "vmw")}
-_ACCEPT = "check that the site can accept this"
+ACCEPT = "check that the site can accept this"
 
 
 class DescribedCheck(NamedTuple):
@@ -31,30 +32,41 @@ class DescribedCheck(NamedTuple):
     def tolerance_s(self) -> int:
         return self.behaviour.tolerates_errors_s or 0
 
-    def add_todo(self, code: str, text: str, action: str) -> None:
+    @property
+    def has_failover(self) -> bool:
+        return any(stage.action == "failover" for stage in self.behaviour.actions)
+
+    @property
+    def has_extra_link_test(self) -> bool:
+        """The health check of an address tests its link too, which NEC's does only with `monmii`."""
+        return self.tag == "fipw" and self.check.job.parameter("monmii").text != "1"
+
+    def add_todo(self, code: str, text: str, action: str, key: KeyPath = ()) -> None:
         job = self.check.job
-        job.draft.add_note(TODO, code, job.element, job.path, text, action)
+        job.draft.add_note(TODO, code, job.element, (*job.path, *key), text, action)
 
 
 def add_todos_for_interactions(checks: list[DescribedCheck]) -> None:
     health_checks = [one for one in checks if one.check.is_health_check]
     for monitor in checks:
+        if monitor.has_extra_link_test:
+            _check_link_test(monitor, checks)
         polling = monitor.check.polling
         if polling is None or not monitor.behaviour.actions:
             continue
         # The table already shows a wait that was shortened or dropped.
         if polling.interval_s < polling.start_wait_s <= MAX_START_WAIT_S and not monitor.check.is_health_check:
             text = "the monitor also runs during start_wait; start_wait ends at the first good check"
-            monitor.add_todo("start-wait", text, _ACCEPT)
+            monitor.add_todo("start-wait", text, ACCEPT)
         if monitor.check.group and monitor.check.job.draft.get((*monitor.check.group.path, "after")):
             text = "this monitor's recovery waits while a group in 'after' is down or fails a check"
-            monitor.add_todo("waits-for-group", text, _ACCEPT)
+            monitor.add_todo("waits-for-group", text, ACCEPT)
         of_group = [one for one in health_checks if one.check.group is monitor.check.group and one is not monitor]
         if not monitor.check.is_health_check:
             _check_waiting(monitor, of_group, monitor.tolerance_s + polling.interval_s)
         if monitor.tag in _NETWORK_MONITORS and monitor.check.group and len(monitor.check.group.servers) > 1:
             text = "a ping or NIC monitor starts recovery only if another node has a better result"
-            monitor.add_todo("compared-monitors", text, _ACCEPT)
+            monitor.add_todo("compared-monitors", text, ACCEPT)
             _check_link_tolerance(monitor, of_group)
 
 
@@ -83,14 +95,21 @@ def _list_needed(check: ImportedCheck) -> set[str]:
     return needed
 
 
+def _check_link_test(address: DescribedCheck, checks: list[DescribedCheck]) -> None:
+    """A lost link makes no difference if it neither moves the group nor holds up the recovery of another check."""
+    others = (one for one in checks if one is not address and one.check.group is address.check.group)
+    if address.has_failover:
+        effect = "a lost link causes a failover, but no restart and no final action"
+    elif any(one.behaviour.actions and address.check.resource in _list_needed(one.check) for one in others):
+        effect = "a monitor waits while the health check of a needed resource fails"
+    else:
+        return
+    address.add_todo("link-test", f"the health check always tests the link; {effect}", ACCEPT, ("watch",))
+
+
 def _check_link_tolerance(monitor: DescribedCheck, health_checks: list[DescribedCheck]) -> None:
-    """The health check of an address tests its link too, which NEC's does only with `monmii`."""
     if any(
-        one.tag == "fipw"
-        and one.check.job.parameter("monmii").text != "1"
-        and one.tolerance_s < monitor.tolerance_s
-        and any(stage.action == "failover" for stage in one.behaviour.actions)
-        for one in health_checks
+        one.has_extra_link_test and one.has_failover and one.tolerance_s < monitor.tolerance_s for one in health_checks
     ):
         text = "if this link carries a floating address, that address's health check fails the group over sooner"
         monitor.add_todo("link-tolerance", text, "give the address's 'watch' the same tries and retry_every")

@@ -71,6 +71,7 @@ class MonitorType(NamedTuple):
     interval_s: int = 60
     timeout_s: int = 120
     retries: int = 2
+    asks_server: bool = True
 
 
 def _convert_ping(job: MonitorJob) -> None:
@@ -330,11 +331,11 @@ def _convert_samba(job: MonitorJob) -> None:
 
 
 MONITOR_TYPES: Mapping[str, MonitorType] = {
-    "ipw": MonitorType("ping", _convert_ping, 30, 30, 1),
-    "miiw": MonitorType("nic", _convert_nic, 10, 60, 3),
-    "diskw": MonitorType("disk", _convert_disk, retries=0),
-    "genw": MonitorType("command", _convert_custom, retries=0),
-    "psw": MonitorType("process", _convert_process, 5, 60, 0),
+    "ipw": MonitorType("ping", _convert_ping, 30, 30, 1, asks_server=False),
+    "miiw": MonitorType("nic", _convert_nic, 10, 60, 3, asks_server=False),
+    "diskw": MonitorType("disk", _convert_disk, retries=0, asks_server=False),
+    "genw": MonitorType("command", _convert_custom, retries=0, asks_server=False),
+    "psw": MonitorType("process", _convert_process, 5, 60, 0, asks_server=False),
     "psqlw": MonitorType("postgresql", _convert_postgresql),
     "mysqlw": MonitorType("mysql", _database(3306, "")),
     "oraclew": MonitorType("oracle", _convert_oracle),

@@ -16,11 +16,13 @@ from sundog.clusterpro.importer.sections import monitor_comparison, monitor_reco
 from sundog.clusterpro.importer.sections.groups import ImportedGroup
 from sundog.clusterpro.importer.sections.monitor_comparison import ImportedCheck, record_omission
 from sundog.clusterpro.importer.sections.monitor_interactions import DescribedCheck, add_todos_for_interactions
+from sundog.clusterpro.importer.sections.monitor_rules import add_todos_for_rules
 from sundog.clusterpro.importer.sections.monitor_types import MONITOR_TYPES, MonitorJob
 from sundog.clusterpro.importer.sections.overrides import convert_overrides
 from sundog.clusterpro.importer.sections.settings import read_heartbeat_timeout_s
 from sundog.clusterpro.importer.yaml_writer import format_duration
 from sundog.config.fields import quoted
+from sundog.resource import RESOURCES
 
 MAX_MONITORS = 1024
 #: The most monitors in cluster.yaml, where one that recovers all groups has a copy in each.
@@ -94,6 +96,7 @@ class MonitorConverter:
                 monitor_recovery.prevent_inheritance(check.job, check.group)
             described.append(DescribedCheck(check, monitor_comparison.compare_check(check, resource_names)))
         add_todos_for_interactions(described)
+        add_todos_for_rules(described)
         monitor_comparison.note_general_differences(self.draft, self.checks)
         self.disable_extra_recovery()
 
@@ -105,7 +108,7 @@ class MonitorConverter:
         draft = self.draft
         for group in self.groups.values():
             for name, spec in draft.get((*group.path, "resources"), {}).items():
-                is_script = "environment" in spec
+                is_script = RESOURCES.trait(spec["type"], "RUNS_COMMANDS")
                 if "watch" not in spec and not is_script and spec["type"] != PLACEHOLDER:
                     spec["watch"] = "off"
                     path = (*group.path, "resources", name)
@@ -329,11 +332,6 @@ def _account_for_link_test(job: MonitorJob) -> None:
     if job.draft.read_switch(switch, False) and (recovery["restarts"] or "final" in recovery):
         switch.mark_changed(job.key("watch"), "a lost link causes a failover, but no restart and no final action")
         job.draft.add_difference(switch)
-    elif switch.text != "1":
-        text = (
-            "the health check always tests the link; a lost link causes a failover, but no restart and no final action"
-        )
-        job.draft.add_note(SAFETY, "link-test", job.element, job.key("watch"), text, "see docs/reference/recovery.md")
 
 
 def _is_for_all_groups(monitor: Element) -> bool:

@@ -4,6 +4,7 @@ from sundog.clusterpro.importer.draft import PLACEHOLDER, SAFETY, TODO, Draft
 from sundog.clusterpro.importer.elements import Element, KeyPath
 from sundog.clusterpro.importer.names import Namespace
 from sundog.clusterpro.importer.sections.groups import ImportedGroup
+from sundog.clusterpro.importer.sections.monitor_recovery import RESETS
 from sundog.clusterpro.importer.sections.networks import NetworkPlan
 from sundog.clusterpro.importer.sections.overrides import convert_overrides
 from sundog.clusterpro.importer.sections.resource_types import ResourceJob, convert_parameters
@@ -42,6 +43,22 @@ def convert_resources(draft: Draft, groups: dict[str, ImportedGroup], plan: Netw
                 draft.get(path)["needs"] = draft.get(path).pop("needs")
         _check_pools_of_datasets(draft, group)
     _convert_failed_stops(draft, [element for group in groups.values() for element in group.members.values()])
+    _account_for_start_attempts(draft, groups)
+
+
+def _account_for_start_attempts(draft: Draft, groups: dict[str, ImportedGroup]) -> None:
+    """SMF's number of attempts is fixed. differences.py judges a retry count that clp.conf gives."""
+    names = ", ".join(
+        f"{group.name}.{group.converted[key]}"
+        for group in groups.values()
+        for key, element in group.members.items()
+        if not element.child("act/retry").text
+    )
+    if names:
+        text = (
+            f"clp.conf leaves the start retries of {names} to NEC's defaults; SMF makes up to three attempts at a start"
+        )
+        draft.add_note(TODO, "start-attempts", draft.root, ("groups",), text, "check that the site can accept this")
     if any(element.tag == "exec" for group in groups.values() for element in group.members.values()):
         text = (
             "a start script that fails runs up to three times; its processes are killed in between, without the "
@@ -94,9 +111,10 @@ def _convert_failed_start(draft: Draft, element: Element, path: KeyPath) -> None
 def _convert_failed_stops(draft: Draft, resources: list[Element]) -> None:
     """Sundog has one setting for the cluster. The node resets itself if any resource had the server shut down."""
     actions = [resource.child("deact/action") for resource in resources]
-    resets = [draft.read_number(action, _SHUT_DOWN) > _STOP_GROUP for action in actions]
+    numbers = [draft.read_number(action, _SHUT_DOWN) for action in actions]
+    resets = [number > _STOP_GROUP for number in numbers]
     draft.set(_STOP_FAILED, "fence" if any(resets) or not resets else "block")
-    for action, does_reset in zip(actions, resets):
+    for action, number, does_reset in zip(actions, numbers, resets):
         if does_reset:
             action.mark_changed(_STOP_FAILED, "a node whose group fails to stop resets itself, without a shutdown")
         elif any(resets):
@@ -104,14 +122,15 @@ def _convert_failed_stops(draft: Draft, resources: list[Element]) -> None:
             action.mark_changed(_STOP_FAILED, text, "write 'block' to have all groups wait for an operator")
         else:
             action.mark_changed(_STOP_FAILED, "a group that fails to stop waits for an operator")
-        if does_reset != any(resets) or draft.read_number(action, _SHUT_DOWN) in (_CONTINUE, _STOP_SERVICE):
+        if does_reset != any(resets) or number in (_CONTINUE, _STOP_SERVICE):
             draft.add_difference(action)
-    if any(resets):
+    if any(number >= _SHUT_DOWN and number not in RESETS for number in numbers):
         text = (
             "a node whose group fails to stop resets itself, without a shutdown; "
             "a start or stop that times out counts as failed"
         )
-        draft.add_note(SAFETY, "failed-stop", draft.root, (), text, "see recovery.on_stop_failed")
+        remedy = "check that the site can accept this; write 'block' to have all groups wait for an operator"
+        draft.add_note(TODO, "failed-stop", draft.root, _STOP_FAILED, text, remedy)
     if any(resource.tag == "disk" and resource.child("parameters/fs").text.lower() != "zfs" for resource in resources):
         text = "fsck runs when the file system is unclean, and makes only safe repairs"
         draft.add_note(SAFETY, "fsck", draft.root, (), text, "set 'repair: all' for the effect of fsck -y")

@@ -1,6 +1,6 @@
 """Converts the settings of the whole cluster: the heartbeat timeout, self-fencing and the defaults of recovery."""
 
-from sundog.clusterpro.importer.draft import SAFETY, Draft
+from sundog.clusterpro.importer.draft import SAFETY, TODO, Draft
 from sundog.clusterpro.importer.elements import NOTHING_TO_DO
 from sundog.clusterpro.importer.yaml_writer import format_duration
 
@@ -70,12 +70,11 @@ def _convert_heartbeat_timeout(draft: Draft) -> None:
         element.mark_changed(path, "--heartbeat-timeout replaces it")
     elif seconds > MAX_HEARTBEAT_TIMEOUT_S:
         text = f"CLUSTERPRO's heartbeat timeout of {seconds} s became Sundog's longest, {MAX_HEARTBEAT_TIMEOUT_S} s"
-        action = "a failover waits this long, so consider Sundog's default of 2s"
+        action = (
+            "choose a timeout with --heartbeat-timeout; a failover waits this long, so consider Sundog's default of 2s"
+        )
         element.mark_changed(path, text, action)
-        draft.add_note(SAFETY, "heartbeat-timeout", element, path, text, action)
-        if seconds != DEFAULT_HEARTBEAT_TIMEOUT_S:
-            element.mark_changed(path, text, "choose a timeout with --heartbeat-timeout")
-            draft.add_difference(element)
+        draft.add_note(TODO, "heartbeat-timeout", element, path, text, action)
     else:
         element.mark_carried(path)
     text = (
