@@ -14,7 +14,7 @@ from sundog.cli.parts import completion, config_change, export_version_comment
 from sundog.cli.parts.cause_codes import is_unknown_operation
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.cli.parts.comment_option import comment_option
-from sundog.config.install import DIRECTORY, files_to_write, install
+from sundog.config.install import DIRECTORY, EDITED_SUBDIR, FILE, PREVIOUS_SUBDIR, files_to_write, install
 from sundog.config.model import Cluster
 from sundog.config.script_files import file_bytes
 from sundog.control.client import PACEMAKER_FILE, NoDaemon, Refused
@@ -100,6 +100,7 @@ def command(
                 "Pacemaker keeps the configuration of this cluster; change it with pcs or crm",
             ) from None
         session.record_change(not is_installed(cluster, into))
+        was_configured = os.path.exists(os.path.join(into, FILE))
         path = install(cluster.source, cluster.files, into)
         key_problem = "" if cluster.single else find_key_problem(cluster.key_file)
         missing_secrets = find_missing_secrets(cluster)
@@ -114,6 +115,8 @@ def command(
                 "host": [key_problem, *missing_secrets] if key_problem else missing_secrets,
             },
         )
+        if was_configured:
+            _warn_of_restore(into)
         return
     stop = config_change.confirm_change(session, change, file, yes)
     should_verify = config_change.is_interactive(session) if rollback is None else rollback
@@ -134,6 +137,16 @@ def command(
         except OSError as error:
             click.echo(sanitize(f"sundog: warning: {file} still names version {exported}: {error.strerror}"), err=True)
     config_change.report_result(session, answer)
+
+
+def _warn_of_restore(directory: str) -> None:
+    """Warn that a local installation does not change the ledger, which decides on the active configuration."""
+    text = (
+        "sundog: warning: if this cluster has already run with another configuration, the coordinator may restore "
+        f"that one, and move these files to {os.path.join(directory, PREVIOUS_SUBDIR)} or "
+        f"{os.path.join(directory, EDITED_SUBDIR)}; to change the cluster, apply them again while the coordinator runs"
+    )
+    click.echo(sanitize(text), err=True)
 
 
 def is_installed(cluster: Cluster, directory: str) -> bool:

@@ -69,6 +69,21 @@ def test_edited_file_is_used_if_no_group_runs(tmp_path):
     run_on_three_nodes(tmp_path, scene)
 
 
+def test_edited_file_is_saved_when_the_cluster_restores_its_configuration(tmp_path):
+    async def scene(cluster: ThreeNodes) -> None:
+        one = cluster["n1"]
+        await cluster.until(lambda: cluster.owner() == "n1")
+        one.power_off()
+        new = cluster.text().replace("/bin/true", "/bin/false")
+        write_config(cluster, new)
+        one.boot()
+        await cluster.until(lambda: one.is_running and one.run.node.cluster.source == cluster.text())
+        with open(os.path.join(one.paths.etc, "before", "cluster.yaml")) as file:
+            assert file.read() == new
+
+    run_on_three_nodes(tmp_path, scene)
+
+
 def make_store(tmp_path: Any, laid_out: str, now: str) -> tuple[BundleStore, str]:
     """Store `laid_out` as a bundle, and write `now` to cluster.yaml. Return the store and the bundle's digest."""
     shelf = BundleStore(str(tmp_path / "kept"), str(tmp_path / "etc"))
