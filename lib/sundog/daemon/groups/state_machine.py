@@ -374,22 +374,30 @@ class GroupStateMachine(PartialGroup):
             # The next poll reports the resources that have not started.
             return [ResourcesResumed(abort_reason or reason)]
         if self._restarted_resource:
-            # The monitor may pass without one of the other resources, so the next poll reports that as its own failure.
-            self._reported.update(() if ok or resource in self._also_restarted else ("failed",))
+            # This resource's checks may pass while another unit has failed, so the next poll reports that separately.
+            if not ok and resource not in self._also_restarted and self.has_failed(self._restarted_resource):
+                self._reported.add("failed")
             return [
                 events.Restarted(name, epoch, self._restarted_resource, ok and not abort_reason, abort_reason or reason)
             ]
         # The next poll reports any resource that has not started again, as a failure of the active group.
         return [events.Deactivated(name, epoch, False, abort_reason, aborted=True)]
 
+    def report_failed_unit(self) -> list[events.GroupFailed]:
+        """Return the event for a failed unit of the online group, unless it has been reported."""
+        failed = self._blocking_failures()
+        if not failed or "failed" in self._reported or self.phase != ACTIVE:
+            return []
+        self._reported.add("failed")
+        unit = failed[0]
+        errors = {**self._outcomes.start_failures(), **self._outcomes.stop_errors}
+        reason = errors.get(unit) or self.describe_failure(unit, {})
+        return [events.GroupFailed(self.group.name, self.names.get(unit, ""), reason)]
+
     def _poll_active(self) -> list[GroupAction]:
         name = self.group.name
-        failed = self._blocking_failures()
-        if failed:
-            unit = failed[0]
-            errors = {**self._outcomes.start_failures(), **self._outcomes.stop_errors}
-            reason = errors.get(unit) or self.describe_failure(unit, {})
-            return self._report_once("failed", events.GroupFailed(name, self.names.get(unit, ""), reason))
+        if self._blocking_failures():
+            return list(self.report_failed_unit())
         self._reported.discard("failed")
         group_unit = self.states[self.group.unit]
         if group_unit.state == STOPPED and not group_unit.in_transition:

@@ -54,6 +54,10 @@ class GroupUnits:
     def failed_units(self) -> list[Unit]:
         return [unit for unit, status in self.states.items() if status == UnitStatus(FAILED)]
 
+    def has_failed(self, resource: str) -> bool:
+        """Return whether the service manager has given up on the resource."""
+        return any(self.names.get(unit) == resource for unit in self.failed_units())
+
     def describe_failure(self, unit: Unit, errors: Mapping[Unit, str]) -> str:
         error = errors.get(unit)
         name = self.names.get(unit, "the group instance")

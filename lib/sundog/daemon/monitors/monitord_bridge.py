@@ -20,6 +20,7 @@ from sundog.core.messages.events import (
     Configured,
     Deactivated,
     Event,
+    GroupFailed,
     IdentitiesFound,
     ResourceHealthy,
     ResourceUnhealthy,
@@ -174,6 +175,8 @@ class HealthTracker:
         if isinstance(event, (Restarted, Deactivated)):
             self.end_checks(event.group)  # if the group is still online, a new run begins
         self._update_online_groups()
+        if isinstance(event, GroupFailed) and event.group in self._online:
+            self._record_unit_failure(self._online[event.group], event)
         if isinstance(event, Activated) and event.ok and event.group in self._online:
             self._first_results.record_online(self._online[event.group].group)
         if isinstance(event, Configured) and self.verified is not None:
@@ -193,6 +196,16 @@ class HealthTracker:
         if self._online.pop(group, None) is not None:
             self.notify_monitord()
             self._update_missing_timer()
+
+    def _record_unit_failure(self, online: OnlineRun, event: GroupFailed) -> None:
+        """Let a good result end the failure once the unit is repaired, even if the resource's check never failed."""
+        key = event.group, event.resource
+        reported = self._failures.get(key)
+        if reported is not None and reported.epoch == online.epoch:
+            return
+        track = self._execution.tracks[event.group]
+        if track.has_failed(event.resource) and event.resource in check_names(online.group):
+            self._failures[key] = ReportedFailure(online.epoch, online.run, event.resource, failed_check(event.reason))
 
     def notify_monitord(self) -> None:
         """Notify monitord that the result of `wanted` has changed, for example because of a timeout multiplier."""
@@ -546,8 +559,13 @@ class HealthTracker:
             self.on_result(online.group.name)  # before the recovery discards the result
             self._submit(ResourceUnhealthy(*key, failure.result, failure.by if failure.by in monitors else ""))
         elif failure is None and reported is not None and reported.by == good_check:
+            if track is not None and track.has_failed(resource):
+                return  # The leftovers of a failed start may pass a check, but only another start repairs the unit.
             del self._failures[key]
             if reported.epoch == online.epoch:
+                # Without this, a group with another failed unit would count as healthy until the next poll.
+                for event in track.report_failed_unit() if track is not None else ():
+                    self._submit(event)
                 self._submit(ResourceHealthy(*key))
 
     def await_checks(self, group: str, names: Iterable[str]) -> None:
