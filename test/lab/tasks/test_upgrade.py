@@ -58,6 +58,24 @@ COMMAND_GROUPS = """
     resources:
       server: {type: exec, start: /usr/bin/sh -c 'test -f /var/tmp/broken || exec sleep 100000 & sleep 0.5'}
 """
+REPEATED_GROUPS = """
+  routed:
+    nodes: [n1, n3]
+    resources:
+      server: {type: exec, start: /usr/bin/sleep 100000 &}
+      rule:
+        type: exec
+        start: /usr/bin/sleep 2; echo add >> /var/tmp/routed
+        stop: /usr/bin/echo delete >> /var/tmp/routed
+  pinned:
+    nodes: [n1]
+    resources:
+      server: {type: exec, start: /usr/bin/sleep 200000 &}
+      rule:
+        type: exec
+        start: /usr/bin/sleep 2; cd /var/tmp; while test -f hold; do touch held; sleep 1; done
+        timeout: 9m
+"""
 
 
 @pytest.fixture
@@ -270,3 +288,42 @@ def test_start_that_leaves_no_process_needs_no_edit_and_a_dead_server_still_fail
     old.sh("n3", "sundog group offline quick")  # as in 0.1.0, its stop command may fail
     assert has_placeholder(old, "n3", "slow")
     assert old.sh("n3", "cat /var/tmp/slow") == "add\n"
+
+
+@pytest.mark.parametrize("commit, more_groups", [(FIRST, REPEATED_GROUPS)], ids=["first"])
+def test_start_that_leaves_no_process_needs_one_switchover_without_suspend(old: Site, tmp_path: Path) -> None:
+    package = tmp_path / "package"
+    image.install_product(package)
+    routed = Site(old.lab, NODES, "routed")
+    routed.until_owner("n2", "n1")
+    old.until("SMF repeats the start", lambda: old.sh("n1", "cat /var/tmp/routed").count("add") > 1)
+    # `pinned` shows that only the replacement of the files needs the move: none of its methods begins in that time.
+    Site(old.lab, NODES, "pinned").until_owner("n2", "n1")
+    server = old.sh("n1", "touch /var/tmp/hold; pgrep -f 'slee[p] 200000'")
+    old.until("the start of pinned waits", lambda: old.sh("n1", "ls /var/tmp/held", check=False))
+    booted = old.lab.init_pids()
+    for node in ("n3", "n1", "n2"):
+        pid = old.pid(node)
+        upgrade(old, node, package)
+        old.until(f"{node} is back", partial(has_new_coordinator, old, node, pid))
+        if node == "n3":
+            assert routed.owner("n3") == "n1"
+            old.sh("n3", "sundog group move routed --node n3")
+        routed.until_owner(node, "n3")
+        old.sh(node, "rm -f /var/tmp/hold")
+    old.until("pinned has settled", lambda: has_placeholder(old, "n1", "pinned"), 60)
+    assert old.sh("n1", "pgrep -f 'slee[p] 200000'") == server
+    old.until(
+        "all nodes use the new format",
+        lambda: all(old.control(node).quorum()["format"] == formats.NEWEST for node in NODES),
+    )
+    assert has_placeholder(old, "n3", "routed")
+    assert old.sh("n3", "cat /var/tmp/routed") == "add\n"
+    assert old.lab.init_pids() == booted
+
+    old.sh("n1", "rm /var/tmp/routed")
+    routed.until_fit("n1", "n3")
+    old.sh("n3", "sundog group move routed --node n1")
+    old.until("the group has settled on n1", lambda: has_placeholder(old, "n1", "routed"))
+    assert old.sh("n1", "cat /var/tmp/routed") == "add\n"
+    assert old.sh("n3", "cat /var/tmp/routed") == "add\ndelete\n"
