@@ -202,7 +202,7 @@ def add_zfs_commands(image: Path) -> None:
     for name, module in (("share", "zfs"), ("zvol", "zvol"), ("additions", "zfs_additions")):
         write_script(folder / name, LAUNCHER.format(python=SYSTEM_PYTHON, name=module))
     # The first library is loaded into the commands, and the second into the daemon.
-    for name, parts in (("shim", ["shim"]), ("memory", ["memory", "mounts"])):
+    for name, parts in (("shim", ["shim"]), ("memory", ["memory", "mounts", "closes"])):
         sources = [str(HERE / f"storage/zfs_fuse_{part}.c") for part in parts]
         library = str(folder / f"{name}.so")
         subprocess.run(["gcc", "-shared", "-fPIC", "-Wall", "-o", library, *sources, "-ldl"], check=True)

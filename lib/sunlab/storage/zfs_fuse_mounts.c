@@ -18,6 +18,7 @@
 
 extern int __close(int descriptor);
 extern ssize_t __write(int descriptor, const void *data, size_t length);
+extern void close_remaining_files(void *session, void *channel); /* zfs_fuse_closes.c */
 
 static pthread_mutex_t announcing = PTHREAD_MUTEX_INITIALIZER;
 static __thread int writes_left;
@@ -64,6 +65,8 @@ void fuse_session_destroy(void *session)
 	void *channel = next_channel(session, NULL);
 	int descriptor = channel ? descriptor_of(channel) : -1;
 
+	if (channel)
+		close_remaining_files(session, channel);
 	destroy(session);
 	closed_descriptor = descriptor;
 }

@@ -61,3 +61,27 @@ def test_unmount_does_not_wait_for_a_new_mount_with_the_same_numbers(lab: Lab) -
         "if served.names_connections: served.wait_for_devices([os.stat('/run/new').st_dev])\n"
         "shell('umount /run/new')",
     )
+
+
+def test_file_system_is_released_if_its_unmount_overtakes_a_close(lab: Lab) -> None:
+    """close(2) does not wait for zfs-fuse, and an unmount discards the requests that zfs-fuse has not read yet."""
+    run_python(
+        lab,
+        """
+import signal
+shell('zfs create tank/late; mkdir /run/late; mount -F zfs tank/late /run/late; date >/run/late/old')
+served = unmount_wait.ZfsFuseMounts()
+descriptors = [os.open('/run/late/new', os.O_CREAT), os.open('/run/late/old', 0), os.open('/run/late', 0)]
+os.kill(served.pid, signal.SIGSTOP)
+try:
+    shell(f'while grep -h State: /proc/{served.pid}/task/*/status | grep -qv stopped; do sleep 0.1; done')
+    for descriptor in descriptors:
+        os.close(descriptor)
+    linux.umount('/run/late')
+finally:
+    os.kill(served.pid, signal.SIGCONT)
+served.wait_for_unmounts(1, 30)
+assert served.count() == served.before - 1
+shell('zfs destroy tank/late')
+""",
+    )
