@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from sundog.messages import join, msg
+
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Any, Mapping
@@ -49,10 +51,8 @@ class SundogError(Exception):
     def __str__(self) -> str:
         text = self.what
         if self.said:
-            text += f" (output: {self.said})"
-        if self.remedy:
-            text += f"; {self.remedy}"
-        return text
+            text = msg("{what} (output: {output})", what=text, output=self.said)
+        return join("; ", (text, self.remedy)) if self.remedy else text
 
 
 class ConfigProblem(SundogError):

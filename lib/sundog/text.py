@@ -6,6 +6,8 @@ through `clean` where it enters. SMF methods import this module, so `re` is impo
 
 from __future__ import annotations
 
+from sundog.messages import Message, edit
+
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Iterable
@@ -34,6 +36,9 @@ def clean(text: str | bytes, limit: int = DEFAULT_LIMIT, secrets: Iterable[str] 
     one. The password in any URL is masked, and so is each of `secrets`. Of a secret that is a URL, the path, the query
     and each of their parts are masked, because an error page quotes them without the host.
     """
+    if isinstance(text, Message):
+        known = tuple(secrets)
+        return edit(text, lambda part: clean(part, limit, known))
     start = text[: limit + _LOOKAHEAD]
     decoded = start.decode("utf-8", "replace") if isinstance(start, bytes) else start
     line = " ".join(printable(decoded).split())
@@ -44,6 +49,8 @@ def printable(text: str, keep: str = "") -> str:
     """Return `text` without anything that a terminal would obey, except the characters in `keep`."""
     if text.isprintable():
         return text
+    if isinstance(text, Message):
+        return edit(text, lambda part: printable(part, keep))
     if "\x1b" in text or not text.isascii():
         import re
 
@@ -53,6 +60,9 @@ def printable(text: str, keep: str = "") -> str:
 
 def masked(text: str, secrets: Iterable[str] = ()) -> str:
     """Return `text` with MASK in place of `secrets` and of the passwords in URLs."""
+    if isinstance(text, Message):
+        known = tuple(secrets)
+        return edit(text, lambda part: masked(part, known))
     patterns = {pattern for secret in secrets if secret for pattern in _secret_patterns(secret)}
     if not patterns and "://" not in text:
         return text

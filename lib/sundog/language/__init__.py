@@ -20,6 +20,8 @@ from functools import lru_cache
 from typing import Any, Iterable, Mapping, Optional, Pattern
 
 ENGLISH = "en"
+#: A language for tests, which shows whether a text has an ID. ISO 639 reserves this code for local use.
+PSEUDO = "qps"
 #: The name of each language, in that language.
 LANGUAGES = {ENGLISH: "English", "ja": "日本語"}
 PLACEHOLDER = r"\{(\w+)\}"
@@ -41,7 +43,7 @@ def choose_language(environment: Mapping[str, str], encoding: str) -> str:
     locale = environment.get("LC_ALL") or environment.get("LC_MESSAGES") or environment.get("LANG") or ""
     code = locale.partition("_")[0].partition(".")[0].lower()
     try:
-        LANGUAGES[code].encode(encoding)
+        {**LANGUAGES, PSEUDO: "ṕ"}[code].encode(encoding)
     except (LookupError, UnicodeError):
         return ENGLISH
     return code

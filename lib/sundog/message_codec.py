@@ -1,0 +1,114 @@
+"""Carries the IDs and arguments of messages through JSON, beside their English text.
+
+`attach` adds the key `message_ids` to a document: a list that describes each message in it. `restore` removes that key,
+and turns each text that a description renders exactly into a `Message` again. So a description can neither change a
+text nor bring back a part that was masked, and a reader that ignores the key sees the document as before.
+
+A description is {"id": TEMPLATE, "args": {...}}, perhaps with "plural" and "context", or a list of parts.
+"""
+
+from __future__ import annotations
+
+from sundog.messages import Message, join, msg_in, msg_plural
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from typing import Any, Mapping
+
+KEY = "message_ids"
+#: A part that is nested deeper travels as plain text. Readers of the journal limit the depth of an entry.
+MAX_DEPTH = 10
+MAX_LENGTH = 1 << 20
+
+
+def describe(text: Any, depth: int = 0) -> Any:
+    """Return the description of a message. Any other value describes itself."""
+    if not isinstance(text, Message) or depth >= MAX_DEPTH:
+        return text
+    if text.parts:
+        return [describe(part, depth + 1) for part in text.parts]
+    arguments = {name: describe(value, depth + 1) for name, value in text.arguments.items()}
+    if any(isinstance(value, (int, float)) and not abs(value) < 1e19 for value in arguments.values()):
+        return text  # strict readers of JSON refuse NaN, infinity and very long integers
+    optional = {"args": arguments, "plural": text.plural, "context": text.context}
+    return {"id": text.template, **{key: value for key, value in optional.items() if value}}
+
+
+def rebuild(description: Any) -> str:
+    """Reverse `describe`. Return "" if the description is malformed."""
+    try:
+        text = _rebuild(description)
+    except (ArithmeticError, AttributeError, LookupError, RecursionError, TypeError, ValueError):
+        return ""
+    return text if isinstance(text, str) else ""
+
+
+def find_messages(value: Any) -> list[Message]:
+    """Return the distinct messages among the values of a JSON document."""
+    found: dict[Message, None] = {}
+    pending = [value]
+    while pending:
+        item = pending.pop()
+        if isinstance(item, Message):
+            found[item] = None
+        elif isinstance(item, dict):
+            pending.extend(item.values())
+        elif isinstance(item, (list, tuple)):
+            pending.extend(item)
+    return list(found)
+
+
+def attach(document: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a copy of the document that is ready for `json.dumps`."""
+    result = dict(document)
+    messages = find_messages(result)
+    if messages:
+        result[KEY] = [describe(message) for message in messages]
+    return result
+
+
+def restore(document: Any) -> Any:
+    """Reverse `attach` after `json.loads`. Any other value is returned as it is."""
+    if not isinstance(document, dict) or not isinstance(document.get(KEY), list):
+        return document
+    messages = {message: message for message in map(rebuild, document[KEY]) if message}
+    return {key: _replace(value, messages) for key, value in document.items() if key != KEY}
+
+
+def _replace(value: Any, messages: Mapping[str, str]) -> Any:
+    if isinstance(value, str):
+        return messages.get(value, value)
+    if isinstance(value, dict):
+        return {key: _replace(item, messages) for key, item in value.items()}
+    return [_replace(item, messages) for item in value] if isinstance(value, list) else value
+
+
+def _rebuild(description: Any) -> Any:
+    if isinstance(description, list):
+        return join("", map(_rebuild, description))
+    if not isinstance(description, dict):
+        return description
+    template, plural, context = description["id"], description.get("plural", ""), description.get("context", "")
+    if not all(isinstance(text, str) for text in (template, plural, context)):
+        raise TypeError("a template is no text")
+    arguments = {name: _rebuild(value) for name, value in description.get("args", {}).items()}
+    if arguments:
+        _check_template(template, arguments)
+        _check_template(plural, arguments)
+    if plural:
+        return msg_plural(template, plural, arguments.pop("count"), **arguments)
+    return msg_in(context, template, **arguments)
+
+
+def _check_template(template: str, arguments: Mapping[str, Any]) -> None:
+    """Refuse a template that reads attributes or would render a huge text: it may come from any file."""
+    from string import Formatter
+
+    length = 0
+    for _, name, spec, _ in Formatter().parse(template):
+        if name is None:
+            continue
+        length += len(str(arguments[name]))
+        is_simple = not spec or ("{" not in spec and sum(map(str.isdigit, spec)) <= 3)
+        if not name.isidentifier() or not is_simple or length > MAX_LENGTH:
+            raise ValueError("unsupported placeholder")

@@ -1,0 +1,122 @@
+"""Messages for people: English text that also carries its ID and its arguments.
+
+The ID is the English template, as in gettext. A `Message` is a `str`, so code that only passes text on needs to know
+nothing about it. It is translated where it is displayed (sundog.language). An argument is translated only if it is a
+`Message` itself, so names and the output of other programs stay as they are.
+
+`+`, `str()`, `join` and `Message.format` keep the ID. An f-string, `str.join`, a slice and the other methods of `str`
+return plain text. SMF methods import this module, so it imports nothing.
+"""
+
+from __future__ import annotations
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from typing import Any, Callable, Iterable, Mapping
+
+
+class Message(str):
+    """Either a `template` with its `arguments`, or the concatenation of `parts`. The value is the English text.
+
+    A template without arguments is literal text, until `format` fills it.
+    """
+
+    template = ""
+    plural = ""  # the template for an argument `count` other than 1
+    context = ""  # tells equal templates with different meanings apart
+    arguments: Mapping[str, Any] = {}  # each is a text or a number
+    parts: tuple[str, ...] = ()
+
+    def format(self, /, *positional: object, **arguments: object) -> str:
+        if positional or self.parts or self.arguments:
+            return super().format(*positional, **arguments)
+        used = {name: value for name, value in arguments.items() if _has_placeholder(self.template, name)}
+        return msg_in(self.context, self.template, **used) if used or "{" not in self else super().format()
+
+    def __add__(self, other: str) -> str:  # type: ignore[override]
+        return join("", (self, other)) if isinstance(other, str) else NotImplemented
+
+    def __radd__(self, other: str) -> str:
+        return join("", (other, self)) if isinstance(other, str) else NotImplemented
+
+    def __str__(self) -> str:
+        return self
+
+    def __deepcopy__(self, memo: object) -> Message:
+        return self
+
+
+def msg(template: str, /, **arguments: object) -> str:
+    """Return a message. The template must be a literal with named placeholders, so that it can be extracted."""
+    return _create(template, template, arguments)
+
+
+def msg_plural(singular: str, plural: str, count: float, /, **arguments: object) -> str:
+    """Return a message whose wording depends on a number, which the templates may show as {count}."""
+    message = _create(singular if count == 1 else plural, singular, {"count": count, **arguments})
+    message.plural = plural
+    return message
+
+
+def msg_in(context: str, template: str, /, **arguments: object) -> str:
+    """Return a message whose English has other meanings elsewhere, such as "active"."""
+    message = _create(template, template, arguments)
+    message.context = context
+    return message
+
+
+def join(separator: str, texts: Iterable[str]) -> str:
+    """Like `separator.join(texts)`, but keep the IDs of the messages among them."""
+    parts: list[str] = []
+    for index, text in enumerate(texts):
+        if index and separator:
+            parts.append(separator)
+        if isinstance(text, Message) and text.parts:
+            parts.extend(text.parts)
+        elif text != "":
+            parts.append(text)
+    english = "".join(parts)
+    if not any(isinstance(part, Message) for part in parts):
+        return english
+    if len(parts) == 1:
+        return parts[0]
+    message = Message(english)
+    message.parts = tuple(parts)
+    return message
+
+
+def edit(text: str, change: Callable[[str], str]) -> str:
+    """Return `change(text)`, such as a masked text. Keep the ID if changing the arguments has the same result."""
+    if not isinstance(text, Message):
+        return change(text)
+    changed = change(plain(text))
+    if changed == text:
+        return text
+    if text.parts:
+        edited = join("", (edit(part, change) if part.strip(";:,. ") else part for part in text.parts))
+    else:
+        arguments = {name: edit(one, change) if isinstance(one, str) else one for name, one in text.arguments.items()}
+        if text.plural:
+            edited = msg_plural(text.template, text.plural, text.arguments["count"], **arguments)
+        else:
+            edited = msg_in(text.context, text.template, **arguments)
+    return edited if edited == changed else changed
+
+
+def plain(text: str) -> str:
+    """Return the English as an exact `str`, for libraries that refuse a subclass."""
+    return str.__str__(text)
+
+
+def _create(wording: str, template: str, arguments: dict[str, object]) -> Message:
+    message = Message(wording.format_map(arguments) if arguments else wording)
+    message.template = template
+    if arguments:
+        message.arguments = {
+            name: value if isinstance(value, (str, int, float)) else str(value) for name, value in arguments.items()
+        }
+    return message
+
+
+def _has_placeholder(template: str, name: str) -> bool:
+    return any("{" + name + end in template for end in "}:!")
