@@ -13,6 +13,8 @@ import dns.name
 import dns.rdataclass
 import dns.rdatatype
 
+from sundog.messages import msg
+
 HEADER_BYTES = 12
 #: A reply of 64 KiB needs fewer reads than this, unless its names are long chains of compression pointers.
 _MAX_READS = 200_000
@@ -89,7 +91,7 @@ def _parse(reply: bytes, sections: int) -> dns.message.Message:
     The record counts of the later sections are set to zero, so that a defect there cannot fail a check.
     """
     if len(reply) < HEADER_BYTES:
-        raise MalformedMessage("the header is incomplete")
+        raise MalformedMessage(msg("the header is incomplete"))
     header = reply[: 4 + 2 * sections].ljust(HEADER_BYTES, b"\0")
     wire = _BoundedWire(header + reply[HEADER_BYTES:])
     try:

@@ -9,7 +9,7 @@ if TYPE_CHECKING:
     from typing import Any, Mapping
 
 #: The lowest layers do not know the platform, so their remedies name the commands of both.
-CHECK_MEMORY = "check memory use with 'prstat -s rss' and 'swap -s', or on Linux with 'free -m'"
+CHECK_MEMORY = msg("check memory use with 'prstat -s rss' and 'swap -s', or on Linux with 'free -m'")
 
 
 class SundogError(Exception):
@@ -71,4 +71,4 @@ class NoThread(SundogError):
     """This host cannot start another thread."""
 
     def __init__(self, error: RuntimeError) -> None:
-        super().__init__("cannot start a thread", CHECK_MEMORY, str(error))
+        super().__init__(msg("cannot start a thread"), CHECK_MEMORY, str(error))

@@ -22,6 +22,7 @@ from enum import Enum
 from typing import Any, Callable, Iterable, Iterator, Mapping, NamedTuple, TypeVar, get_args
 
 from sundog.errors import ConfigProblem, SundogError
+from sundog.messages import join, msg
 
 #: The directory in which the coordinator installs the files that the configuration names.
 CARRIED = "/etc/sundog/files"
@@ -95,12 +96,16 @@ class State(NamedTuple):
     code: str = ""
 
     def __str__(self) -> str:
-        text = f"{self.condition.value}: {self.detail}" if self.detail else self.condition.value
-        return f"{text}; {self.warning}" if self.warning else text
+        text = (
+            msg("{value}: {detail}", value=self.condition.value, detail=self.detail)
+            if self.detail
+            else self.condition.value
+        )
+        return msg("{text}; {warning}", text=text, warning=self.warning) if self.warning else text
 
 
 #: A key among the identities that a preflight gets: the group is active on a node, which has yet to report its pools.
-FIRST_IMPORT = "first import"
+FIRST_IMPORT = msg("first import")
 
 
 class Activity(NamedTuple):
@@ -123,7 +128,7 @@ class Problem(NamedTuple):
     remedy: str = ""
 
     def __str__(self) -> str:
-        return f"{self.what}; {self.remedy}" if self.remedy else self.what
+        return msg("{what}; {remedy}", what=self.what, remedy=self.remedy) if self.remedy else self.what
 
 
 def accept() -> str:
@@ -148,7 +153,10 @@ def defect(name: str, error: BaseException) -> SundogError:
         locations.append((error.filename, error.lineno))
     in_type = [frame for frame in locations if os.path.basename(frame[0]) == f"{name.replace('-', '_')}.py"]
     file, line = (in_type or locations)[-1]
-    return SundogError(f"type {name} is defective: {type(error).__name__}: {error}", f"see {file}, line {line}")
+    return SundogError(
+        msg("type {name} is defective: {name2}: {error}", name=name, name2=type(error).__name__, error=error),
+        msg("see {file}, line {line}", file=file, line=line),
+    )
 
 
 class ByType(Mapping[str, Part]):
@@ -174,7 +182,8 @@ class ByType(Mapping[str, Part]):
                 self._made[name] = self._make(name)
             except (TypeError, NameError, AttributeError, SyntaxError) as error:
                 raise SundogError(
-                    f"type {name} is defective: {error}", f"see the class Params in {name.replace('-', '_')}.py"
+                    msg("type {name} is defective: {error}", name=name, error=error),
+                    msg("see the class Params in {name}.py", name=name.replace("-", "_")),
                 ) from error
         return self._made[name]
 
@@ -223,10 +232,17 @@ class Family:
                     return module
                 if not hasattr(module, "__path__"):
                     raise ConfigProblem(
-                        f"{module.__file__} is in the directory of {self.called} types, but defines no Params",
-                        "add that class, or move the file into parts/",
+                        msg(
+                            "{file} is in the directory of {called} types, but defines no Params",
+                            file=module.__file__,
+                            called=self.called,
+                        ),
+                        msg("add that class, or move the file into parts/"),
                     )
-        raise ConfigProblem(f"there is no {self.called} type '{name}'", "types are " + ", ".join(self.names()))
+        raise ConfigProblem(
+            msg("there is no {called} type '{name}'", called=self.called, name=name),
+            msg("types are ") + ", ".join(self.names()),
+        )
 
     def parameters(self) -> Mapping[str, type]:
         """Return a mapping from each type name to its `Params` class."""
@@ -263,7 +279,12 @@ class Family:
         from importlib.util import find_spec
 
         return [
-            Problem(f"type {name} needs the Python package {package}, which is not installed", how_to_install(package))
+            Problem(
+                msg(
+                    "type {name} needs the Python package {package}, which is not installed", name=name, package=package
+                ),
+                how_to_install(package),
+            )
             for package in needs
             if find_spec(package) is None
         ]
@@ -276,21 +297,23 @@ def how_to_install(package: str) -> str:
     """
     suffix = f"{package}-3{sys.version_info.minor}"
     commands = {
-        "oracledb": [f"on Solaris: pkg install library/python/{suffix}"],
+        "oracledb": [msg("on Solaris: pkg install library/python/{suffix}", suffix=suffix)],
         "cryptography": [
-            f"on Solaris and OpenIndiana: pkg install library/python/{suffix}",
-            f"on OmniOS: pkg install library/python-3/{suffix}",
+            msg("on Solaris and OpenIndiana: pkg install library/python/{suffix}", suffix=suffix),
+            msg("on OmniOS: pkg install library/python-3/{suffix}", suffix=suffix),
         ],
     }.get(package, [])
     distribution = "dnspython" if package == "dns" else package
-    pip = f"{sys.executable} -m pip install {distribution}"
-    return "; ".join([*commands, f"elsewhere: {pip}"]) if commands else f"install it: {pip}"
+    pip = msg("{executable} -m pip install {distribution}", executable=sys.executable, distribution=distribution)
+    return join("; ", [*commands, msg("elsewhere: {pip}", pip=pip)]) if commands else msg("install it: {pip}", pip=pip)
 
 
 MONITORS = Family("sundog.monitor", "monitor")
 ALERTS = Family("sundog.alert", "alert")
 FENCES = Family(
-    "sundog.fence", "fence device", {"BARS": False, "BY_HAND": False, "HYPERVISOR": False, "HIDES_REFUSED_LOGIN": False}
+    "sundog.fence",
+    msg("fence device"),
+    {"BARS": False, "BY_HAND": False, "HYPERVISOR": False, "HIDES_REFUSED_LOGIN": False},
 )
 
 

@@ -22,6 +22,7 @@ import sys
 from sundog import platforms, runtime
 from sundog.control.connection import CONTROL, TIMEOUT_MULTIPLIER_FILE, Connection
 from sundog.errors import ConfigProblem, NotPermitted, SundogError
+from sundog.messages import msg
 from sundog.method_args import build_params, parse_args
 from sundog.method_files import wait_for_worker
 from sundog.system.log import log, sanitize
@@ -84,7 +85,7 @@ class CoordinatorClient:
                 if runtime.current().monotonic() >= deadline:
                     commands = platforms.current().commands
                     raise CoordinatorUnavailable(
-                        f"the coordinator does not respond on {self.path}: {error}",
+                        msg("the coordinator does not respond on {path}: {error}", path=self.path, error=error),
                         commands.explain(commands.daemon_name("coordinator")),
                     ) from None
             runtime.current().sleep(RECONNECT_INTERVAL_S)
@@ -133,7 +134,7 @@ class MethodCall:
         reply = self.coordinator.request({"op": "permit", **self.request_fields}, WAIT_FOR_COORDINATOR_S)
         if reply.get("ok") is not True:
             refusal = RestartDenied if reply.get("withheld") is True else NotPermitted
-            raise refusal(str(reply.get("error", "no permit")), str(reply.get("remedy", "")))
+            raise refusal(str(reply.get("error", msg("no permit"))), str(reply.get("remedy", "")))
         if self.type_name != "group":
             from sundog.kinds import Permit
 
@@ -222,14 +223,14 @@ class MethodCall:
         state = resource_type.probe(make_default_host(), build_params(resource_type.Params, self.raw_params))
         sys.stdout.write(sanitize(f"{state}\n"))
         if state.condition is not Condition.ONLINE:
-            raise NotOnline(f"{self.type_name} is {state}")
+            raise NotOnline(msg("{type_name} is {state}", type_name=self.type_name, state=state))
 
     def report_outcome(self, method: str, error: SundogError | None) -> bool:
         """Report the outcome to the coordinator. Return False if a failed method must not be retried.
 
         A missing coordinator is no error: a stop must work without one, and svc.startd knows the outcome anyway.
         """
-        output = f" (output: {error.said})" if error is not None and error.said else ""
+        output = msg(" (output: {said})", said=error.said) if error is not None and error.said else ""
         known = {"known": self.identities} if self.identities else {}
         try:
             reply = self.coordinator.request(
@@ -276,7 +277,7 @@ def make_default_host() -> Any:
 
 
 def log_line(text: str) -> None:
-    log(f"sundog: {text}")
+    log(msg("sundog: {text}", text=text))
 
 
 def exit_status_for(error: SundogError) -> int:
@@ -296,13 +297,13 @@ def run_method(method: MethodCall, name: str) -> int:
         return DISABLE
     except PermissionError as error:
         status = UNPRIVILEGED
-        failure = SundogError(f"insufficient privileges: {error}", "run it as root")
+        failure = SundogError(msg("insufficient privileges: {error}", error=error), msg("run it as root"))
     except SundogError as error:
         status = exit_status_for(error)
         failure = error
     except OSError as error:
         status = RETRY
-        failure = SundogError(f"{name} method: {error}")
+        failure = SundogError(msg("{name} method: {error}", name=name, error=error))
     except Exception as error:  # noqa: BLE001  # the coordinator must also learn of a bug in a type
         from sundog.kinds import defect
 

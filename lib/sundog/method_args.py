@@ -8,6 +8,7 @@ is encoded in the same way, and ends with a comma.
 from __future__ import annotations
 
 from sundog.errors import ConfigProblem
+from sundog.messages import msg
 
 TYPE_CHECKING = False  # a group's method needs `parse_args` alone, and starts sooner without typing
 if TYPE_CHECKING:
@@ -16,7 +17,7 @@ if TYPE_CHECKING:
     P = TypeVar("P")
 
 EXPANDED_BY_SHELL = "%$*?[]{}~#!"
-REAPPLY_REMEDY = "run 'sundog apply' again"
+REAPPLY_REMEDY = msg("run 'sundog apply' again")
 
 #: The annotations of each `Params` class, cached because every health check needs them.
 _type_hints: dict[type, dict[str, Any]] = {}
@@ -62,14 +63,14 @@ def parse_args(args: Sequence[str]) -> dict[str, str]:
     for arg in args:
         name, equals, value = arg.partition("=")
         if not equals:
-            raise ConfigProblem(f"parameter {len(values) + 1} has no name", "write NAME=VALUE")
+            raise ConfigProblem(msg("parameter {count} has no name", count=len(values) + 1), msg("write NAME=VALUE"))
         if value:
             try:
                 values[name] = decode_value(value)
             except ValueError:
                 raise ConfigProblem(
-                    f"{name}: the value is not correctly encoded",
-                    "restart the coordinator, which defines the resource again",
+                    msg("{name}: the value is not correctly encoded", name=name),
+                    msg("restart the coordinator, which defines the resource again"),
                 ) from None
     return values
 
@@ -85,10 +86,12 @@ def build_params(params_class: type[P], raw_params: Mapping[str, str]) -> P:
         return params_class(**{name: parse_param(hints[name], text) for name, text in raw_params.items()})
     except (KeyError, TypeError):
         raise ConfigProblem(
-            f"parameters {', '.join(raw_params) or 'none'} do not fit the type, which takes " + ", ".join(hints),
+            msg("parameters {raw_params} do not fit the type, which takes ", raw_params=", ".join(raw_params) or "none")
+            + ", ".join(hints),
             REAPPLY_REMEDY,
         ) from None
     except ValueError as error:
         raise ConfigProblem(
-            f"parameters {', '.join(raw_params)} do not fit the type: {error}", REAPPLY_REMEDY
+            msg("parameters {raw_params} do not fit the type: {error}", raw_params=", ".join(raw_params), error=error),
+            REAPPLY_REMEDY,
         ) from None

@@ -20,6 +20,7 @@ from sundog.config.size_limits import MAX_MESSAGE_BYTES
 from sundog.control.client import CLUSTER_FILE, Refused
 from sundog.errors import SundogError
 from sundog.json_types import Answer
+from sundog.messages import msg
 from sundog.net.key_files import load_key
 from sundog.net.tcp import node_tls
 from sundog.system.async_wait import wait_for
@@ -152,7 +153,7 @@ class PeerClient:
         finally:
             for task in tasks:
                 task.cancel()
-        raise Unreachable("no other node returned a usable reply", said=last_error)
+        raise Unreachable(msg("no other node returned a usable reply"), said=last_error)
 
     async def _outcome(self, node: str, request: Mapping[str, Any], within_s: float) -> tuple[str, Answer]:
         try:
@@ -163,7 +164,7 @@ class PeerClient:
     async def _exchange(self, node: str, request: Mapping[str, Any], within_s: float) -> Answer:
         cluster = self.cluster()
         if node not in cluster.nodes:
-            raise Unreachable(f"there is no node {node}", "sundog status lists the nodes")
+            raise Unreachable(msg("there is no node {node}", node=node), msg("sundog status lists the nodes"))
         own = heartbeat_links.lan_endpoints(cluster, self.name) if self.name in cluster.nodes else cluster.links
         addresses = [endpoint for link, endpoint in heartbeat_links.lan_endpoints(cluster, node).items() if link in own]
         idle = self._idle.setdefault((asyncio.get_running_loop(), *addresses), IdleConnections())
@@ -219,7 +220,8 @@ async def exchange(
         return await wait_for(send_and_receive(), min(within_s, MAX_TIMEOUT_S))
     except CONNECTION_ERRORS as error:
         raise Unreachable(
-            f"{peer_name} does not answer: {_describe_error(error)}", "check its coordinator and the network"
+            msg("{peer_name} does not answer: {error}", peer_name=peer_name, error=_describe_error(error)),
+            msg("check its coordinator and the network"),
         ) from None
 
 
@@ -227,7 +229,7 @@ async def _connect_first(peer_name: str, addresses: list[tuple[str, int]], key: 
     waiting = list(addresses)
     tried = []
     chosen = None
-    error: BaseException = Unreachable(f"{peer_name} has no address on a network of this host")
+    error: BaseException = Unreachable(msg("{peer_name} has no address on a network of this host", peer_name=peer_name))
     try:
         running: "set[asyncio.Future[Opened]]" = set()
         while waiting or running:
@@ -261,15 +263,21 @@ async def _open(peer_name: str, address: str, port: int, key: bytes) -> Opened:
         challenge = await reader.readexactly(node_tls.SIZE)
         if not node_tls.is_tls_offered(key, challenge):
             raise PeerTooOld(
-                f"{peer_name} offers no encrypted connection: it has an earlier version, another key, or no openssl"
+                msg(
+                    "{peer_name} offers no encrypted connection: it has an earlier version, another key, or no openssl",
+                    peer_name=peer_name,
+                )
             )
         stream = await node_tls.request_tls(reader, writer, key, challenge, REQUEST)
         if stream is None:
-            raise Unreachable(f"{peer_name} has another key")
+            raise Unreachable(msg("{peer_name} has another key", peer_name=peer_name))
         if not await read(stream):
             raise PeerTooOld(
-                f"{peer_name} runs an earlier version of Sundog, which accepts no requests from other nodes",
-                "upgrade it",
+                msg(
+                    "{peer_name} runs an earlier version of Sundog, which accepts no requests from other nodes",
+                    peer_name=peer_name,
+                ),
+                msg("upgrade it"),
             )
         return stream, writer
     except BaseException:
@@ -294,7 +302,7 @@ async def write(stream: node_tls.TlsStream, message: Mapping[str, Any]) -> None:
     """Send one length-prefixed JSON message. Raises one of `CONNECTION_ERRORS`."""
     text = json.dumps(message, separators=(",", ":")).encode()
     if len(text) > MAX_BYTES:
-        raise ValueError(f"a message is longer than {MAX_BYTES} bytes")
+        raise ValueError(msg("a message is longer than {max_bytes} bytes", max_bytes=MAX_BYTES))
     await stream.write(len(text).to_bytes(4, "big") + text)
 
 
@@ -302,16 +310,16 @@ async def read(stream: node_tls.TlsStream, largest: int = MAX_BYTES) -> Answer:
     """Read one length-prefixed JSON message. Raises one of `CONNECTION_ERRORS`."""
     size = int.from_bytes(await stream.readexactly(4), "big")
     if size > largest:
-        raise ValueError(f"a message is longer than {largest} bytes")
+        raise ValueError(msg("a message is longer than {largest} bytes", largest=largest))
     message = json.loads(await stream.readexactly(size)) if size else {}
     if not isinstance(message, dict):
-        raise ValueError("a message is not a JSON object")
+        raise ValueError(msg("a message is not a JSON object"))
     return message
 
 
 def _describe_error(error: BaseException) -> str:
     if isinstance(error, asyncio.TimeoutError):
-        return "timed out"
+        return msg("timed out")
     if isinstance(error, asyncio.IncompleteReadError):
-        return "it closed the connection"
+        return msg("it closed the connection")
     return os.strerror(error.errno) if isinstance(error, ConnectionError) and error.errno else str(error)

@@ -5,9 +5,10 @@ from typing import Annotated, NamedTuple
 
 from sundog.alert import Message
 from sundog.config.fields import Command
+from sundog.messages import msg
 
 TITLE = "command"
-EXAMPLE = "{type: command, run: /opt/site/bin/page-somebody}"
+EXAMPLE = msg("{type: command, run: /opt/site/bin/page-somebody}")
 _TIMEOUT_S = 60.0
 
 

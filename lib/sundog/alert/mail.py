@@ -9,12 +9,13 @@ from sundog.alert.parts.tls import Certificate, context, reason
 from sundog.config.fields import AbsPath, Field, Word, strangers
 from sundog.config.monitor_fields import PasswordFile, Port, ServerHost
 from sundog.errors import SundogError
+from sundog.messages import msg
 
 if TYPE_CHECKING:
     from sundog.alert.parts.smtp import SmtpClient
 
 TITLE = "mail"
-EXAMPLE = (
+EXAMPLE = msg(
     "{type: mail, to: [admins@example.com], server: mail.example.com, user: sundog, password_file: /etc/sundog/mail}"
 )
 NEWER_KEYS = ("helo", "sendmail")
@@ -35,18 +36,18 @@ _DELIVERED: dict[Any, set[str]] = {}
 class Recipient(Field):
     """One address, without a name."""
 
-    kind = "a mail address"
+    kind = msg("a mail address")
     example = "admins@example.com"
 
     @classmethod
     def objection(cls, text: str) -> str:
         name, at, place = text.rpartition("@")
         if not at or not name or not place or len(text) > 254:
-            return "it is not NAME@HOST"
+            return msg("it is not NAME@HOST")
         if "\n" in text or "\r" in text:
-            return "it has a line break"
+            return msg("it has a line break")
         if "@" in name:
-            return "it is more than one address"
+            return msg("it is more than one address")
         return strangers(name, ".!#$%&'*+-/=?^_`{|}~") or strangers(place, ".-")
 
 
@@ -59,13 +60,13 @@ class MailTls(Word):
 class DomainName(Field):
     """The name in the SMTP greeting."""
 
-    kind = "a domain name"
+    kind = msg("a domain name")
     example = "n1.example.com"
 
     @classmethod
     def objection(cls, text: str) -> str:
         if len(text) > 253 or "" in text.split("."):
-            return "it has an empty part, or is too long"
+            return msg("it has an empty part, or is too long")
         return strangers(text, "-.")
 
 
@@ -99,7 +100,11 @@ class Params(NamedTuple):
 
 def conflict(keys: Mapping[str, Any]) -> str:
     smtp_keys = [key for key in _SMTP_KEYS if key in keys]
-    return f"{smtp_keys[0]} is for SMTP, and has no effect with sendmail" if smtp_keys and "sendmail" in keys else ""
+    return (
+        msg("{smtp_keys} is for SMTP, and has no effect with sendmail", smtp_keys=smtp_keys[0])
+        if smtp_keys and "sendmail" in keys
+        else ""
+    )
 
 
 def runs_command(params: Params) -> bool:
@@ -153,20 +158,26 @@ def _send_by_smtp(params: Params, message: Message, mail: bytes) -> None:
             with contextlib.suppress(OSError, SundogError):  # the server has accepted the mail, whatever it replies now
                 server.quit()
     except Unconfirmed as error:
-        raise Refused(f"the mail is not confirmed: {error.what}", "it may arrive more than once") from None
+        raise Refused(
+            msg("the mail is not confirmed: {what}", what=error.what), msg("it may arrive more than once")
+        ) from None
     except (OSError, ValueError) as error:  # the errors of smtplib are OSErrors
         raise _explain(params, error, [password], is_partly_delivered=bool(delivered)) from None
     deferred = {name for name, (code, _) in refused.items() if code < 500}
     if deferred:
         _DELIVERED[key] = {str(one) for one in params.to} - deferred
         raise Refused(
-            f"{params.server} does not accept mail for {', '.join(refused)} yet",
+            msg("{server} does not accept mail for {refused} yet", server=params.server, refused=", ".join(refused)),
             quote_answer(refused[min(deferred)][1], [password]),
         )
     _DELIVERED.pop(key, None)
     if refused:
         raise Partly(
-            f"{params.server} does not accept mail for {', '.join(refused)}, only for the others",
+            msg(
+                "{server} does not accept mail for {refused}, only for the others",
+                server=params.server,
+                refused=", ".join(refused),
+            ),
             quote_answer(refused[min(refused)][1], [password]),
         )
 
@@ -177,8 +188,12 @@ def _password(params: Params) -> str:
     password = read_password(params.password_file) if params.user and params.password_file else ""
     if not f"{params.user}{password}".isascii():
         raise SundogError(
-            f"the user of {params.server} or the password in {params.password_file} is not ASCII",
-            "give the user a password of ASCII letters",
+            msg(
+                "the user of {server} or the password in {password_file} is not ASCII",
+                server=params.server,
+                password_file=params.password_file,
+            ),
+            msg("give the user a password of ASCII letters"),
         )
     return password
 
@@ -229,40 +244,48 @@ def _explain(params: Params, error: Exception, secrets: list[str], is_partly_del
 
     from sundog.alert.parts.reply_quoting import quote_answer
 
-    where = f"{params.server} port {_port(params)}"
+    where = msg("{server} port {port}", server=params.server, port=_port(params))
     if isinstance(error, smtplib.SMTPRecipientsRefused):
         name, (_, answer) = next(iter(error.recipients.items()))
         kind = Refused if is_partly_delivered else SundogError
         return kind(
-            f"{params.server} does not accept mail for {name}", _with_advice(params, quote_answer(answer, secrets))
+            msg("{server} does not accept mail for {name}", server=params.server, name=name),
+            _with_advice(params, quote_answer(answer, secrets)),
         )
     if isinstance(error, smtplib.SMTPResponseException):
         return _explain_reply(params, error, quote_answer(error.smtp_error, secrets))
     if isinstance(error, ssl.SSLCertVerificationError):
         return SundogError(
-            f"the certificate of {params.server} is not trusted: {error.verify_message}",
-            "set 'certificate' to its file",
+            msg(
+                "the certificate of {server} is not trusted: {verify_message}",
+                server=params.server,
+                verify_message=error.verify_message,
+            ),
+            msg("set 'certificate' to its file"),
         )
     if isinstance(error, ssl.SSLError):
         return SundogError(
-            f"the TLS handshake with {where} failed: {reason(error)}",
-            "ports 25 and 587 take 'tls: starttls', port 465 takes 'tls: direct'",
+            msg("the TLS handshake with {where} failed: {reason}", where=where, reason=reason(error)),
+            msg("ports 25 and 587 take 'tls: starttls', port 465 takes 'tls: direct'"),
         )
     if isinstance(error, smtplib.SMTPNotSupportedError):
-        return SundogError(f"{params.server}: {error}", "'tls: none' sends without encryption, including the password")
+        return SundogError(
+            msg("{server}: {error}", server=params.server, error=error),
+            msg("'tls: none' sends without encryption, including the password"),
+        )
     if isinstance(error, smtplib.SMTPServerDisconnected):
-        return SundogError(f"mail server {where} has closed the connection", "see its log")
+        return SundogError(msg("mail server {where} has closed the connection", where=where), msg("see its log"))
     if isinstance(error, smtplib.SMTPException) or not isinstance(error, OSError):
         return SundogError(
-            f"{where} does not speak SMTP, or offers no login by password",
-            "check server and port, or use a relay that needs no login",
+            msg("{where} does not speak SMTP, or offers no login by password", where=where),
+            msg("check server and port, or use a relay that needs no login"),
         )
     remedy = (
-        "set server, or 'sendmail: /usr/lib/sendmail' for a mailer without a port"
+        msg("set server, or 'sendmail: /usr/lib/sendmail' for a mailer without a port")
         if params.server == "localhost"
         else ""
     )
-    return SundogError(f"no mail server at {where}: {error.strerror or error}", remedy)
+    return SundogError(msg("no mail server at {where}: {error}", where=where, error=error.strerror or error), remedy)
 
 
 def _explain_reply(params: Params, error: Any, answer: str) -> SundogError:
@@ -270,20 +293,39 @@ def _explain_reply(params: Params, error: Any, answer: str) -> SundogError:
 
     if isinstance(error, smtplib.SMTPAuthenticationError):
         if isinstance(error.smtp_error, bytes) and error.smtp_error.startswith(_PASSWORDS_DISABLED):
-            answer += "; if Microsoft 365 has passwords disabled, use a relay: docs/reference/alerts.md"
+            answer += msg("; if Microsoft 365 has passwords disabled, use a relay: docs/reference/alerts.md")
         return SundogError(
-            f"{params.server} rejects user {params.user} or the password in {params.password_file}", answer
+            msg(
+                "{server} rejects user {user} or the password in {password_file}",
+                server=params.server,
+                user=params.user,
+                password_file=params.password_file,
+            ),
+            answer,
         )
     if isinstance(error, smtplib.SMTPSenderRefused):
         return SundogError(
-            f"{params.server} refuses the sender {_sender(params)}: {error.smtp_code}", _with_advice(params, answer)
+            msg(
+                "{server} refuses the sender {sender}: {smtp_code}",
+                server=params.server,
+                sender=_sender(params),
+                smtp_code=error.smtp_code,
+            ),
+            _with_advice(params, answer),
         )
     if isinstance(error, smtplib.SMTPHeloError):
-        return SundogError(f"{params.server} refuses the greeting: {error.smtp_code}", f"{answer}; set helo")
+        return SundogError(
+            msg("{server} refuses the greeting: {smtp_code}", server=params.server, smtp_code=error.smtp_code),
+            msg("{answer}; set helo", answer=answer),
+        )
     if not 100 <= error.smtp_code < 600:
-        return SundogError(f"{params.server} port {_port(params)} does not speak SMTP", answer)
+        return SundogError(
+            msg("{server} port {port} does not speak SMTP", server=params.server, port=_port(params)), answer
+        )
     is_about_this_mail = isinstance(error, smtplib.SMTPDataError) and error.smtp_code >= 500
-    return (Refused if is_about_this_mail else SundogError)(f"{params.server} refuses: {error.smtp_code}", answer)
+    return (Refused if is_about_this_mail else SundogError)(
+        msg("{server} refuses: {smtp_code}", server=params.server, smtp_code=error.smtp_code), answer
+    )
 
 
 def _with_advice(params: Params, answer: str) -> str:
@@ -293,4 +335,4 @@ def _with_advice(params: Params, answer: str) -> str:
     """
     if "." in _sender(params).rpartition("@")[2]:
         return answer
-    return f"{answer}; if the server wants a full domain name, set sender"
+    return msg("{answer}; if the server wants a full domain name, set sender", answer=answer)

@@ -6,9 +6,10 @@ from sundog.alert import ANSWER_S, Message
 from sundog.config.fields import Word
 from sundog.config.monitor_fields import Port, ServerHost
 from sundog.errors import SundogError
+from sundog.messages import join, msg
 
-TITLE = "warning light"
-EXAMPLE = "{type: patlite, server: 10.0.0.60}"
+TITLE = msg("warning light")
+EXAMPLE = msg("{type: patlite, server: 10.0.0.60}")
 SHOWS_STATE = True
 _OFF = 0
 _ON = 1
@@ -56,7 +57,7 @@ class Params(NamedTuple):
 
 
 def conflict(keys: Any) -> str:
-    return "a light shows every state, so it takes no when" if "when" in keys else ""
+    return msg("a light shows every state, so it takes no when") if "when" in keys else ""
 
 
 def pattern(params: Params, message: Message) -> tuple[int, ...]:
@@ -85,7 +86,9 @@ def send(params: Params, message: Message) -> None:
     try:
         (_send_by_http if params.protocol == "http" else _send_by_pns)(params, pattern(params, message))
     except OSError as error:
-        raise SundogError(f"the light at {params.server} cannot be set: {error.strerror or error}") from None
+        raise SundogError(
+            msg("the light at {server} cannot be set: {error}", server=params.server, error=error.strerror or error)
+        ) from None
 
 
 def _send_by_pns(params: Params, wanted: tuple[int, ...]) -> None:
@@ -95,10 +98,14 @@ def _send_by_pns(params: Params, wanted: tuple[int, ...]) -> None:
         connection.sendall(_PRODUCTS[params.model] + b"S\0" + len(wanted).to_bytes(2, "big") + bytes(wanted))
         answer = connection.recv(1)
     if answer == _NAK:
-        raise SundogError(f"the light at {params.server} refuses the command", f"is its model {params.model}?")
+        raise SundogError(
+            msg("the light at {server} refuses the command", server=params.server),
+            msg("is its model {model}?", model=params.model),
+        )
     if answer != _ACK:
         raise SundogError(
-            f"{params.server} does not answer as a PATLITE tower", "check its port, and that PNS uses TCP"
+            msg("{server} does not answer as a PATLITE tower", server=params.server),
+            msg("check its port, and that PNS uses TCP"),
         )
 
 
@@ -111,5 +118,14 @@ def _send_by_http(params: Params, wanted: tuple[int, ...]) -> None:
         "GET", f"http://{host}{port}/api/control?alert={''.join(map(str, wanted))}", wants_body=True
     )
     if response.status != 200 or b"success" not in response.body[:100].lower():
-        remedy = "; ".join(filter(None, (reply_quoting.quote_answer(response.body), "enable HTTP commands on it")))
-        raise SundogError(f"the light at {params.server} refuses the command: status {response.status}", remedy)
+        remedy = join(
+            "; ", filter(None, (reply_quoting.quote_answer(response.body), msg("enable HTTP commands on it")))
+        )
+        raise SundogError(
+            msg(
+                "the light at {server} refuses the command: status {status}",
+                server=params.server,
+                status=response.status,
+            ),
+            remedy,
+        )

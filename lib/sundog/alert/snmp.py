@@ -10,9 +10,10 @@ from sundog.alert import Message
 from sundog.config.fields import Field, Word
 from sundog.config.monitor_fields import PasswordFile, Port, ServerHost
 from sundog.errors import ConfigProblem, SundogError
+from sundog.messages import msg
 
-TITLE = "SNMP notification"
-EXAMPLE = "{type: snmp, server: 10.0.0.50, community_file: /etc/sundog/community}"
+TITLE = msg("SNMP notification")
+EXAMPLE = msg("{type: snmp, server: 10.0.0.50, community_file: /etc/sundog/community}")
 NEEDS = ("pysnmp",)
 NEWER_KEYS = ("engine",)
 #: The boot counter of this node's own engine.
@@ -57,7 +58,7 @@ class Engine(Word):
 class UserName(Field):
     """A user name within the limits of RFC 3414."""
 
-    kind = "the name of an SNMP user"
+    kind = msg("the name of an SNMP user")
     example = "sundog"
 
     @classmethod
@@ -65,7 +66,7 @@ class UserName(Field):
         return (
             ""
             if 0 < len(text) <= 32 and text.isascii() and text.isprintable()
-            else "it is not 1 to 32 characters of ASCII"
+            else msg("it is not 1 to 32 characters of ASCII")
         )
 
 
@@ -86,19 +87,19 @@ class Params(NamedTuple):
 
 def conflict(keys: Mapping[str, Any]) -> str:
     if "engine" in keys and ("user" not in keys or keys.get("kind") != "trap"):
-        return "engine is for traps of SNMP v3, and needs user and 'kind: trap'"
+        return msg("engine is for traps of SNMP v3, and needs user and 'kind: trap'")
     if "user" not in keys:
         return next(
             (
-                f"{key} is for SNMP v3 and needs user"
+                msg("{key} is for SNMP v3 and needs user", key=key)
                 for key in ("auth", "password_file", "privacy_file")
                 if key in keys
             ),
             "",
         )
     if "community_file" in keys:
-        return "user is for SNMP v3, community_file for v2c"
-    return "" if "password_file" in keys else "user needs password_file"
+        return msg("user is for SNMP v3, community_file for v2c")
+    return "" if "password_file" in keys else msg("user needs password_file")
 
 
 def engine_id(cluster: str) -> bytes:
@@ -123,8 +124,8 @@ def _own_engine_id(params: Params, cluster: str) -> bytes:
 def hint(params: Params, cluster: str) -> str:
     if not params.user or params.kind != "trap":
         return ""
-    owner = " of this node" if params.engine == "node" else ""
-    return f"engine ID 0x{_own_engine_id(params, cluster).hex()}{owner}"
+    owner = msg(" of this node") if params.engine == "node" else ""
+    return msg("engine ID 0x{hex}{owner}", hex=_own_engine_id(params, cluster).hex(), owner=owner)
 
 
 @contextlib.contextmanager
@@ -164,13 +165,19 @@ def send(params: Params, message: Message) -> None:
             error_text = asyncio.run(_notify(params, address, sanitized(message), boots))
     except (OSError, PySnmpError) as error:
         raise SundogError(
-            f"cannot send to {params.server} by SNMP: {getattr(error, 'strerror', None) or error}"
+            msg(
+                "cannot send to {server} by SNMP: {getattr}",
+                server=params.server,
+                getattr=getattr(error, "strerror", None) or error,
+            )
         ) from None
     if error_text:
         raise SundogError(
-            f"{params.server} does not acknowledge an inform: {error_text}",
-            f"check its port and {'the user, hash and passwords' if params.user else 'community'}; "
-            "'kind: trap' asks for no acknowledgement",
+            msg("{server} does not acknowledge an inform: {error_text}", server=params.server, error_text=error_text),
+            msg(
+                "check its port and {value}; 'kind: trap' asks for no acknowledgement",
+                value=msg("the user, hash and passwords") if params.user else "community",
+            ),
         )
 
 
@@ -223,8 +230,8 @@ def _use_installed_aes() -> None:
         from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
     except ImportError:
         raise ConfigProblem(
-            "privacy_file needs the Python package cryptography, which is not installed",
-            "install it for the Python that runs Sundog: pkg list -a '*cryptography*'",
+            msg("privacy_file needs the Python package cryptography, which is not installed"),
+            msg("install it for the Python that runs Sundog: pkg list -a '*cryptography*'"),
         ) from None
     from pysnmp.proto.secmod.rfc3826.priv import aes
 
@@ -249,8 +256,11 @@ def _credentials(snmp: Any, params: Params) -> Any:
     for path, password in passwords.items():
         if len(password) < _SHORTEST_PASSWORD:
             raise ConfigProblem(
-                f"the password in {path} is too short for SNMP v3",
-                f"give it {_SHORTEST_PASSWORD} characters or more, here and at the receiver",
+                msg("the password in {path} is too short for SNMP v3", path=path),
+                msg(
+                    "give it {shortest_password} characters or more, here and at the receiver",
+                    shortest_password=_SHORTEST_PASSWORD,
+                ),
             )
     return snmp.UsmUserData(
         str(params.user),

@@ -16,6 +16,7 @@ from typing import Annotated, Callable, Mapping, NamedTuple, Union
 
 from sundog.alert import Message
 from sundog.config.fields import Word
+from sundog.messages import msg
 from sundog.text import clean, printable
 
 #: The maximum number of buffered lines.
@@ -29,7 +30,7 @@ PRIORITIES = {
 
 Line = tuple[int, str]
 TITLE = "syslog"
-EXAMPLE = "{type: syslog, facility: local3}"
+EXAMPLE = msg("{type: syslog, facility: local3}")
 
 
 class Facility(Word):
@@ -63,7 +64,7 @@ class Syslog:
 
     def take(self, entry: Mapping[str, Union[str, float]]) -> None:
         """Queue an entry, and return at once."""
-        text = f"{entry['code']} {entry['text']}"
+        text = msg("{code} {text}", code=entry["code"], text=entry["text"])
         # An undecodable byte, perhaps from a file name, would raise an error in syslog().
         line = printable(text)
         with self._more:
@@ -92,4 +93,6 @@ class Syslog:
                 return self._waiting.popleft()
             lost = self._lost
             self._lost = 0
-        return syslog.LOG_WARNING, f"SYSLOG-LOST {lost} lines are missing: syslogd hung; sundog log has them"
+        return syslog.LOG_WARNING, msg(
+            "SYSLOG-LOST {lost} lines are missing: syslogd hung; sundog log has them", lost=lost
+        )

@@ -11,24 +11,25 @@ from sundog.alert.parts.urls import ProxyUrl, SecretUrl
 from sundog.config.fields import Field, Word
 from sundog.config.monitor_fields import PasswordFile
 from sundog.errors import SundogError
+from sundog.messages import join, msg
 
 if TYPE_CHECKING:
     from sundog.alert.parts.http import Response
 
 TITLE = "webhook"
-EXAMPLE = "{type: webhook, url: https://chat.example.com/hooks/sundog, token_file: /etc/sundog/chat}"
+EXAMPLE = msg("{type: webhook, url: https://chat.example.com/hooks/sundog, token_file: /etc/sundog/chat}")
 NEWER_KEYS = ("format", "proxy", "proxy_user", "proxy_password_file")
 #: Statuses that concern only this message: bad request, too large, not understood.
 _STATUSES_OF_ONE_MESSAGE = (400, 413, 422)
 _REMEDIES = {
-    400: "check that format fits the receiver",
-    401: "check the url and token_file",
-    403: "check the url and token_file",
-    404: "check the url",
-    405: "check the url",
-    410: "check the url",
-    407: "check proxy_user and proxy_password_file",
-    422: "check that format fits the receiver",
+    400: msg("check that format fits the receiver"),
+    401: msg("check the url and token_file"),
+    403: msg("check the url and token_file"),
+    404: msg("check the url"),
+    405: msg("check the url"),
+    410: msg("check the url"),
+    407: msg("check proxy_user and proxy_password_file"),
+    422: msg("check that format fits the receiver"),
 }
 #: Error codes of the services. Only these are quoted from the answer to a request that had a secret.
 _ERROR_CODES = re.compile(
@@ -60,16 +61,16 @@ class Params(NamedTuple):
 
 def conflict(keys: Mapping[str, Any]) -> str:
     if keys.get("format") == "pagerduty" and "token_file" not in keys:
-        return "format pagerduty needs token_file, a file with the routing key"
+        return msg("format pagerduty needs token_file, a file with the routing key")
     if keys.get("format") == "pagerduty" and "ping" in keys:
-        return "with format pagerduty, ping would open an alert that never ends"
+        return msg("with format pagerduty, ping would open an alert that never ends")
     for key, needed in (
         ("proxy_user", "proxy"),
         ("proxy_user", "proxy_password_file"),
         ("proxy_password_file", "proxy_user"),
     ):
         if key in keys and needed not in keys:
-            return f"{key} needs {needed}"
+            return msg("{key} needs {needed}", key=key, needed=needed)
     return ""
 
 
@@ -78,7 +79,11 @@ def keeps_alerts_open(params: Params) -> bool:
 
 
 def hint(params: Params, cluster: str) -> str:
-    return "Teams accepts a request before its workflow runs, so look for the card" if params.format == "teams" else ""
+    return (
+        msg("Teams accepts a request before its workflow runs, so look for the card")
+        if params.format == "teams"
+        else ""
+    )
 
 
 def send(params: Params, message: Message) -> None:
@@ -135,8 +140,11 @@ def _token(params: Params) -> str:
     token = read_password(params.token_file) if params.token_file else ""
     if not token.isascii() or not token.isprintable():
         raise SundogError(
-            f"the token in {params.token_file} contains characters that are invalid in an HTTP header",
-            "write it again, as one line of ASCII",
+            msg(
+                "the token in {token_file} contains characters that are invalid in an HTTP header",
+                token_file=params.token_file,
+            ),
+            msg("write it again, as one line of ASCII"),
         )
     return token
 
@@ -147,7 +155,7 @@ def _request(params: Params, method: str, url: str, body: bytes = b"") -> "Respo
 
     headers = {"Content-Type": "application/json"} if body else {}
     if params.token_file and params.format != "pagerduty":
-        headers["Authorization"] = f"Bearer {_token(params)}"
+        headers["Authorization"] = msg("Bearer {token}", token=_token(params))
     login = f"{params.proxy_user}:{read_password(params.proxy_password_file)}" if params.proxy_password_file else ""
     proxy = http.Proxy(params.proxy, login) if params.proxy else None
     return http.request(
@@ -160,13 +168,17 @@ def _failure(params: Params, response: "Response") -> SundogError:
 
     from sundog.alert.parts import http
 
-    what = f"{urlsplit(params.url).hostname} answers {http.status_text(response.status)}"
+    what = msg(
+        "{hostname} answers {status_text}",
+        hostname=urlsplit(params.url).hostname,
+        status_text=http.status_text(response.status),
+    )
     if params.proxy and params.url.lower().startswith("http:"):
-        what = f"proxy {urlsplit(params.proxy).hostname} or {what}"
+        what = msg("proxy {hostname} or {what}", hostname=urlsplit(params.proxy).hostname, what=what)
     advice = _REMEDIES.get(response.status, "")
     if 300 <= response.status < 400:
-        advice = "redirects are not followed: set url to the final address"
-    remedy = "; ".join(filter(None, (_safe_answer(params, response.body), advice)))
+        advice = msg("redirects are not followed: set url to the final address")
+    remedy = join("; ", filter(None, (_safe_answer(params, response.body), advice)))
     pause_s = response.retry_after_s
     if pause_s is not None:
         return RetryLater(what, remedy, after_s=pause_s)

@@ -19,6 +19,7 @@ from sundog.errors import ConfigProblem, SundogError
 from sundog.incident import history_files, render
 from sundog.incident.correlate import Incident, build_incidents, format_timestamp
 from sundog.kinds import ALERTS
+from sundog.messages import msg
 from sundog.resource import parameters
 
 #: A light shows the test for this long, and then the cluster's state again.
@@ -74,21 +75,33 @@ def with_senders(results: list[dict[str, Any]], senders: Optional[Mapping[str, s
     The command sends a test itself, so the test passes only if an alertd would send a real alert too.
     """
     if senders is None:
-        return {"alerts": results, "warnings": ["no coordinator answers on this host, so it sends no real alerts"]}
+        return {"alerts": results, "warnings": [msg("no coordinator answers on this host, so it sends no real alerts")]}
     down = [node for node, state in senders.items() if state in (status_report.SILENT, status_report.FAILING)]
     commands = platforms.current().commands
-    remedy = f"see 'sundog health', and run '{commands.restart(commands.short_daemon_name('monitor'))}' there"
+    remedy = msg(
+        "see 'sundog health', and run '{restart}' there",
+        restart=commands.restart(commands.short_daemon_name("monitor")),
+    )
     if down and all(state == status_report.UNUSED for node, state in senders.items() if node not in down):
-        error = f"the test arrived, but no real alert would: alertd does not work on {', '.join(down)}; {remedy}"
+        error = msg(
+            "the test arrived, but no real alert would: alertd does not work on {down}; {remedy}",
+            down=", ".join(down),
+            remedy=remedy,
+        )
         return {"alerts": [{**one, "ok": False, "error": one["error"] or error} for one in results], "warnings": []}
-    warnings = [f"alertd does not work on {node}, so another node sends the alerts; {remedy}" for node in down]
+    warnings = [
+        msg("alertd does not work on {node}, so another node sends the alerts; {remedy}", node=node, remedy=remedy)
+        for node in down
+    ]
     return {"alerts": results, "warnings": warnings}
 
 
 def build_test_message(cluster: str, name: str, now: float) -> alert.Message:
     at = format_timestamp(now)
-    test = Incident(f"test-{int(now)}", at, at, at, True, "an operator tests the alerts", (), (), "", False, True, ())
-    headline = f"this is a test of alert {name}, from {os.uname().nodename}"
+    test = Incident(
+        f"test-{int(now)}", at, at, at, True, msg("an operator tests the alerts"), (), (), "", False, True, ()
+    )
+    headline = msg("this is a test of alert {name}, from {nodename}", name=name, nodename=os.uname().nodename)
     return alert.Message(
         cluster,
         test.id,
@@ -96,7 +109,7 @@ def build_test_message(cluster: str, name: str, now: float) -> alert.Message:
         (),
         "notice",
         headline,
-        f"{headline}. No action is needed.\n",
+        msg("{headline}. No action is needed.\n", headline=headline),
         {**render.as_json(test), "headline": headline},
     )
 
@@ -112,11 +125,14 @@ def _current_state_message(cluster: Cluster, config: Alert, folder: str, control
 
 def _select_alerts(cluster: Cluster, wanted: str, file: str) -> list[Alert]:
     if not cluster.alerts:
-        raise ConfigProblem(f"{file} has no alerts", "docs/reference/alerts.md shows how to write one")
+        raise ConfigProblem(
+            msg("{file} has no alerts", file=file), msg("docs/reference/alerts.md shows how to write one")
+        )
     if wanted and wanted not in cluster.alerts:
         near = closest_match(wanted, cluster.alerts)
         raise ConfigProblem(
-            f"{file} has no alert {quoted(wanted)}",
-            (f"did you mean '{near}'? " if near else "") + f"it has {', '.join(cluster.alerts)}",
+            msg("{file} has no alert {quoted}", file=file, quoted=quoted(wanted)),
+            (msg("did you mean '{near}'? ", near=near) if near else "")
+            + msg("it has {alerts}", alerts=", ".join(cluster.alerts)),
         )
     return [one for one in cluster.alerts.values() if wanted in ("", one.name)]

@@ -8,6 +8,7 @@ from sundog import alert
 from sundog.alert import Message
 from sundog.config.model import Alert
 from sundog.errors import NoThread
+from sundog.messages import msg
 from sundog.system.log import log
 from sundog.text import clean
 
@@ -108,7 +109,7 @@ class SenderThread:
         limit_s = alert.longest_send_s(config.type)
         if self._is_done or self._clock() - self._attempt_at < limit_s:
             return ""
-        return f"the receiver has not accepted a message within {limit_s:g} s"
+        return msg("the receiver has not accepted a message within {limit_s:g} s", limit_s=limit_s)
 
     def join(self, within_s: float) -> None:
         if self._thread is not None:

@@ -6,6 +6,7 @@ import os
 from typing import Any, Callable, TypeVar
 
 from sundog.config.install import temp_path, write_atomically
+from sundog.messages import msg
 
 #: A longer file counts as damaged.
 LARGEST = 16 << 20
@@ -26,7 +27,7 @@ def read_object(path: str) -> dict[str, Any]:
 
 
 def _refuse_constant(name: str) -> float:
-    raise ValueError(f"{name} is not a number")
+    raise ValueError(msg("{name} is not a number", name=name))
 
 
 def parse_rows(rows: Any, parse: Callable[[Any], Row]) -> dict[str, Row]:

@@ -21,6 +21,7 @@ from sundog.config.install import write_synced
 from sundog.config.model import Cluster, DiskHolder, WitnessHolder, ZooKeeperHolder
 from sundog.core.ledger.ledger import Ledger
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.quorum.device import QuorumDeviceFailed, QuorumDeviceRefused
 from sundog.quorum.disk import init_disk
 from sundog.quorum.disk.client import DiskUnusable
@@ -80,13 +81,17 @@ class QuorumDeviceSurvey:
             except SundogError as error:
                 # This is safe, because a new cluster forms only after every device has reported that it has no ledger.
                 self.warnings.append(
-                    f"quorum device {holder.name} was not checked: {error}. The cluster waits for it; "
-                    "if it returns with old votes, repeat the restore"
+                    msg(
+                        "quorum device {holder} was not checked: {error}. The cluster waits for it; if it "
+                        "returns with old votes, repeat the restore",
+                        holder=holder.name,
+                        error=error,
+                    )
                 )
 
     def _inspect_disk(self, holder: DiskHolder) -> None:
         if not holder.is_attached_to(self.node):
-            raise SundogError("it is at another site")
+            raise SundogError(msg("it is at another site"))
         device = holder.on(self.node)
         name = self.cluster.name
         nodes = tuple(sorted(self.cluster.nodes))
@@ -98,15 +103,18 @@ class QuorumDeviceSurvey:
             return
         if blocks is None and found.kind not in self.force:
             raise DiskUnusable(
-                f"the quorum disk {device} holds {found.text}",
-                f"check that this is the right backup and disk; to overwrite the disk, use --force {found.kind}",
+                msg("the quorum disk {device} holds {text}", device=device, text=found.text),
+                msg(
+                    "check that this is the right backup and disk; to overwrite the disk, use --force {kind}",
+                    kind=found.kind,
+                ),
             )
         # The restore has already watched the disk for writes.
         relabel = partial(init_disk.initialise, device, name, nodes, self.key, found.kind, idle_s=0.0)
         self.stale.append(
             StaleQuorumDevice(
                 holder.name,
-                f"relabel the quorum disk {device}",
+                msg("relabel the quorum disk {device}", device=device),
                 ledger,
                 partial(init_disk.fingerprint, device),
                 relabel,
@@ -128,7 +136,11 @@ class QuorumDeviceSurvey:
         if ledger is not None:
             self.stale.append(
                 StaleQuorumDevice(
-                    holder.name, f"clear the old votes on witness {holder.name}", ledger, activity, witness.clear
+                    holder.name,
+                    msg("clear the old votes on witness {holder}", holder=holder.name),
+                    ledger,
+                    activity,
+                    witness.clear,
                 )
             )
 
@@ -142,13 +154,13 @@ class QuorumDeviceSurvey:
         except QuorumDeviceRefused as error:
             raise ForeignPath(
                 error.what,
-                "check that this is the right backup; if that path is left over, delete it from the ensemble",
+                msg("check that this is the right backup; if that path is left over, delete it from the ensemble"),
             ) from None
         if ledger is not None:
             self.stale.append(
                 StaleQuorumDevice(
                     holder.name,
-                    f"delete the old ledger in ZooKeeper at {holder.path}",
+                    msg("delete the old ledger in ZooKeeper at {path}", path=holder.path),
                     ledger,
                     partial(ensemble.exchange, None),
                     ensemble.clear,
@@ -168,7 +180,9 @@ class QuorumDeviceSurvey:
             try:
                 write_synced(os.path.join(directory, name), data, 0o600)
             except OSError as error:
-                raise QuorumDeviceFailed(f"{directory}: {error.strerror}") from None
+                raise QuorumDeviceFailed(
+                    msg("{directory}: {error}", directory=directory, error=error.strerror)
+                ) from None
             return os.path.join(directory, name)
 
         return replace(
@@ -188,9 +202,11 @@ def require_unchanged(holders: list[StaleQuorumDevice], before: tuple[object, ..
     for holder, then, now in zip(holders, before, snapshot(holders)):
         if then != now:
             raise SundogError(
-                f"quorum device {holder.name} is in use: a running cluster writes to it",
-                "if that is this cluster, repair the network to its nodes, or use --keep-votes; "
-                "otherwise disable its coordinators first",
+                msg("quorum device {holder} is in use: a running cluster writes to it", holder=holder.name),
+                msg(
+                    "if that is this cluster, repair the network to its nodes, or use --keep-votes; otherwise "
+                    "disable its coordinators first"
+                ),
             )
 
 

@@ -7,6 +7,7 @@ from typing import Any, Mapping
 
 from sundog.backup.envelope import BadBackup
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.records import dataclass
 from sundog.secret.store import SecretUpdate, parse_updates
 
@@ -111,7 +112,9 @@ def from_json(text: str, path: str) -> BackupContents:
             omitted=_texts(plain["omitted"]),
         )
     except (ValueError, KeyError, TypeError, AttributeError, RecursionError, SundogError):
-        raise BadBackup(f"{path} has malformed contents", "use a backup that 'sundog backup' has written") from None
+        raise BadBackup(
+            msg("{path} has malformed contents", path=path), msg("use a backup that 'sundog backup' has written")
+        ) from None
 
 
 def _text(value: Any) -> str:

@@ -16,6 +16,7 @@ from sundog.config.install import DIRECTORY, sync_directory, write_failure_hint
 from sundog.config.model import Cluster
 from sundog.errors import SundogError
 from sundog.linux import mounts
+from sundog.messages import msg
 from sundog.net.key_files import load_key
 from sundog.resource.parts import first_import_after_restore, pool_keys, zone_requirements
 from sundog.secret.store import SecretStore
@@ -40,13 +41,13 @@ def gather_contents(cluster: Cluster, author: str, host: Host) -> BackupContents
     store = SecretStore()
     secrets = store.updates()
     for name in store.versions().keys() - secrets.keys():
-        omitted[f"secret {name}"] = "its file is missing or was changed by hand; run 'sundog secret set' again"
+        omitted[f"secret {name}"] = msg("its file is missing or was changed by hand; run 'sundog secret set' again")
     managed = {store.path(name) for name, update in secrets.items() if update.value is not None}
     files = [file for file in _host_files(cluster, host, omitted) if file.path not in managed]
     if os.path.lexists(cluster.key_file) and not any(file.kind == KEY for file in files):
         raise SundogError(
-            f"the cluster key {cluster.key_file} cannot be included",
-            f"keep it in {DIRECTORY}",
+            msg("the cluster key {key_file} cannot be included", key_file=cluster.key_file),
+            msg("keep it in {directory}", directory=DIRECTORY),
             omitted.get(cluster.key_file),
         )
     pools = _pools(cluster, omitted)
@@ -87,7 +88,7 @@ def _host_files(cluster: Cluster, host: Host, omitted: dict[str, str]) -> list[H
         is_argument = kind == SCRIPT and not is_run[path]
         try:
             if path not in local or not _local_paths(host, [os.path.realpath(path)]):
-                raise Omitted("it is not on this host's own storage")
+                raise Omitted(msg("it is not on this host's own storage"))
             if path in optional and not os.path.lexists(path):
                 continue
             # Skip the system's own programs silently. A script in a system directory may be the operator's, so it is
@@ -112,25 +113,25 @@ def _local_paths(host: Host, paths: list[str]) -> list[str]:
 
 def _read(path: str, kind: str) -> HostFile:
     if included_files.is_system(path) or included_files.is_system(os.path.realpath(os.path.dirname(path))):
-        raise Omitted("it is in a system directory; install it from a package")
+        raise Omitted(msg("it is in a system directory; install it from a package"))
     try:
         # A link that the console's account has made must not lead root to another file.
         is_state = path in included_files.CONSOLE_STATE
         status = os.stat(path, follow_symlinks=not is_state)
         if not stat.S_ISREG(status.st_mode) or (is_state and status.st_nlink > 1):
-            raise Omitted("it is not a regular file")
+            raise Omitted(msg("it is not a regular file"))
         with open(path, "rb") as file:
             if is_state and not os.path.samestat(status, os.fstat(file.fileno())):
-                raise Omitted("it was replaced during the backup")
+                raise Omitted(msg("it was replaced during the backup"))
             data = file.read(MAX_FILE_BYTES + 1)
     except FileNotFoundError:
-        raise Omitted("it does not exist on this host") from None
+        raise Omitted(msg("it does not exist on this host")) from None
     except OSError as error:
         raise Omitted(str(error.strerror)) from None
     if data.startswith(b"\x7fELF"):
-        raise Omitted("it is a compiled program; install it before a restore")
+        raise Omitted(msg("it is a compiled program; install it before a restore"))
     if len(data) > MAX_FILE_BYTES:
-        raise Omitted(f"it is larger than {MAX_FILE_BYTES >> 20} MiB")
+        raise Omitted(msg("it is larger than {max_file_bytes} MiB", max_file_bytes=MAX_FILE_BYTES >> 20))
     owner, group = _names(status)
     mode = status.st_mode & 0o777
     if kind in (KEY, CREDENTIAL):
@@ -160,31 +161,33 @@ def _pools(cluster: Cluster, omitted: dict[str, str]) -> dict[str, str]:
     pools = {}
     for group in cluster.groups.values():
         for pool in group.pools:
-            pools[pool] = known.get(f"pool {pool}") or pending.get(pool, "")
+            pools[pool] = known.get(msg("pool {pool}", pool=pool)) or pending.get(pool, "")
             if not pools[pool]:
-                omitted[f"the GUID of pool {pool}"] = "this host has not seen its group online yet"
+                omitted[f"the GUID of pool {pool}"] = msg("this host has not seen its group online yet")
             for path in known.get(pool_keys.identity_key(pool), "").split():
-                omitted[path] = f"it is an encryption key of pool {pool}; keep a copy elsewhere"
+                omitted[path] = msg("it is an encryption key of pool {pool}; keep a copy elsewhere", pool=pool)
     return pools
 
 
 def _note_other_software(cluster: Cluster, omitted: dict[str, str]) -> None:
     for group in cluster.groups.values():
         for resource in (one for one in group.resources if one.exclusive_names("service")):
-            omitted[f"the {platforms.current().manager_name} service of {group.name}.{resource.name}"] = (
+            omitted[f"the {platforms.current().manager_name} service of {group.name}.{resource.name}"] = msg(
                 "install it before a restore"
             )
     if os.path.exists(f"{DIRECTORY}/witness.yaml"):
-        omitted[f"{DIRECTORY}/witness.yaml"] = "a witness is not restored; set it up again"
+        omitted[f"{DIRECTORY}/witness.yaml"] = msg("a witness is not restored; set it up again")
 
 
 def check_target(path: str) -> None:
     """Check that `path` can be written, and is new or an earlier backup. Raises SundogError."""
     directory = os.path.dirname(os.path.abspath(path))
     if not os.path.isdir(directory):
-        raise SundogError(f"the directory {directory} does not exist", "create it, or name another file")
+        raise SundogError(
+            msg("the directory {directory} does not exist", directory=directory), msg("create it, or name another file")
+        )
     if os.path.lexists(path) and _first_bytes(path) not in (envelope.MAGIC, b""):
-        raise SundogError(f"{path} exists and is not a Sundog backup", "name another file")
+        raise SundogError(msg("{path} exists and is not a Sundog backup", path=path), msg("name another file"))
 
 
 def _first_bytes(path: str) -> Optional[bytes]:
@@ -212,4 +215,6 @@ def write_file(path: str, raw: bytes) -> None:
             raise
         sync_directory(directory)
     except OSError as error:
-        raise SundogError(f"{path}: {error.strerror}", write_failure_hint(directory)) from None
+        raise SundogError(
+            msg("{path}: {error}", path=path, error=error.strerror), write_failure_hint(directory)
+        ) from None

@@ -19,6 +19,7 @@ from typing import NamedTuple
 
 from sundog.config.install import write_synced
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.net.tcp.certificate import find_openssl
 from sundog.system.run import CommandFailed, run
 
@@ -33,7 +34,7 @@ HEADER = struct.Struct(f">{len(MAGIC)}sHI16s16sQ")
 _DIGEST = 32
 _BLOCK = 16
 _OPENSSL_TIMEOUT_S = 300.0
-_OTHER_COPY = "use another copy of the backup"
+_OTHER_COPY = msg("use another copy of the backup")
 
 
 class BadBackup(SundogError):
@@ -61,8 +62,8 @@ def seal(text: str, passphrase: str) -> bytes:
     """Encrypt ASCII text, and return the bytes of the backup file. Raises SundogError."""
     if HEADER.size + len(text) + _BLOCK + 2 * _DIGEST > MAX_BYTES:
         raise SundogError(
-            f"the backup would be larger than {MAX_BYTES >> 20} MiB",
-            "install large scripts from a package, or keep them on a group's pool",
+            msg("the backup would be larger than {max_bytes} MiB", max_bytes=MAX_BYTES >> 20),
+            msg("install large scripts from a package, or keep them on a group's pool"),
         )
     salt = os.urandom(16)
     keys = derive_keys(passphrase, salt, ROUNDS)
@@ -79,36 +80,55 @@ def read(path: str) -> bytes:
     """
     try:
         if not stat.S_ISREG(os.stat(path).st_mode):
-            raise BadBackup(f"{path} is not a regular file", "name a file that 'sundog backup' has written")
+            raise BadBackup(
+                msg("{path} is not a regular file", path=path), msg("name a file that 'sundog backup' has written")
+            )
         with open(path, "rb") as file:
             raw = file.read(MAX_BYTES + 1)
     except OSError as error:
-        raise BadBackup(f"{path}: {error.strerror}", "name a file that 'sundog backup' has written") from None
+        raise BadBackup(
+            msg("{path}: {error}", path=path, error=error.strerror), msg("name a file that 'sundog backup' has written")
+        ) from None
     if not raw or not MAGIC.startswith(raw[: len(MAGIC)]):
         raise BadBackup(
-            f"{path} is {'' if raw else 'empty, and '}not a Sundog backup",
-            "name a file that 'sundog backup' has written",
+            msg("{path} is {value}not a Sundog backup", path=path, value="" if raw else msg("empty, and ")),
+            msg("name a file that 'sundog backup' has written"),
         )
     if len(raw) > MAX_BYTES:
-        raise BadBackup(f"{path} is larger than {MAX_BYTES >> 20} MiB, the limit of a backup", _OTHER_COPY)
+        raise BadBackup(
+            msg("{path} is larger than {max_bytes} MiB, the limit of a backup", path=path, max_bytes=MAX_BYTES >> 20),
+            _OTHER_COPY,
+        )
     if len(raw) < HEADER.size:
-        raise BadBackup(f"{path} is truncated: it ends after {len(raw)} bytes", _OTHER_COPY)
+        raise BadBackup(msg("{path} is truncated: it ends after {count} bytes", path=path, count=len(raw)), _OTHER_COPY)
     _, version, rounds, _, _, length = HEADER.unpack_from(raw)
     if version > FORMAT:
         raise BadBackup(
-            f"{path} has backup format {version}, and this version of Sundog reads format {FORMAT}",
-            "install the version of Sundog that wrote it, or a later one",
+            msg(
+                "{path} has backup format {version}, and this version of Sundog reads format {format}",
+                path=path,
+                version=version,
+                format=FORMAT,
+            ),
+            msg("install the version of Sundog that wrote it, or a later one"),
         )
     expected = HEADER.size + length + 2 * _DIGEST
     if len(raw) < expected <= MAX_BYTES:
-        raise BadBackup(f"{path} is truncated: it has {len(raw)} of {expected} bytes", _OTHER_COPY)
+        raise BadBackup(
+            msg(
+                "{path} is truncated: it has {count} of {expected} bytes", path=path, count=len(raw), expected=expected
+            ),
+            _OTHER_COPY,
+        )
     if (
         len(raw) != expected
         or hashlib.sha256(raw[:-_DIGEST]).digest() != raw[-_DIGEST:]
         or version != FORMAT
         or not 0 < rounds <= _MAX_ROUNDS
     ):
-        raise BadBackup(f"{path} is damaged or was altered: its checksum or header is wrong", _OTHER_COPY)
+        raise BadBackup(
+            msg("{path} is damaged or was altered: its checksum or header is wrong", path=path), _OTHER_COPY
+        )
     return raw
 
 
@@ -117,11 +137,15 @@ def unseal(raw: bytes, passphrase: str, path: str) -> str:
     _, _, rounds, salt, check, _ = HEADER.unpack_from(raw)
     keys = derive_keys(passphrase, salt, rounds)
     if not hmac.compare_digest(keys.check, check):
-        raise WrongPassphrase(f"wrong passphrase for {path}", "use the passphrase that was given to 'sundog backup'")
+        raise WrongPassphrase(
+            msg("wrong passphrase for {path}", path=path), msg("use the passphrase that was given to 'sundog backup'")
+        )
     body = raw[: -2 * _DIGEST]
     mac = raw[-2 * _DIGEST : -_DIGEST]
     if not hmac.compare_digest(hmac.digest(keys.mac, body, "sha256"), mac):
-        raise BadBackup(f"{path} was altered after it was written: its authentication fails", _OTHER_COPY)
+        raise BadBackup(
+            msg("{path} was altered after it was written: its authentication fails", path=path), _OTHER_COPY
+        )
     ciphertext = base64.b64encode(body[HEADER.size :]).decode()
     lines = (ciphertext[at : at + 64] + "\n" for at in range(0, len(ciphertext), 64))
     return _openssl_enc("-d", keys.cipher, "".join(lines))
@@ -154,7 +178,9 @@ def _openssl_enc(direction: str, key: bytes, text: str) -> str:
                 timeout_s=_OPENSSL_TIMEOUT_S,
             )
     except OSError as error:
-        raise SundogError(f"a temporary file cannot be written: {error.strerror}", "check 'df -h /tmp'") from None
+        raise SundogError(
+            msg("a temporary file cannot be written: {error}", error=error.strerror), msg("check 'df -h /tmp'")
+        ) from None
     if not result.ok:
-        raise CommandFailed(result._replace(out=""), "check that 'openssl version' works")
+        raise CommandFailed(result._replace(out=""), msg("check that 'openssl version' works"))
     return result.out

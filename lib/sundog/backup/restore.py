@@ -22,6 +22,7 @@ from sundog.config.load import parse
 from sundog.config.model import Cluster
 from sundog.config.script_files import file_bytes
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.peer_requests import PeerClient
 from sundog.records import dataclass
 from sundog.resource import parameters
@@ -84,11 +85,11 @@ def make_plan(
     )
     verify.require_inactive(coordinator_runs, run)
     plan = RestorePlan(backup, verify.node_name(cluster, options.force), cluster)
-    step("asking the other nodes")
+    step(msg("asking the other nodes"))
     _decide_on_votes(plan, options.votes)
     _plan_files(plan, has_key)
     if plan.votes == RESET and backup.key is not None:
-        step("checking that no cluster uses the quorum devices")
+        step(msg("checking that no cluster uses the quorum devices"))
         survey = clear_quorum_devices.QuorumDeviceSurvey(
             cluster, plan.node, backup.key, backup.data_by_path(), options.force, cleanup
         )
@@ -110,7 +111,7 @@ def _decide_on_votes(plan: RestorePlan, wanted: str) -> None:
     except SundogError:
         if wanted != RESET:
             raise SundogError(
-                "this host's vote file cannot be read", "remove /var/sundog/ledger, or use --reset-votes"
+                msg("this host's vote file cannot be read"), msg("remove /var/sundog/ledger, or use --reset-votes")
             ) from None
         has_own_votes = True
     survivor = None if plan.cluster.single else asyncio.run(_find_survivor(plan))
@@ -118,13 +119,17 @@ def _decide_on_votes(plan: RestorePlan, wanted: str) -> None:
         plan.survivor, plan.cluster = survivor
         if wanted == RESET:
             raise SundogError(
-                f"the cluster still runs on {plan.survivor}, so its votes cannot be reset",
-                "omit --reset-votes, or disable the coordinator there",
+                msg("the cluster still runs on {survivor}, so its votes cannot be reset", survivor=plan.survivor),
+                msg("omit --reset-votes, or disable the coordinator there"),
             )
         if plan.node not in plan.cluster.nodes:
             raise SundogError(
-                f"the cluster still runs on {plan.survivor}, and {plan.node} is no longer one of its nodes",
-                "add the host with 'sundog invite' and 'sundog join'",
+                msg(
+                    "the cluster still runs on {survivor}, and {node} is no longer one of its nodes",
+                    survivor=plan.survivor,
+                    node=plan.node,
+                ),
+                msg("add the host with 'sundog invite' and 'sundog join'"),
             )
         plan.votes = REJOIN
     else:
@@ -145,9 +150,11 @@ async def _find_survivor(plan: RestorePlan) -> Optional[tuple[str, Cluster]]:
             return node, parse(export["source"], name=install.FILE, types=parameters(), files=export["files"])
         if not answer["ok"] and (answer.get("older") or not answer.get("unreachable")):
             raise SundogError(
-                f"a coordinator runs on {node}, and does not accept this backup's key or request",
-                "the backup may be of another cluster, or older than a change of the key; "
-                "to join that cluster, use 'sundog node replace'",
+                msg("a coordinator runs on {node}, and does not accept this backup's key or request", node=node),
+                msg(
+                    "the backup may be of another cluster, or older than a change of the key; to join that "
+                    "cluster, use 'sundog node replace'"
+                ),
                 answer["error"],
             )
     return None
@@ -166,12 +173,17 @@ def _plan_files(plan: RestorePlan, has_key: bool) -> None:
     files = [entry for entry in files if entry.path not in skipped]
     if any(entry.path in included_files.CONSOLE_STATE for entry in files):
         plan.warnings.append(
-            "the console gets the tokens of the backup, including any that were revoked since; "
-            "restart the console, and review them"
+            msg(
+                "the console gets the tokens of the backup, including any that were revoked since; restart the "
+                "console, and review them"
+            )
         )
     if not same_host and included_files.CONSOLE_SETTINGS in contents.paths(CONSOLE):
         plan.warnings.append(
-            f"the console's settings are those of {contents.host}; check them with 'sundog-console --check'"
+            msg(
+                "the console's settings are those of {host}; check them with 'sundog-console --check'",
+                host=contents.host,
+            )
         )
     # cluster.yaml comes last, so that an interrupted restore leaves a fresh host unconfigured.
     for path, text in install.files_to_write(plan.cluster.source, plan.cluster.files, install.DIRECTORY).items():
@@ -179,13 +191,21 @@ def _plan_files(plan: RestorePlan, has_key: bool) -> None:
         files.append(HostFile(path, "configuration", mode, str(os.geteuid()), str(os.getegid()), file_bytes(text)))
     for file in files:
         if included_files.is_system(os.path.realpath(os.path.dirname(file.path))):
-            raise SundogError(f"{file.path} leads into a system directory on this host", "remove the symbolic link")
+            raise SundogError(
+                msg("{path} leads into a system directory on this host", path=file.path),
+                msg("remove the symbolic link"),
+            )
     plan.files = [entry for entry in files if not restore_staging.is_in_place(entry)]
     plan.replaced = [
         entry.path for entry in plan.files if restore_staging.current_data(entry.path) not in (None, entry.data)
     ]
     plan.warnings += [
-        f"{entry.path} belongs to root, because its owner {entry.owner}:{entry.group} does not exist on this host"
+        msg(
+            "{path} belongs to root, because its owner {owner}:{group} does not exist on this host",
+            path=entry.path,
+            owner=entry.owner,
+            group=entry.group,
+        )
         for entry in plan.files
         if restore_staging.owner_ids(entry) is None
     ]
@@ -200,12 +220,24 @@ def _outdated_backup_warnings(plan: RestorePlan) -> list[str]:
         return []
     signs = []
     if ledger.config_digest not in ("", plan.cluster.digest):
-        signs.append(f"the cluster last ran configuration {ledger.config_version}, which is not that of the backup")
+        signs.append(
+            msg(
+                "the cluster last ran configuration {config_version}, which is not that of the backup",
+                config_version=ledger.config_version,
+            )
+        )
     known = {thing: value for entry in ledger.groups.values() for thing, value in entry.identities.items()}
     for pool, guid in plan.backup.contents.pools.items():
-        last = known.get(f"pool {pool}", guid)
+        last = known.get(msg("pool {pool}", pool=pool), guid)
         if guid and last != guid:
-            signs.append(f"pool {pool} last had GUID {last}, and the backup has {guid}: the pool was replaced since")
+            signs.append(
+                msg(
+                    "pool {pool} last had GUID {last}, and the backup has {guid}: the pool was replaced since",
+                    pool=pool,
+                    last=last,
+                    guid=guid,
+                )
+            )
     return signs
 
 
@@ -224,7 +256,10 @@ def execute_plan(plan: RestorePlan, run: Run, record_change: Callable[[bool], No
             if plan.votes == RESET:
                 record_change(ledger_and_vote_files.move_votes_aside())
         except OSError as error:
-            raise SundogError(f"{error.filename}: {error.strerror}", "correct that, then repeat the restore") from None
+            raise SundogError(
+                msg("{filename}: {error}", filename=error.filename, error=error.strerror),
+                msg("correct that, then repeat the restore"),
+            ) from None
         record_change(bool(SecretStore().apply(contents.secrets)))
         record_change(bool(plan.files))
         staging.commit()

@@ -10,6 +10,7 @@ from typing import Optional, Sequence
 from sundog.backup.contents import HostFile
 from sundog.config.install import sync_directory, write_failure_hint
 from sundog.errors import SundogError
+from sundog.messages import msg
 
 #: A replaced file is kept with this suffix.
 REPLACED_SUFFIX = ".before-restore"
@@ -22,13 +23,15 @@ def current_data(path: str) -> Optional[bytes]:
     """
     try:
         if os.path.exists(path) and not os.path.isfile(path):
-            raise SundogError(f"{path} exists and is not a regular file", "move it away")
+            raise SundogError(msg("{path} exists and is not a regular file", path=path), msg("move it away"))
         with open(path, "rb") as file:
             return file.read()
     except FileNotFoundError:
         return None
     except OSError as error:
-        raise SundogError(f"{path}: {error.strerror}", write_failure_hint(os.path.dirname(path))) from None
+        raise SundogError(
+            msg("{path}: {error}", path=path, error=error.strerror), write_failure_hint(os.path.dirname(path))
+        ) from None
 
 
 def owner_ids(file: HostFile) -> Optional[tuple[int, int]]:
@@ -71,7 +74,8 @@ class Staging:
                 self._stage(file)
             except OSError as error:
                 raise SundogError(
-                    f"{file.path}: {error.strerror}", write_failure_hint(os.path.dirname(file.path))
+                    msg("{path}: {error}", path=file.path, error=error.strerror),
+                    write_failure_hint(os.path.dirname(file.path)),
                 ) from None
 
     def _stage(self, file: HostFile) -> None:
@@ -103,4 +107,7 @@ class Staging:
                 del self._temporary[file]
                 sync_directory(os.path.dirname(file.path))
             except OSError as error:
-                raise SundogError(f"{file.path}: {error.strerror}", "correct that, then repeat the restore") from None
+                raise SundogError(
+                    msg("{path}: {error}", path=file.path, error=error.strerror),
+                    msg("correct that, then repeat the restore"),
+                ) from None

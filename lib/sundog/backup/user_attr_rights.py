@@ -6,10 +6,11 @@ import re
 from sundog import platforms
 from sundog.backup.contents import UserRights
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.solaris import rbac
 from sundog.system.run import Run
 
-PROFILES = ("Sundog Observation", "Sundog Operation", "Sundog Configuration")
+PROFILES = (msg("Sundog Observation"), msg("Sundog Operation"), msg("Sundog Configuration"))
 _AUTHORISATION = re.compile(r"solaris\.(?:sundog\.[a-z*]+|smf\.manage\.sundog(?:/[\w*-]+)?)")
 
 
@@ -46,8 +47,10 @@ def has_account(user: str) -> bool:
 
 def describe_missing(rights: UserRights) -> str:
     command = platforms.current().accounts.grant_by_hand(rights.user, rights.authorisations, rights.profiles)
-    return (
-        f"user {rights.user} does not exist on this host, and gets no rights; create the account, then run: {command}"
+    return msg(
+        "user {user} does not exist on this host, and gets no rights; create the account, then run: {command}",
+        user=rights.user,
+        command=command,
     )
 
 
@@ -63,5 +66,5 @@ def grant(run: Run, users: tuple[UserRights, ...]) -> tuple[bool, list[str]]:
             changed |= accounts.assign_authorisations(run, rights.user, rights.authorisations, False)
             changed |= accounts.add_profiles(run, rights.user, rights.profiles)
         except SundogError as error:
-            failures.append(f"the rights of {rights.user} were not restored: {error}")
+            failures.append(msg("the rights of {user} were not restored: {error}", user=rights.user, error=error))
     return changed, failures

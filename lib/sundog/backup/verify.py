@@ -14,6 +14,7 @@ from sundog.config.load import parse
 from sundog.config.model import Cluster
 from sundog.control.client import STOP_COMMAND
 from sundog.errors import ConfigProblem, SundogError
+from sundog.messages import msg
 from sundog.net.key_files import ClusterKey, accepted_keys, parse_key
 from sundog.resource import parameters
 from sundog.secret.store import SecretStore
@@ -23,7 +24,7 @@ from sundog.units import DEGRADED, RUNNING
 
 #: The value of --force that allows a host which has none of its node's addresses.
 ADDRESSES = "addresses"
-_GENUINE = "use a backup that 'sundog backup' has written"
+_GENUINE = msg("use a backup that 'sundog backup' has written")
 
 
 class OtherCluster(SundogError):
@@ -61,10 +62,16 @@ def open_backup(raw: bytes, passphrase: str, path: str) -> Backup:
         keys = [parse_key(file.data, file.path) for file in contents.host_files if file.kind == KEY]
     except ConfigProblem as error:
         raise BadBackup(
-            f"{path}, written by Sundog {contents.release}, has an invalid configuration: {error.what}", error.remedy
+            msg(
+                "{path}, written by Sundog {release}, has an invalid configuration: {what}",
+                path=path,
+                release=contents.release,
+                what=error.what,
+            ),
+            error.remedy,
         ) from None
     if contents.cluster != cluster.name or not (keys or cluster.single):
-        raise BadBackup(f"{path} has malformed contents", _GENUINE)
+        raise BadBackup(msg("{path} has malformed contents", path=path), _GENUINE)
     _check_entries(contents, cluster, path)
     return Backup(contents, cluster, keys[0] if keys else None)
 
@@ -81,9 +88,14 @@ def _check_entries(contents: BackupContents, cluster: Cluster, path: str) -> Non
     ]
     strays += sorted(contents.files.keys() - cluster.files.keys()) + sorted(contents.pools.keys() ^ pools)
     if strays:
-        raise BadBackup(f"{path} has an entry outside the allowed places: {shorten(strays[0], 200)!r}", _GENUINE)
+        raise BadBackup(
+            msg(
+                "{path} has an entry outside the allowed places: {strays!r}", path=path, strays=shorten(strays[0], 200)
+            ),
+            _GENUINE,
+        )
     if not all(map(user_attr_rights.is_valid, contents.rights)):
-        raise BadBackup(f"{path} grants rights that are not Sundog's", _GENUINE)
+        raise BadBackup(msg("{path} grants rights that are not Sundog's", path=path), _GENUINE)
 
 
 def node_name(cluster: Cluster, force: Collection[str]) -> str:
@@ -93,16 +105,28 @@ def node_name(cluster: Cluster, force: Collection[str]) -> str:
     host = os.uname().nodename.split(".")[0]
     if host not in cluster.nodes:
         raise OtherCluster(
-            f"the backup is of another cluster: {cluster.name} has the nodes "
-            f"{', '.join(cluster.nodes)}, and this host is {host}",
-            "use this cluster's backup, or give the host the name of the node that it replaces",
+            msg(
+                "the backup is of another cluster: {cluster} has the nodes {nodes}, and this host is {host}",
+                cluster=cluster.name,
+                nodes=", ".join(cluster.nodes),
+                host=host,
+            ),
+            msg("use this cluster's backup, or give the host the name of the node that it replaces"),
         )
     addresses = cluster.nodes[host].addresses
     if addresses and ADDRESSES not in force and not any(map(_is_local_address, addresses)):
         raise OtherCluster(
-            f"the backup may be of another cluster: node {host} of {cluster.name} has the addresses "
-            f"{', '.join(addresses)}, and this host has none of them",
-            f"configure them; or use --force {ADDRESSES}, and correct cluster.yaml after the restore",
+            msg(
+                "the backup may be of another cluster: node {host} of {cluster} has the addresses {addresses}, "
+                "and this host has none of them",
+                host=host,
+                cluster=cluster.name,
+                addresses=", ".join(addresses),
+            ),
+            msg(
+                "configure them; or use --force {addresses}, and correct cluster.yaml after the restore",
+                addresses=ADDRESSES,
+            ),
         )
     return host
 
@@ -125,9 +149,17 @@ def require_same_cluster(backup: Backup, configuration: Optional[bytes], key_tex
     match = re.search(rb"""(?m)^['"]?cluster['"]? *: *['"]?([\w-]+)""", configuration or b"")
     if match and match[1].decode() != cluster.name:
         raise OtherCluster(
-            f"the backup is of another cluster: it is of {cluster.name}, and this host belongs to {match[1].decode()}",
-            f"use a backup of {match[1].decode()}; if the host has left that "
-            f"cluster for good, remove what is in {DIRECTORY} and /var/sundog",
+            msg(
+                "the backup is of another cluster: it is of {cluster}, and this host belongs to {match}",
+                cluster=cluster.name,
+                match=match[1].decode(),
+            ),
+            msg(
+                "use a backup of {match}; if the host has left that cluster for good, remove what is in "
+                "{directory} and /var/sundog",
+                match=match[1].decode(),
+                directory=DIRECTORY,
+            ),
         )
     try:
         host_key = parse_key(key_text or b"", cluster.key_file)
@@ -135,9 +167,14 @@ def require_same_cluster(backup: Backup, configuration: Optional[bytes], key_tex
         return False
     if backup.key is not None and set(accepted_keys(host_key)).isdisjoint(accepted_keys(backup.key)):
         raise OtherCluster(
-            "the backup is of another cluster, or older than a change of the key: "
-            f"{cluster.key_file} holds another key",
-            f"use the right backup; to restore this one all the same, move {cluster.key_file} away",
+            msg(
+                "the backup is of another cluster, or older than a change of the key: {key_file} holds another key",
+                key_file=cluster.key_file,
+            ),
+            msg(
+                "use the right backup; to restore this one all the same, move {key_file} away",
+                key_file=cluster.key_file,
+            ),
         )
     return True
 
@@ -148,8 +185,11 @@ def require_inactive(coordinator_runs: bool, run: Run) -> None:
     if coordinator_runs:
         stop_command = STOP_COMMAND if platform.has_cluster_mode else platform.commands.stop("sundog")
         raise HostActive(
-            "this host is a running member of the cluster",
-            f"use 'sundog apply' to change a running cluster; to restore, first run: {stop_command}",
+            msg("this host is a running member of the cluster"),
+            msg(
+                "use 'sundog apply' to change a running cluster; to restore, first run: {stop_command}",
+                stop_command=stop_command,
+            ),
         )
     manager = platform.make_service_manager(run)
     # An instance whose name is of an earlier release has that name in place of a group, and no resource.
@@ -160,6 +200,6 @@ def require_inactive(coordinator_runs: bool, run: Run) -> None:
     ]
     if active:
         raise HostActive(
-            f"a resource of the cluster is running on this host: {active[0]}",
-            "stop its group, or reboot the host with Sundog disabled",
+            msg("a resource of the cluster is running on this host: {active}", active=active[0]),
+            msg("stop its group, or reboot the host with Sundog disabled"),
         )

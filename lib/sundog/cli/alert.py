@@ -11,6 +11,7 @@ from sundog.cli.parts.command_context import EXITS, FAILED, Session, json_option
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import FENCE_TEST_TIMEOUT_S, PACEMAKER_FILE, Control, NoDaemon
 from sundog.incident.history_files import DIRECTORY
+from sundog.messages import msg
 from sundog.terminal import formatting
 
 ACTIVE_CONFIG = "/etc/sundog/cluster.yaml"
@@ -57,20 +58,21 @@ def list_alerts(session: Session) -> None:
             alert["type"],
             _format_topics(alert),
             str(alert["waiting"]),
-            alert["trouble"] or (f"none; {alert['held']} suppressed as duplicates" if alert.get("held") else "-"),
+            alert["trouble"]
+            or (msg("none; {held} suppressed as duplicates", held=alert["held"]) if alert.get("held") else "-"),
         )
         for alert in alerts
     ]
     session.print_result(
         formatting.table(COLUMNS, rows)
         if rows
-        else "no alerts are configured; see docs/reference/alerts.md for examples",
+        else msg("no alerts are configured; see docs/reference/alerts.md for examples"),
         answer,
     )
     _print_warnings(
         session,
         [
-            f"alertd is not working on {node}; see 'sundog health'"
+            msg("alertd is not working on {node}; see 'sundog health'", node=node)
             for node, state in answer.get("senders", {}).items()
             if state in (status_report.SILENT, status_report.FAILING)
         ],
@@ -114,8 +116,12 @@ def test(session: Session, alert: Optional[str], file: str) -> int:
     warnings = answer.get("warnings", [])
     ok = all(result["ok"] for result in results)
     lines = [
-        f"{result['alert']}: {'sent' if result['ok'] else formatting.printable(result['error'])}"
-        + (f" ({result['hint']})" if result["hint"] else "")
+        msg(
+            "{alert}: {value}",
+            alert=result["alert"],
+            value="sent" if result["ok"] else formatting.printable(result["error"]),
+        )
+        + (msg(" ({hint})", hint=result["hint"]) if result["hint"] else "")
         for result in results
     ]
     session.print_result("\n".join(lines), {"ok": ok, "alerts": results, "warnings": warnings})
@@ -124,12 +130,16 @@ def test(session: Session, alert: Optional[str], file: str) -> int:
 
 
 def _format_topics(row: dict[str, Any]) -> str:
-    return f"ping every {row['ping_s']:g} s" if row.get("ping_s") else " ".join(row["when"] + row["groups"]) or "all"
+    return (
+        msg("ping every {ping_s:g} s", ping_s=row["ping_s"])
+        if row.get("ping_s")
+        else " ".join(row["when"] + row["groups"]) or "all"
+    )
 
 
 def _print_warnings(session: Session, warnings: list[str]) -> None:
     for warning in () if session.json else warnings:
-        click.echo(f"warning: {warning}", err=True)
+        click.echo(msg("warning: {warning}", warning=warning), err=True)
 
 
 def _read_queue_summary() -> list[dict[str, Any]]:

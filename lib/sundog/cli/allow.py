@@ -8,6 +8,7 @@ from sundog import platforms
 from sundog.cli.parts import completion
 from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.control.audit_user_name import current_user_label
+from sundog.messages import join, msg
 
 
 @click.command(epilog=EXITS)
@@ -41,7 +42,7 @@ def command(session: Session, user: str, groups: tuple[str, ...], remove: bool, 
     """
     rights = [name for name, given in flags.items() if given]
     if rights and not user or remove and not (rights or groups):
-        raise click.UsageError("name a USER, and a GROUP, --read, --manage or --configure")
+        raise click.UsageError(msg("name a USER, and a GROUP, --read, --manage or --configure"))
     if not user:
         answer = session.control.ask(op="rights")
         session.print_result(f"{answer['user']} {format_rights(answer['rights'])}", answer)
@@ -62,7 +63,10 @@ def command(session: Session, user: str, groups: tuple[str, ...], remove: bool, 
             answer,
         )
     if failed:
-        raise Failed(f"the rights were not changed on {', '.join(failed)}", "fix the cause, then repeat the command")
+        raise Failed(
+            msg("the rights were not changed on {failed}", failed=", ".join(failed)),
+            msg("fix the cause, then repeat the command"),
+        )
     if (
         remove
         and any(result["rights"][right] for result in hosts.values() for right in rights)
@@ -75,13 +79,18 @@ def command(session: Session, user: str, groups: tuple[str, ...], remove: bool, 
     ):
         show = platforms.current().accounts.show_rights(user)
         click.echo(
-            f"sundog: {user} still has access through another right, a profile or a zone; see '{show}'", err=True
+            msg(
+                "sundog: {user} still has access through another right, a profile or a zone; see '{show}'",
+                user=user,
+                show=show,
+            ),
+            err=True,
         )
 
 
 def format_rights(rights: Mapping[str, Any]) -> str:
     if rights["manage"]:
-        return "may configure the cluster" if rights["configure"] else "may manage all groups"
-    may = ["see the whole cluster"] if rights["read"] else []
-    may += [f"manage {', '.join(rights['groups'])}"] if rights["groups"] else []
-    return f"may {' and '.join(may)}" if may else "has no rights"
+        return msg("may configure the cluster") if rights["configure"] else msg("may manage all groups")
+    may = [msg("see the whole cluster")] if rights["read"] else []
+    may += [msg("manage {groups}", groups=", ".join(rights["groups"]))] if rights["groups"] else []
+    return msg("may {may}", may=join(msg(" and "), may)) if may else msg("has no rights")

@@ -21,6 +21,7 @@ from sundog.control.client import PACEMAKER_FILE, NoDaemon, Refused
 from sundog.directories import PRIVATE
 from sundog.errors import ConfigProblem, SundogError
 from sundog.json_types import Plain
+from sundog.messages import msg
 from sundog.net.key_files import load_key
 from sundog.resource.parts.platform_limits import require_supported
 from sundog.system.lock import has_instance
@@ -96,8 +97,11 @@ def command(
             raise
         if os.path.abspath(into) == DIRECTORY and os.path.exists(PACEMAKER_FILE):
             raise SundogError(
-                f"this host runs the Pacemaker agent ({PACEMAKER_FILE}), so it cannot also run in single mode",
-                "Pacemaker keeps the configuration of this cluster; change it with pcs or crm",
+                msg(
+                    "this host runs the Pacemaker agent ({pacemaker_file}), so it cannot also run in single mode",
+                    pacemaker_file=PACEMAKER_FILE,
+                ),
+                msg("Pacemaker keeps the configuration of this cluster; change it with pcs or crm"),
             ) from None
         session.record_change(not is_installed(cluster, into))
         was_configured = os.path.exists(os.path.join(into, FILE))
@@ -105,9 +109,14 @@ def command(
         key_problem = "" if cluster.single else find_key_problem(cluster.key_file)
         missing_secrets = find_missing_secrets(cluster)
         session.print_result(
-            f"{key_problem or f'installed {path}'}; no coordinator runs here, so {path if key_problem else 'it'} takes "
-            f"effect when the coordinator starts: {platforms.current().commands.enable_sundog()}"
-            + "".join(f"\nwarning: {text}" for text in missing_secrets),
+            msg(
+                "{key_problem}; no coordinator runs here, so {path} takes effect when the coordinator starts: "
+                "{enable_sundog}",
+                key_problem=key_problem or msg("installed {path}", path=path),
+                path=path if key_problem else "it",
+                enable_sundog=platforms.current().commands.enable_sundog(),
+            )
+            + "".join(msg("\nwarning: {text}", text=text) for text in missing_secrets),
             {
                 "ok": True,
                 "installed": path,
@@ -130,21 +139,35 @@ def command(
         **({"rollback": True} if should_verify else {}),
     )
     if should_verify and "rolled_back" not in answer:
-        click.echo("sundog: warning: the change was not verified: the coordinator runs an earlier version", err=True)
+        click.echo(
+            msg("sundog: warning: the change was not verified: the coordinator runs an earlier version"), err=True
+        )
     if exported is not None and not answer.get("not_rolled_back"):
         try:
             export_version_comment.renew(file, answer["version"], cluster.name)
         except OSError as error:
-            click.echo(sanitize(f"sundog: warning: {file} still names version {exported}: {error.strerror}"), err=True)
+            click.echo(
+                sanitize(
+                    msg(
+                        "sundog: warning: {file} still names version {exported}: {error}",
+                        file=file,
+                        exported=exported,
+                        error=error.strerror,
+                    )
+                ),
+                err=True,
+            )
     config_change.report_result(session, answer)
 
 
 def _warn_of_restore(directory: str) -> None:
     """Warn that a local installation does not change the ledger, which decides on the active configuration."""
-    text = (
-        "sundog: warning: if this cluster has already run with another configuration, the coordinator may restore "
-        f"that one, and move these files to {os.path.join(directory, PREVIOUS_SUBDIR)} or "
-        f"{os.path.join(directory, EDITED_SUBDIR)}; to change the cluster, apply them again while the coordinator runs"
+    text = msg(
+        "sundog: warning: if this cluster has already run with another configuration, the coordinator may "
+        "restore that one, and move these files to {directory} or {directory2}; to change the cluster, "
+        "apply them again while the coordinator runs",
+        directory=os.path.join(directory, PREVIOUS_SUBDIR),
+        directory2=os.path.join(directory, EDITED_SUBDIR),
     )
     click.echo(sanitize(text), err=True)
 
@@ -171,7 +194,9 @@ def _preview_once_started(session: Session, cluster: Cluster, base: Optional[int
             if not error.absent or not has_instance(lock):
                 raise
         if time.monotonic() >= deadline:
-            raise NoDaemon("the coordinator on this host is starting or stopping", "repeat the command in a moment")
+            raise NoDaemon(
+                msg("the coordinator on this host is starting or stopping"), msg("repeat the command in a moment")
+            )
         time.sleep(0.2)
 
 
@@ -188,7 +213,11 @@ def preview_change(session: Session, cluster: Cluster, base: Optional[int], chec
         if not is_unknown_operation(refused):
             raise
     status = session.control.status()
-    outdated = f"configuration {base} is no longer active" if base not in (None, status["config_version"]) else None
+    outdated = (
+        msg("configuration {base} is no longer active", base=base)
+        if base not in (None, status["config_version"])
+        else None
+    )
     return {
         "version": status["config_version"],
         "refusal": outdated,
@@ -217,7 +246,11 @@ def find_key_problem(path: str) -> str:
     try:
         load_key(path)
     except ConfigProblem as error:
-        return f"this host has no usable cluster key: {error.what}; copy it from a host that has it, or {error.remedy}"
+        return msg(
+            "this host has no usable cluster key: {what}; copy it from a host that has it, or {remedy}",
+            what=error.what,
+            remedy=error.remedy,
+        )
     return ""
 
 

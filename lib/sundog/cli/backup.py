@@ -11,6 +11,7 @@ from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option
 from sundog.cli.parts.password_prompt import read_hidden
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import PACEMAKER_FILE, NoDaemon, Refused
+from sundog.messages import msg
 
 if TYPE_CHECKING:
     from sundog.config.model import Cluster
@@ -40,7 +41,7 @@ def command(session: Session, file: str, passphrase_file: Optional[str], dry_run
 
     require_root("backup")
     if file == "-":
-        raise click.UsageError("a backup is not written to standard output; name a file")
+        raise click.UsageError(msg("a backup is not written to standard output; name a file"))
     create.check_target(file)
     warnings: list[str] = []
     gathered = create.gather_contents(_load_configuration(session, warnings), current_user_label(), Host())
@@ -48,18 +49,30 @@ def command(session: Session, file: str, passphrase_file: Optional[str], dry_run
     if not dry_run:
         passphrase = read_hidden(passphrase_file, "passphrase", twice=True)
         if len(passphrase) < _MIN_PASSPHRASE_LENGTH:
-            warnings.append(f"a passphrase of fewer than {_MIN_PASSPHRASE_LENGTH} characters is easy to guess")
+            warnings.append(
+                msg(
+                    "a passphrase of fewer than {min_passphrase_length} characters is easy to guess",
+                    min_passphrase_length=_MIN_PASSPHRASE_LENGTH,
+                )
+            )
         text = contents.to_json(gathered)
         raw = envelope.seal(text, passphrase)
         if envelope.unseal(raw, passphrase, file) != text:
-            raise Failed("the host's openssl does not decrypt what it has encrypted", "check 'openssl version'")
+            raise Failed(
+                msg("the host's openssl does not decrypt what it has encrypted"), msg("check 'openssl version'")
+            )
         create.write_file(file, raw)
         size = len(raw)
         _record_in_audit_log(session, os.path.abspath(file))
     summary = gathered.summary()
-    headline = f"{file} {'would hold' if dry_run else 'holds'} a backup of cluster {gathered.cluster}:"
+    headline = msg(
+        "{file} {value} a backup of cluster {cluster}:",
+        file=file,
+        value=msg("would hold") if dry_run else "holds",
+        cluster=gathered.cluster,
+    )
     session.print_result(
-        "\n".join([headline, *describe_backup(summary), *(f"warning: {text}" for text in warnings)]),
+        "\n".join([headline, *describe_backup(summary), *(msg("warning: {text}", text=text) for text in warnings)]),
         {"ok": True, "file": file, "bytes": size, "dry_run": dry_run, **summary, "warnings": warnings},
     )
 
@@ -76,11 +89,19 @@ def _load_configuration(session: Session, warnings: list[str]) -> "Cluster":
         if not os.path.exists(config_file.path()):
             if os.path.exists(PACEMAKER_FILE):
                 raise Failed(
-                    "Sundog does not back up a Pacemaker cluster",
-                    f"save the output of 'cibadmin --query', and {PACEMAKER_FILE}",
+                    msg("Sundog does not back up a Pacemaker cluster"),
+                    msg("save the output of 'cibadmin --query', and {pacemaker_file}", pacemaker_file=PACEMAKER_FILE),
                 ) from None
-            raise Failed("there is nothing to back up", platforms.current().commands.describe_start(False)) from None
-        warnings.append(f"the backup has {config_file.path()}, which may not be the active configuration: {error.what}")
+            raise Failed(
+                msg("there is nothing to back up"), platforms.current().commands.describe_start(False)
+            ) from None
+        warnings.append(
+            msg(
+                "the backup has {path}, which may not be the active configuration: {what}",
+                path=config_file.path(),
+                what=error.what,
+            )
+        )
         return config_file.load_from_disk()
     return parse(export["source"], name="cluster.yaml", types=parameters(), files=export["files"])
 
@@ -91,4 +112,11 @@ def _record_in_audit_log(session: Session, path: str) -> None:
     try:
         session.control.ask(op="backup-written", file=path, by=current_user_label())
     except (NoDaemon, Refused):
-        record("BACKUP-WRITTEN", f"{current_user_label()} has written a backup to {path}")
+        record(
+            "BACKUP-WRITTEN",
+            msg(
+                "{current_user_label} has written a backup to {path}",
+                current_user_label=current_user_label(),
+                path=path,
+            ),
+        )

@@ -12,10 +12,11 @@ from sundog.cli.parts.dry_run import warn_of_unverified_monitors
 from sundog.cli.parts.durations import parse_seconds
 from sundog.cli.parts.group_request_outcome import GroupGoal
 from sundog.cli.parts.node_load import format_load
+from sundog.messages import msg
 from sundog.terminal import formatting
 from sundog.terminal.status_overview import move_blocking_maintenance_lines
 
-_RETRY_HINT = "no further switchover was started; 'sundog balance' shows the remaining ones"
+_RETRY_HINT = msg("no further switchover was started; 'sundog balance' shows the remaining ones")
 
 
 @click.command(epilog=EXITS)
@@ -53,19 +54,25 @@ def command(session: Session, yes: bool, dry_run: bool, timeout: float) -> None:
     warn_of_unverified_monitors(session, [name for move in planned["moves"] for name in moved_groups(move)])
     is_interactive = not session.json and sys.stdin.isatty()
     if not planned["moves"]:
-        notes = [f"note: {line}" for line in move_blocking_maintenance_lines(session.control.status())]
-        summary = "\n".join(["No move would even out the load.", *notes])
-    elif dry_run or not (yes or (is_interactive and click.confirm("Move them now?", err=True))):
-        summary = "Nothing was moved; to run these switchovers, use 'sundog balance --yes'."
+        notes = [msg("note: {line}", line=line) for line in move_blocking_maintenance_lines(session.control.status())]
+        summary = "\n".join([msg("No move would even out the load."), *notes])
+    elif dry_run or not (yes or (is_interactive and click.confirm(msg("Move them now?"), err=True))):
+        summary = msg("Nothing was moved; to run these switchovers, use 'sundog balance --yes'.")
     else:
         for move in planned["moves"]:
             took_s = run_switchover(session, move, timeout)
             done.append({**move, "elapsed_s": round(took_s, 3)})
             if not session.json:
                 session.print_result(
-                    f"{', '.join(moved_groups(move))}: online on {move['to']}, after {took_s:.1f} s", None
+                    msg(
+                        "{moved_groups}: online on {to}, after {took_s:.1f} s",
+                        moved_groups=", ".join(moved_groups(move)),
+                        to=move["to"],
+                        took_s=took_s,
+                    ),
+                    None,
                 )
-        summary = "All moves are done."
+        summary = msg("All moves are done.")
     session.print_result(summary, {"ok": True, **planned, "done": done})
 
 
@@ -97,11 +104,11 @@ def run_switchover(session: Session, move: Mapping[str, Any], timeout: float) ->
     with session.control.open(op="watch") as lines:
         before = session.control.status()["groups"]
         if not before.keys() >= set(moved_groups(move)) or before[move["group"]]["owner"] != move["from"]:
-            raise Failed(f"{move['group']} has changed since the moves were planned", _RETRY_HINT)
+            raise Failed(msg("{group} has changed since the moves were planned", group=move["group"]), _RETRY_HINT)
         session.control.request("move", move["group"], move["to"])
         session.record_change()
         for name in moved_groups(move):
-            with continues_after_interrupt(f"the switchover of {name} (but no later one)"):
+            with continues_after_interrupt(msg("the switchover of {name} (but no later one)", name=name)):
                 end = wait_for(session, GroupGoal("move", name, move["to"], before[name]), lines, begin + timeout)
             if not end.ok:
                 raise Failed(end.text, _RETRY_HINT)

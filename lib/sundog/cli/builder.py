@@ -7,6 +7,7 @@ from typing import Optional
 import click
 
 from sundog.cli.parts.command_context import EXITS, Session, json_option
+from sundog.messages import msg
 
 
 @click.command(epilog=EXITS)
@@ -36,7 +37,7 @@ def command(session: Session, file: Optional[Path], port: int) -> None:
     with standalone.listen(port) as listener, suppress(KeyboardInterrupt):
         server = standalone.BuilderServer(listener, files)
         session.print_result(
-            f"open this address in a browser, and press Ctrl-C to stop the builder\n{server.url}",
+            msg("open this address in a browser, and press Ctrl-C to stop the builder\n{url}", url=server.url),
             {"ok": True, "url": server.url},
         )
         server.run_until_stopped()

@@ -16,6 +16,7 @@ from sundog.config.validation_errors import ERROR, RISK, WARNING, ConfigError, P
 from sundog.control.client import PACEMAKER_FILE, NoDaemon
 from sundog.errors import SundogError
 from sundog.language import localise
+from sundog.messages import join, msg
 from sundog.resource.parts.platform_limits import describe_host_limits
 from sundog.support.host_check import ACTIVE_CONFIG, HostCheckResult, check_host, read_configuration
 
@@ -79,14 +80,20 @@ def command(session: Session, file: Optional[str], here: bool, explain: bool, of
         *(votes.lines() if votes else ()),
         *(sites.lines() if sites else ()),
         *(votes.assumptions() if votes and explain else ()),
-        *(() if here else (f"not on this host: {text}" for text in limits)),
+        *(() if here else (msg("not on this host: {text}", text=text) for text in limits)),
         *host.lines,
         *refusals,
         *unchecked,
-        f"{file}: the nodes refuse it; it cannot be applied" if refusals else format_summary(file, reading),
+        msg("{file}: the nodes refuse it; it cannot be applied", file=file)
+        if refusals
+        else format_summary(file, reading),
     ]
     if here:
-        lines.append(f"the file is valid; this host {host.lacking}" if reading.cluster and host.lacks else host.summary)
+        lines.append(
+            msg("the file is valid; this host {lacking}", lacking=host.lacking)
+            if reading.cluster and host.lacks
+            else host.summary
+        )
     ok = reading.cluster is not None and not host.lacks and not refusals
     session.print_result(
         localise("\n".join(lines)),
@@ -122,11 +129,20 @@ def check_on_nodes(session: Session, cluster: Cluster) -> tuple[list[str], list[
     except SundogError as error:
         if isinstance(error, NoDaemon) and error.absent:
             return [], []
-        return [], [f"warning: the nodes have not checked the file, so 'sundog apply' may still refuse it: {error}"]
+        return [], [
+            msg(
+                "warning: the nodes have not checked the file, so 'sundog apply' may still refuse it: {error}",
+                error=error,
+            )
+        ]
     return (
-        [f"{node}: error: {text}" for node, result in hosts.items() for text in result["errors"]],
         [
-            f"{node}: warning: {'; '.join(result['warnings']) or 'not checked'}"
+            msg("{node}: error: {text}", node=node, text=text)
+            for node, result in hosts.items()
+            for text in result["errors"]
+        ],
+        [
+            msg("{node}: warning: {warnings}", node=node, warnings=join("; ", result["warnings"]) or msg("not checked"))
             for node, result in hosts.items()
             if not result["checked"]
         ],
@@ -139,9 +155,15 @@ def check_agent_settings(session: Session, file: str, here: bool) -> int:
 
     host = check_host(None) if here else HostCheckResult()
     try:
-        summary = f"{file}: the agent's settings for cluster {load_settings(file).name} are valid"
+        summary = msg(
+            "{file}: the agent's settings for cluster {load_settings} are valid",
+            file=file,
+            load_settings=load_settings(file).name,
+        )
     except ConfigError as error:
-        return report_host_check(session, host, f"{file}: the agent cannot use this file", error.problems)
+        return report_host_check(
+            session, host, msg("{file}: the agent cannot use this file", file=file), error.problems
+        )
     return report_host_check(session, host, summary)
 
 
@@ -150,7 +172,9 @@ def report_host_check(
 ) -> int:
     """Print the result for a host that has no cluster.yaml. Return the exit status."""
     ok = not host.lacks and not errors
-    summary = summary or f"{host.summary}; there is no {ACTIVE_CONFIG} yet"
+    summary = summary or msg(
+        "{summary}; there is no {active_config} yet", summary=host.summary, active_config=ACTIVE_CONFIG
+    )
     session.print_result(
         localise("\n".join([*map(str, errors), *host.lines, summary])),
         {
@@ -177,16 +201,25 @@ def format_summary(file: str, reading: ValidationResult) -> str:
         if severity in severities
     )
     if reading.cluster is None:
-        return f"{file}: {counts}; it cannot be used"
+        return msg("{file}: {counts}; it cannot be used", file=file, counts=counts)
     cluster = reading.cluster
     groups = format_count(cluster.groups, "group")
-    size = (
-        f"{format_count(cluster.nodes, 'node')}, {format_count(cluster.links, 'link')}, {groups}; "
-        f"{describe_votes(cluster)}"
+    size = msg(
+        "{count}, {count2}, {groups}; {votes}",
+        count=format_count(cluster.nodes, "node"),
+        count2=format_count(cluster.links, "link"),
+        groups=groups,
+        votes=describe_votes(cluster),
     )
     if cluster.single:
-        size = f"a single host, {groups}, {format_count(cluster.monitors, 'monitor')} of its own"
-    return f"{file}: cluster {cluster.name} is valid: {size}" + (f"; {counts}" if counts else "")
+        size = msg(
+            "a single host, {groups}, {count} of its own",
+            groups=groups,
+            count=format_count(cluster.monitors, "monitor"),
+        )
+    return msg("{file}: cluster {cluster} is valid: {size}", file=file, cluster=cluster.name, size=size) + (
+        f"; {counts}" if counts else ""
+    )
 
 
 def format_count(things: Sized, noun: str) -> str:
@@ -196,17 +229,22 @@ def format_count(things: Sized, noun: str) -> str:
 def describe_votes(cluster: Cluster) -> str:
     """Describe the voters, and the failures that the quorum survives."""
     if any(isinstance(holder, ZooKeeperHolder) for holder in cluster.holders.values()):
-        return (
+        return msg(
             "ZooKeeper stores the ledger: a node keeps running only while it reaches the ensemble, even if it is alone"
         )
     members = voters(cluster)
     count = len(members)
     names = ", ".join(map(str, members))
     if count == 1:
-        return f"1 vote ({names}), which must not fail"
-    text = f"{count} votes ({names}): {(count - 1) // 2 or 'none'} of them may fail"
+        return msg("1 vote ({names}), which must not fail", names=names)
+    text = msg(
+        "{count} votes ({names}): {count2} of them may fail",
+        count=count,
+        names=names,
+        count2=(count - 1) // 2 or "none",
+    )
     if sum(voter.kind == "node" for voter in members) == 2 and any(voter.kind == "witness" for voter in members):
-        text += (
+        text += msg(
             "; with the witness, either node survives the loss of the other, and both survive the loss of the witness"
         )
     return text

@@ -11,10 +11,11 @@ from sundog.cli.parts.cause_codes import has_older_leader, require_supported
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut
 from sundog.cli.parts.group_request_outcome import Entry, GroupGoal, is_restarting
 from sundog.control.client import Refused
+from sundog.messages import join, msg
 from sundog.terminal import formatting
 
-STOP_NOTICE = "nothing starts until 'sundog cluster start', also after a reboot"
-_FORCE_HINT = "end the blocking processes, or force the stop: sundog cluster stop --force"
+STOP_NOTICE = msg("nothing starts until 'sundog cluster start', also after a reboot")
+_FORCE_HINT = msg("end the blocking processes, or force the stop: sundog cluster stop --force")
 Groups = Mapping[str, Entry]
 
 
@@ -58,10 +59,15 @@ def stop(session: Session, yes: bool, wait: bool, timeout: float, anyway: bool) 
     running = {name: entry for name, entry in status["groups"].items() if entry["state"] != "offline"}
     print_progress(
         session,
-        f"cluster {status['cluster']}: {describe_stops(running) if running else 'no group runs'}; {STOP_NOTICE}",
+        msg(
+            "cluster {cluster}: {stops}; {stop_notice}",
+            cluster=status["cluster"],
+            stops=describe_stops(running) if running else msg("no group runs"),
+            stop_notice=STOP_NOTICE,
+        ),
     )
-    if not yes and sys.stdin.isatty() and not click.confirm("Stop it?", err=True):
-        raise Failed("cancelled; nothing was changed")
+    if not yes and sys.stdin.isatty() and not click.confirm(msg("Stop it?"), err=True):
+        raise Failed(msg("cancelled; nothing was changed"))
     # Nothing changes for a group that an operator took offline, or that an earlier cluster stop has reached.
     changed = any(
         entry.get("wanted") == "online" or is_restarting(entry) or anyway and entry["state"] == "stopping"
@@ -87,12 +93,19 @@ def start(session: Session, wait: bool, timeout: float) -> None:
     status = session.control.status()
     stopped = {name: entry for name, entry in status["groups"].items() if entry.get("wanted") == "stopped"}
     print_progress(
-        session, f"cluster {status['cluster']}: {'starts ' + ', '.join(stopped) if stopped else 'it is not stopped'}"
+        session,
+        msg(
+            "cluster {cluster}: {stopped}",
+            cluster=status["cluster"],
+            stopped=msg("starts ") + ", ".join(stopped) if stopped else msg("it is not stopped"),
+        ),
     )
     away = [name for name, node in status["nodes"].items() if node["state"] != "up"]
     if away:
         start = platforms.current().commands.enable_sundog()
-        print_progress(session, f"not in the cluster: {', '.join(away)}; if the host is up: {start}")
+        print_progress(
+            session, msg("not in the cluster: {away}; if the host is up: {start}", away=", ".join(away), start=start)
+        )
     run_request(session, "start-cluster", stopped, timeout if wait else None, bool(stopped))
 
 
@@ -107,7 +120,9 @@ def describe_stops(groups: Groups) -> str:
     nodes: dict[str, list[str]] = {}
     for name, entry in groups.items():
         nodes.setdefault(str(entry["owner"]), []).append(name)
-    return "stops " + ", ".join(f"{', '.join(names)} on {node}" for node, names in nodes.items())
+    return msg("stops ") + ", ".join(
+        msg("{names} on {node}", names=", ".join(names), node=node) for node, names in nodes.items()
+    )
 
 
 def run_request(session: Session, request: str, groups: Groups, timeout: "float | None", changed: bool) -> None:
@@ -127,7 +142,7 @@ def run_request(session: Session, request: str, groups: Groups, timeout: "float 
         for name, before in groups.items():
             try:
                 goal = GroupGoal("offline" if stops else "online", name, "", before)
-                with continues_after_interrupt(f"the {'stop' if stops else 'start'} of the cluster"):
+                with continues_after_interrupt(msg("the {value} of the cluster", value="stop" if stops else "start")):
                     outcome = wait_for(session, goal, lines, begin + timeout)
                 ok = outcome.ok
                 message = outcome.text
@@ -140,14 +155,14 @@ def run_request(session: Session, request: str, groups: Groups, timeout: "float 
             took = round(runtime.current().monotonic() - begin, 3)
             outcomes[name] = {"ok": ok, "text": message, "elapsed_s": took}
             errors += [] if ok else [(message, remedy)]
-            print_progress(session, f"{message}, after {took:.1f} s")
+            print_progress(session, msg("{message}, after {took:.1f} s", message=message, took=took))
     if errors:
-        remedy = "; ".join(dict.fromkeys(remedy for _, remedy in errors if remedy)) or "see 'sundog status'"
-        raise (TimedOut if timed_out else Failed)("; ".join(message for message, _ in errors), remedy)
+        remedy = join("; ", dict.fromkeys(remedy for _, remedy in errors if remedy)) or msg("see 'sundog status'")
+        raise (TimedOut if timed_out else Failed)(join("; ", (message for message, _ in errors)), remedy)
     took = runtime.current().monotonic() - begin
     state = "stopped" if stops else "started"
     session.print_result(
-        f"the cluster is {state}, after {took:.1f} s",
+        msg("the cluster is {state}, after {took:.1f} s", state=state, took=took),
         {"ok": True, "state": state, "groups": outcomes, "elapsed_s": round(took, 3)},
     )
 
@@ -160,7 +175,9 @@ def send_request(session: Session, request: str) -> str:
         if not has_older_leader(refused):
             raise
         raise Failed(
-            "the leader runs an earlier version of Sundog, which does not support this command",
-            "run 'sundog group offline GROUP' or 'sundog group online GROUP' for each group, or upgrade the "
-            "leader first",
+            msg("the leader runs an earlier version of Sundog, which does not support this command"),
+            msg(
+                "run 'sundog group offline GROUP' or 'sundog group online GROUP' for each group, or upgrade "
+                "the leader first"
+            ),
         ) from refused

@@ -5,6 +5,7 @@ import os
 import click
 
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
+from sundog.messages import msg
 from sundog.support.bundle import collect_parts, write_archive
 
 
@@ -34,12 +35,17 @@ def command(session: Session, output: str, anonymous: bool) -> None:
     name, texts, missing = collect_parts(session, anonymous)
     path = output or f"{name}.tar.gz"
     write_archive(path, name, texts)
-    lines = [f"{part} is not available: {reason}" for part, reason in missing.items()]
+    lines = [msg("{part} is not available: {reason}", part=part, reason=reason) for part, reason in missing.items()]
     session.print_result(
         "\n".join(
             [
                 *lines,
-                f"{path} has {len(texts)} files, {os.path.getsize(path) >> 10} KB; review it before you send it",
+                msg(
+                    "{path} has {count} files, {getsize} KB; review it before you send it",
+                    path=path,
+                    count=len(texts),
+                    getsize=os.path.getsize(path) >> 10,
+                ),
             ]
         ),
         {"ok": True, "file": path, "parts": list(texts), "missing": missing},

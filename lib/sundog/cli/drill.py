@@ -10,6 +10,7 @@ from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import Refused
 from sundog.language import localise
+from sundog.messages import msg
 from sundog.terminal import drills
 
 _POLL_INTERVAL_S = 0.25
@@ -46,13 +47,21 @@ def command(session: Session, group: str, node: str, abort: bool, clear: bool) -
       sundog drill shop --node n2 --json
     """
     if abort and clear:
-        raise click.UsageError("--abort and --clear exclude each other")
+        raise click.UsageError(msg("--abort and --clear exclude each other"))
     if abort:
         changed = send_request(session, "drill-abort", group, node)["changed"]
-        text = f"the drill of group {group} is being aborted" if changed else f"no drill of group {group} is running"
+        text = (
+            msg("the drill of group {group} is being aborted", group=group)
+            if changed
+            else msg("no drill of group {group} is running", group=group)
+        )
     elif clear:
         changed = send_request(session, "drill-clear", group, node)["changed"]
-        text = f"the drill result of group {group} is cleared" if changed else f"group {group} has no drill result"
+        text = (
+            msg("the drill result of group {group} is cleared", group=group)
+            if changed
+            else msg("group {group} has no drill result", group=group)
+        )
     else:
         report_outcome(session, run_drill(session, group, node))
         return
@@ -71,13 +80,15 @@ def run_drill(session: Session, group: str, node: str) -> Mapping[str, Any]:
     try:
         drill = send_request(session, "drill", group, node)
     except KeyboardInterrupt:
-        raise Failed("the drill may have begun", f"to end it, run 'sundog drill {group} --abort'") from None
+        raise Failed(
+            msg("the drill may have begun"), msg("to end it, run 'sundog drill {group} --abort'", group=group)
+        ) from None
     try:
-        print_line(session, localise(f"a drill of group {group} begins on {drill['node']}"))
+        print_line(session, localise(msg("a drill of group {group} begins on {node}", group=group, node=drill["node"])))
         follow_drill(session, drill)
     except KeyboardInterrupt:
         send_request(session, "drill-abort", group, drill["node"])
-        print_line(session, localise(f"the drill of group {group} is being aborted"))
+        print_line(session, localise(msg("the drill of group {group} is being aborted", group=group)))
         follow_drill(session, drill)
     return drill
 
@@ -117,13 +128,24 @@ def report_outcome(session: Session, drill: Mapping[str, Any]) -> None:
     node = drill["node"]
     session.record_change(drill["outcome"] != "aborted")  # the last result
     if drill["outcome"] == "aborted":
-        raise Failed(f"the drill of group {group} was aborted on {node}: {drill['text']}", code="drill-aborted")
+        raise Failed(
+            msg("the drill of group {group} was aborted on {node}: {text}", group=group, node=node, text=drill["text"]),
+            code="drill-aborted",
+        )
     if drill["outcome"] != "passed":
         raise Failed(
-            f"the drill of group {group} failed on {node}: {drill['text']}",
-            f"remove the cause, then run 'sundog drill {group} --node {node}'",
+            msg("the drill of group {group} failed on {node}: {text}", group=group, node=node, text=drill["text"]),
+            msg("remove the cause, then run 'sundog drill {group} --node {node}'", group=group, node=node),
             code="drill-failed",
         )
     skipped = sum(step["outcome"] == "skipped" for step in drill["steps"])
-    text = f"the drill of group {group} passed on {node} in {drill['seconds']:.1f} s"
-    session.print_result(f"{text}; steps not tried: {skipped}" if skipped else text, {"ok": True, **session.facts})
+    text = msg(
+        "the drill of group {group} passed on {node} in {seconds:.1f} s",
+        group=group,
+        node=node,
+        seconds=drill["seconds"],
+    )
+    session.print_result(
+        msg("{text}; steps not tried: {skipped}", text=text, skipped=skipped) if skipped else text,
+        {"ok": True, **session.facts},
+    )

@@ -6,11 +6,12 @@ from sundog import runtime
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.progress import Progress
 from sundog.control.audit_user_name import current_user_label
+from sundog.messages import msg
 from sundog.terminal import formatting
 from sundog.terminal.status_overview import format_time
 
 COLUMNS = ("WHEN", "CLUSTER", "EVENT", "STATE", "RESULT")
-RETRY_NOTICE = "delivery is retried for a day; follow it with 'sundog event list'"
+RETRY_NOTICE = msg("delivery is retried for a day; follow it with 'sundog event list'")
 _POLL_S = 0.2
 
 
@@ -54,7 +55,7 @@ def list_events(session: Session, lines: int) -> None:
         )
         for event in answer["events"]
     ]
-    session.print_result(formatting.table(COLUMNS, rows) if rows else "no events are recorded", answer)
+    session.print_result(formatting.table(COLUMNS, rows) if rows else msg("no events are recorded"), answer)
 
 
 @command.command("send", epilog=EXITS)
@@ -97,7 +98,7 @@ def send(session: Session, cluster: str, event: str, name: str, timeout: float, 
         )
     except KeyboardInterrupt:
         raise Failed("interrupted", RETRY_NOTICE) from None
-    session.print_result(f"{cluster}: {text}", {"ok": True, "id": name, "text": text})
+    session.print_result(msg("{cluster}: {text}", cluster=cluster, text=text), {"ok": True, "id": name, "text": text})
 
 
 def _wait_for_result(session: Session, cluster: str, event: str, name: str, until: float) -> str:
@@ -113,10 +114,18 @@ def _wait_for_result(session: Session, cluster: str, event: str, name: str, unti
                 None,
             )
             if row is None or row["state"] == "failed":
-                raise Failed(f"{cluster}: {row['text'] if row else 'this node no longer has a record of the event'}")
+                raise Failed(
+                    msg(
+                        "{cluster}: {text}",
+                        cluster=cluster,
+                        text=row["text"] if row else msg("this node no longer has a record of the event"),
+                    )
+                )
             if row["state"] == "done":
                 return str(row["text"])
-            step = f"event {event} waits: {row['text'] or _find_delay_reason(session, cluster)}"
+            step = msg(
+                "event {event} waits: {text}", event=event, text=row["text"] or _find_delay_reason(session, cluster)
+            )
             if runtime.current().monotonic() >= until:
                 raise TimedOut(step, RETRY_NOTICE)
             progress.step(step)
@@ -127,5 +136,5 @@ def _find_delay_reason(session: Session, cluster: str) -> str:
     """Return why an event is waiting. Events are sent in order, so only the first one in the queue has been tried."""
     for entry in session.control.ask(op="events", lines=1000)["events"]:
         if (entry["direction"], entry["link"], entry["state"]) == ("to", cluster, "waiting") and entry["text"]:
-            return f"the earlier event {entry['event']} is held up: {entry['text']}"
-    return f"{cluster} has not answered yet"
+            return msg("the earlier event {event} is held up: {text}", event=entry["event"], text=entry["text"])
+    return msg("{cluster} has not answered yet", cluster=cluster)

@@ -9,6 +9,7 @@ from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_s
 from sundog.control.client import Refused
 from sundog.incident.log_excerpts import format_excerpt
 from sundog.language import localise
+from sundog.messages import msg
 from sundog.terminal import formatting, replicas
 
 
@@ -28,11 +29,21 @@ def command(session: Session, group: str) -> None:
       sundog explain web --json | jq '.candidates[]'
     """
     explanation = session.control.explain(group)
-    owner = f" on {explanation['owner']}" if explanation.get("owner") and explanation["state"] != "offline" else ""
+    owner = (
+        msg(" on {owner}", owner=explanation["owner"])
+        if explanation.get("owner") and explanation["state"] != "offline"
+        else ""
+    )
     # The reason of a running group is usually a past event on another node, not its present condition.
-    separator = "; last event: " if explanation["state"] in ("online", "starting") else ": "
+    separator = msg("; last event: ") if explanation["state"] in ("online", "starting") else ": "
     reason = f"{separator}{formatting.format_reason(explanation)}" if explanation["why"] else ""
-    text = f"{explanation['group']} is {explanation['state']}{owner}{reason}"
+    text = msg(
+        "{group} is {state}{owner}{reason}",
+        group=explanation["group"],
+        state=explanation["state"],
+        owner=owner,
+        reason=reason,
+    )
     busy = explanation.get("doing") or explanation.get("waits_for_groups")
     moving = formatting.describe_progress(explanation["group"], explanation) if busy else ""
     text += "".join(f"\n{line}" for line in (moving, explanation.get("waits")) if line)
@@ -45,7 +56,7 @@ def command(session: Session, group: str) -> None:
     text += "".join(f"\n{formatting.printable(line)}" for line in _describe_recovery(group, explanation))
     rows = [(candidate["node"], candidate["verdict"]) for candidate in explanation["candidates"]]
     if explanation["seen_by"] is None:
-        text += "\nNo leader is known; this node's copy of the ledger may be out of date:"
+        text += msg("\nNo leader is known; this node's copy of the ledger may be out of date:")
     sections = [localise(text), formatting.table(("NODE", "VERDICT"), rows)]
     if "replica" in explanation:
         sections += [replicas.format_table([explanation["replica"]]), *replicas.remedy_lines([explanation["replica"]])]
@@ -53,7 +64,7 @@ def command(session: Session, group: str) -> None:
     logs = fetch_method_logs(session, group)
     sections += [format_method_log(log) for log in logs.get("method_logs", ())]
     sections += [
-        localise(f"the log on {node} is not available: {formatting.printable(error)}")
+        localise(msg("the log on {node} is not available: {error}", node=node, error=formatting.printable(error)))
         for node, error in logs.get("method_logs_missing", {}).items()
     ]
     session.print_result("\n\n".join(sections), {**explanation, **logs})
@@ -63,9 +74,20 @@ def _describe_recovery(group: str, explanation: Mapping[str, Any]) -> Iterator[s
     if "local_failure" in explanation:
         yield explanation["local_failure"]
     for suspension in explanation.get("suspensions", ()):
-        yield f"{suspension['what']} is suspended: {suspension['reason']} ({suspension['by']})"
+        yield msg(
+            "{what} is suspended: {reason} ({by})",
+            what=suspension["what"],
+            reason=suspension["reason"],
+            by=suspension["by"],
+        )
     for restarts in explanation.get("restarts", ()):
-        yield f"recent restarts of {group}.{restarts['resource']} on {restarts['node']}: {restarts['count']}"
+        yield msg(
+            "recent restarts of {group}.{resource} on {node}: {count}",
+            group=group,
+            resource=restarts["resource"],
+            node=restarts["node"],
+            count=restarts["count"],
+        )
 
 
 def fetch_method_logs(session: Session, group: str) -> dict[str, Any]:

@@ -14,6 +14,7 @@ from sundog.config.load import parse, read_text_file
 from sundog.config.rename_overlay import Overlay
 from sundog.config.script_files import file_bytes
 from sundog.errors import ConfigProblem
+from sundog.messages import msg
 from sundog.resource import parameters
 from sundog.terminal import formatting
 
@@ -58,7 +59,7 @@ def command(
       sundog export shop2 --overlay shop2.yaml
     """
     if origin and version:
-        raise click.UsageError("--from and --version exclude each other")
+        raise click.UsageError(msg("--from and --version exclude each other"))
     exported = (
         config_change.source_texts(config_change.load_file(session, origin)[0])
         if origin
@@ -76,14 +77,17 @@ def command(
     answer = {"ok": True, "version": exported.get("version"), "source": source, "files": files}
     if directory:
         written = write_files(directory, {**files, FILE: source}, force)
-        session.print_result(f"wrote {', '.join(written)}", {**answer, "written": written})
+        session.print_result(msg("wrote {written}", written=", ".join(written)), {**answer, "written": written})
     elif session.json:
         session.print_result("", answer)
     else:
         session.close()
         click.echo(source.encode(), nl=False)
         if files:
-            click.echo(formatting.sanitise(f"sundog: name a directory to get {', '.join(files)} as well"), err=True)
+            click.echo(
+                formatting.sanitise(msg("sundog: name a directory to get {files} as well", files=", ".join(files))),
+                err=True,
+            )
 
 
 def apply_overlay(overlay: str, source: str, files: Mapping[str, str]) -> tuple[str, dict[str, str]]:
@@ -92,9 +96,14 @@ def apply_overlay(overlay: str, source: str, files: Mapping[str, str]) -> tuple[
         result = Overlay(read_text_file(Path(overlay)), overlay).apply_to(source, files)
     except BadValue as error:
         raise ConfigProblem(error.what, error.remedy) from error
-    parse(result.source, name=f"{FILE} with {overlay}", types=parameters(), files=result.files)
+    parse(
+        result.source,
+        name=msg("{file} with {overlay}", file=FILE, overlay=overlay),
+        types=parameters(),
+        files=result.files,
+    )
     if result.kept:
-        click.echo(f"sundog: warning: both clusters will use {', '.join(result.kept)}", err=True)
+        click.echo(msg("sundog: warning: both clusters will use {kept}", kept=", ".join(result.kept)), err=True)
     return result.source, result.files
 
 
@@ -103,11 +112,16 @@ def write_files(directory: str, texts: Mapping[str, str], force: bool) -> list[s
     paths = {path_inside(directory, name): text for name, text in texts.items()}
     existing = [path for path in paths if os.path.lexists(path)]
     if existing and not force:
-        raise Failed(f"{existing[-1]} exists", "name another directory, or overwrite it with --force")
+        raise Failed(
+            msg("{existing} exists", existing=existing[-1]), msg("name another directory, or overwrite it with --force")
+        )
     try:
         for path, text in paths.items():
             os.makedirs(os.path.dirname(path), 0o755, exist_ok=True)
             write_atomically(path, file_bytes(text), file_mode(directory, path))
     except OSError as error:
-        raise Failed(f"{error.filename or directory}: {error.strerror}", "name another directory") from error
+        raise Failed(
+            msg("{filename}: {error}", filename=error.filename or directory, error=error.strerror),
+            msg("name another directory"),
+        ) from error
     return list(paths)

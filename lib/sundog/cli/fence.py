@@ -8,6 +8,7 @@ from sundog.cli.parts import completion
 from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.config.fence_offers import GUEST_KEYS
 from sundog.language import localise
+from sundog.messages import msg
 from sundog.terminal import formatting
 
 COLUMNS = ("NODE", "LEVEL", "DEVICE", "POWER", "TESTED", "TROUBLE")
@@ -57,11 +58,11 @@ def off(session: Session, node: str, yes: bool, force: bool) -> None:
       sundog fence n1 --yes
       sundog fence off n1 --yes --force
     """
-    require_confirmation(session, f"Fence {node}? Everything that runs on it will be killed.", yes)
+    require_confirmation(session, msg("Fence {node}? Everything that runs on it will be killed.", node=node), yes)
     text = session.control.fence("fence-forced" if force else "fence", node)
     session.record_change()
     session.print_result(
-        f"{text}; 'sundog log --follow' shows when it is off", {"ok": True, "node": node, "text": text}
+        msg("{text}; 'sundog log --follow' shows when it is off", text=text), {"ok": True, "node": node, "text": text}
     )
 
 
@@ -83,7 +84,9 @@ def confirm(session: Session, node: str, yes: bool) -> None:
       sundog fence confirm n1
     """
     require_confirmation(
-        session, f"Have you verified that {node} is powered off? If it is not, its pools may be destroyed.", yes
+        session,
+        msg("Have you verified that {node} is powered off? If it is not, its pools may be destroyed.", node=node),
+        yes,
     )
     text = session.control.fence("fence-confirm", node)
     session.record_change()
@@ -134,15 +137,15 @@ def require_confirmation(session: Session, question: str, yes: bool) -> None:
     if yes:
         return
     if session.json or not sys.stdin.isatty():
-        raise Failed("confirmation needs a terminal", "use --yes")
+        raise Failed(msg("confirmation needs a terminal"), msg("use --yes"))
     if not click.confirm(localise(question)):
-        raise Failed("cancelled; nothing was changed")
+        raise Failed(msg("cancelled; nothing was changed"))
 
 
 def _print_devices(session: Session, levels: Mapping[str, Any]) -> None:
     """Print the table, and the notes on each node on standard error, where they disturb no script."""
     session.print_result(
-        formatting.table(COLUMNS, device_rows(levels)) if levels else "no fence devices are configured", levels
+        formatting.table(COLUMNS, device_rows(levels)) if levels else msg("no fence devices are configured"), levels
     )
     if session.json:
         return
@@ -154,17 +157,30 @@ def _print_devices(session: Session, levels: Mapping[str, Any]) -> None:
 def _describe_tests(node: str, levels: Sequence[Mapping[str, Any]]) -> Iterator[str]:
     for number, level in enumerate(levels, 1):
         if "took_s" in level:
-            yield f"{node}, level {number}: the reading took {level['took_s']:.2f} s"
+            yield msg(
+                "{node}, level {number}: the reading took {took_s:.2f} s",
+                node=node,
+                number=number,
+                took_s=level["took_s"],
+            )
         if "guest_text" in level and not level["error"]:
-            yield f"{node}, level {number}: {level['guest_text']}"
+            yield msg("{node}, level {number}: {guest_text}", node=node, number=number, guest_text=level["guest_text"])
 
 
 def _describe_verification(node: str, levels: Sequence[Mapping[str, Any]]) -> str:
     for level in levels:
         if level.get("verified"):
-            return f"a failover after a power loss of {node} need not wait for its lease: {level['device']} is verified"
+            return msg(
+                "a failover after a power loss of {node} need not wait for its lease: {device} is verified",
+                node=node,
+                device=level["device"],
+            )
         if level.get("why_unverified") and level.get("type") not in GUEST_KEYS:  # those have no `early_failover`
-            return f"a failover after a power loss of {node} will wait for its lease: {level['why_unverified']}"
+            return msg(
+                "a failover after a power loss of {node} will wait for its lease: {why_unverified}",
+                node=node,
+                why_unverified=level["why_unverified"],
+            )
     return ""
 
 

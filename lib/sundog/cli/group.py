@@ -28,6 +28,7 @@ from sundog.cli.parts.group_request_outcome import (
 from sundog.cli.parts.progress import Progress
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import Refused, ReplyStream
+from sundog.messages import join, msg
 from sundog.terminal import formatting
 from sundog.terminal.formatting import describe_progress
 
@@ -118,7 +119,9 @@ def list_groups(session: Session, groups: Sequence[str]) -> None:
     shown = {name: known[name] for name in match_groups(groups, known)} if groups else known
     rows = formatting.group_rows({**status, "groups": shown})
     is_unread = formatting.is_only_remembered(status)
-    without_rows = f"no groups are known: {status['waits']}" if is_unread else "no groups are configured"
+    without_rows = (
+        msg("no groups are known: {waits}", waits=status["waits"]) if is_unread else msg("no groups are configured")
+    )
     session.print_result(formatting.table(formatting.GROUP_COLUMNS, rows) if rows else without_rows, shown)
 
 
@@ -162,7 +165,7 @@ def online(
     """
     if accept_loss:
         if len(groups) > 1 or is_pattern(groups[0]):
-            raise click.UsageError("--accept-loss takes the name of one group")
+            raise click.UsageError(msg("--accept-loss takes the name of one group"))
         if start_with_loss(session, groups[0], node, dry_run, timeout if wait else None):
             return
     run_for_patterns(session, "online", groups, dry_run, node, timeout if wait else None)
@@ -184,10 +187,15 @@ def start_with_loss(session: Session, group: str, node: str, dry_run: bool, time
     lines = accept_loss_option.describe(group, loss, dry_run)
     if timeout is not None and not dry_run:
         goal = GroupGoal("online", group, loss.node, before)
-        with session.control.open(op="watch") as changes, continues_after_interrupt(f"{group}: online"):
+        with (
+            session.control.open(op="watch") as changes,
+            continues_after_interrupt(msg("{group}: online", group=group)),
+        ):
             outcome = wait_for(session, goal, changes, runtime.current().monotonic() + timeout)
         if not outcome.ok:
-            raise Failed(outcome.text, outcome.remedy or f"see 'sundog explain {group}' and 'sundog log'")
+            raise Failed(
+                outcome.text, outcome.remedy or msg("see 'sundog explain {group}' and 'sundog log'", group=group)
+            )
         session.facts.update(state="online", owner=loss.node)
         lines.append(outcome.text)
     session.print_result("\n".join(lines), {"ok": True, **session.facts})
@@ -275,14 +283,18 @@ def clear(session: Session, groups: Sequence[str], node: str) -> None:
     before = session.control.status()["groups"].get(group) if session.json else None
     text = session.control.request("clear", group, node)
     session.record_change(before is not None and has_failures(before, node))
-    session.print_result(text or f"{group}: failures cleared", {"ok": True, "group": group, "text": text})
+    session.print_result(
+        text or msg("{group}: failures cleared", group=group), {"ok": True, "group": group, "text": text}
+    )
 
 
 def require_node(status: Entry, node: str) -> None:
     """Raise Failed unless `node` is a member, or is a removed node that a failure still names."""
     failed_on = {failure["node"] for group in status["groups"].values() for failure in group.get("failures") or ()}
     if node not in status["nodes"] and node not in failed_on:
-        raise Failed(f"there is no node {node}", f"the nodes are {', '.join(status['nodes'])}")
+        raise Failed(
+            msg("there is no node {node}", node=node), msg("the nodes are {nodes}", nodes=", ".join(status["nodes"]))
+        )
 
 
 def clear_all(session: Session, patterns: Sequence[str], node: str) -> None:
@@ -326,7 +338,9 @@ def accept(session: Session, group: str) -> None:
     answer = session.control.ask(op="request", request="accept", group=group, node="", by=current_user_label())
     text = answer.get("text", "")
     session.record_change(answer.get("changed", True))  # A coordinator of an earlier version omits `changed`.
-    session.print_result(text or f"{group}: resource identities cleared", {"ok": True, "group": group, "text": text})
+    session.print_result(
+        text or msg("{group}: resource identities cleared", group=group), {"ok": True, "group": group, "text": text}
+    )
 
 
 @command.command(epilog=EXITS)
@@ -420,14 +434,16 @@ def run_for_patterns(
         if request != "move" or name in patterns or before[name]["state"] != "offline"
     ]
     if not goals:
-        raise Failed(f"no group that matches {' '.join(patterns)} is running", "see 'sundog status'")
+        raise Failed(
+            msg("no group that matches {patterns} is running", patterns=" ".join(patterns)), msg("see 'sundog status'")
+        )
     session.record_change(False)
     if dry_run:
         show_previews(session, goals)
     else:
         if request != "online":
             warn_of_unverified_monitors(session, [goal.group for goal in goals], request, node)
-        with continues_after_interrupt(f"the {request} request"):
+        with continues_after_interrupt(msg("the {request} request", request=request)):
             run_requests(session, goals, timeout, anyway)
 
 
@@ -471,12 +487,18 @@ def report_all(session: Session, request: str, outcomes: Mapping[str, GoalOutcom
     ]
     if not (failed and session.json):
         session.print_result(
-            "\n".join("; ".join(filter(None, (outcome.text, outcome.remedy))) for outcome in outcomes.values()),
+            "\n".join(join("; ", filter(None, (outcome.text, outcome.remedy))) for outcome in outcomes.values()),
             {"ok": True, **session.facts},
         )
     if failed:
         raise (TimedOut if failed == list(late) else Failed)(
-            f"{request} did not complete for {len(failed)} of {len(outcomes)} groups: {', '.join(failed)}"
+            msg(
+                "{request} did not complete for {count} of {count2} groups: {failed}",
+                request=request,
+                count=len(failed),
+                count2=len(outcomes),
+                failed=", ".join(failed),
+            )
         )
 
 
@@ -489,9 +511,14 @@ def submit_all(session: Session, goals: Sequence[GroupGoal], anyway: bool) -> di
     except KeyboardInterrupt:
         left = ", ".join(goal.group for goal in goals if goal.group not in outcomes)
         raise Failed(
-            f"{goals[0].request} continues for {len(outcomes)} of {len(goals)} groups, and was interrupted "
-            f"before {left}",
-            "repeat the command for these groups",
+            msg(
+                "{request} continues for {count} of {count2} groups, and was interrupted before {left}",
+                request=goals[0].request,
+                count=len(outcomes),
+                count2=len(goals),
+                left=left,
+            ),
+            msg("repeat the command for these groups"),
         ) from None
     # Retry: the leader refuses a target node until the groups that are ordered before this one have been requested.
     return {
@@ -510,7 +537,7 @@ def submit_request(session: Session, goal: GroupGoal, anyway: bool) -> GoalOutco
         # A group that moved together with an earlier one must not move a second time.
         now = find_group(session.control.status(), goal)
         if now is not None and now["owner"] != goal.before["owner"]:
-            return GoalOutcome(True, f"{goal.group} has moved to {now['owner']}")
+            return GoalOutcome(True, msg("{group} has moved to {owner}", group=goal.group, owner=now["owner"]))
     try:
         text = send_request(session, goal.request, goal.group, goal.node, anyway)
     except Refused as refused:
@@ -531,13 +558,20 @@ def run_request(
         before = session.control.status()["groups"].get(group) if session.json else None
         text = send_request(session, request, group, node, anyway)
         session.record_change(before is None or is_change(GroupGoal(request, group, node, before), anyway))
-        session.print_result(text or f"{group}: {request} accepted", {"ok": True, "group": group, "text": text})
+        session.print_result(
+            text or msg("{group}: {request} accepted", group=group, request=request),
+            {"ok": True, "group": group, "text": text},
+        )
         return
     with session.control.open(op="watch") as lines:
         earlier = session.control.status()["groups"]
         before = earlier.get(group)
         if before is None:
-            raise Failed(f"there is no group {group}", "see 'sundog status'", code=cause_codes.UNKNOWN_GROUP)
+            raise Failed(
+                msg("there is no group {group}", group=group),
+                msg("see 'sundog status'"),
+                code=cause_codes.UNKNOWN_GROUP,
+            )
         goal = GroupGoal(request, group, node, before)
         send_request(session, request, group, node, anyway)
         session.record_change(is_change(goal, anyway))
@@ -546,12 +580,14 @@ def run_request(
     took = runtime.current().monotonic() - begin
     if not outcome.ok:
         raise Failed(
-            outcome.text, outcome.remedy or f"see 'sundog explain {group}' and 'sundog log'", code=outcome.code
+            outcome.text,
+            outcome.remedy or msg("see 'sundog explain {group}' and 'sundog log'", group=group),
+            code=outcome.code,
         )
     later = session.control.status()["groups"]
     now = later.get(group, {})
     others = [
-        f"meanwhile {name} went offline: {entry['why']}"
+        msg("meanwhile {name} went offline: {why}", name=name, why=entry["why"])
         for name, entry in later.items()
         if request == "offline"
         and name != group
@@ -559,7 +595,7 @@ def run_request(
         and earlier.get(name, {}).get("state") == "online"
     ]
     session.print_result(
-        "\n".join([f"{outcome.text}, after {took:.1f} s", *others]),
+        "\n".join([msg("{text}, after {took:.1f} s", text=outcome.text, took=took), *others]),
         {"ok": True, "group": group, "state": now.get("state"), "owner": now.get("owner"), "elapsed_s": round(took, 3)},
     )
 
@@ -570,7 +606,10 @@ def continues_after_interrupt(operation: str) -> Iterator[None]:
     try:
         yield
     except KeyboardInterrupt:
-        raise Failed(f"{operation} continues in the background", "follow it with 'sundog status --watch'") from None
+        raise Failed(
+            msg("{operation} continues in the background", operation=operation),
+            msg("follow it with 'sundog status --watch'"),
+        ) from None
 
 
 def wait_for(session: Session, goal: GroupGoal, lines: ReplyStream, deadline: float) -> GoalOutcome:
@@ -595,12 +634,12 @@ def follow_status(
             if now is None:
                 state = "unknown"
             elif has_lost_owner(now):
-                state = "without a live owner"
+                state = msg("without a live owner")
             else:
                 state = now["state"]
             raise TimedOut(
-                f"{goal.group} is {state} after the timeout; the operation continues",
-                f"see 'sundog explain {goal.group}', 'sundog status --watch'",
+                msg("{group} is {state} after the timeout; the operation continues", group=goal.group, state=state),
+                msg("see 'sundog explain {group}', 'sundog status --watch'", group=goal.group),
             )
         if runtime.current().monotonic() >= recheck_at:
             # The group has not changed for a while. Check whether the request can still succeed, and reread the status
@@ -627,8 +666,15 @@ def describe_step(goal: GroupGoal, now: Optional[Entry]) -> str:
     if now is None:
         return goal.group
     if has_lost_owner(now):
-        return f"{now['owner']}, the owner of {goal.group}, is down or cut off: {now['why']}"
-    return describe_progress(goal.group, now) or f"{goal.group} is {now['state']}: {now['why']}"
+        return msg(
+            "{owner}, the owner of {group}, is down or cut off: {why}",
+            owner=now["owner"],
+            group=goal.group,
+            why=now["why"],
+        )
+    return describe_progress(goal.group, now) or msg(
+        "{group} is {state}: {why}", group=goal.group, state=now["state"], why=now["why"]
+    )
 
 
 def find_group(status: Mapping[str, Any], goal: GroupGoal) -> Optional[Entry]:

@@ -12,6 +12,7 @@ from sundog.errors import SundogError
 from sundog.health.problem_codes import CRITICAL, DEGRADED, OK, SEVERITIES, STOPPED
 from sundog.language import localise
 from sundog.language.records import localise_problem
+from sundog.messages import msg
 from sundog.terminal import problems
 from sundog.terminal.formatting import printable
 
@@ -86,7 +87,10 @@ def command(session: Session, every: bool, timeout: float) -> int:
         status["problems"], every, lambda problem: f"[{problem['severity']}] {problem['code']}: "
     )
     notices = status.get("notices", ())
-    details += [f"[notice] {notice['code']}: {problems.describe_notice(notice)}" for notice in notices]
+    details += [
+        msg("[notice] {code}: {notice}", code=notice["code"], notice=problems.describe_notice(notice))
+        for notice in notices
+    ]
     keys = ["cluster", "node", "health", "problems", "reports", *(["notices"] if notices else [])]
     first = f"{plugin_line(exit_status, format_summary(status))} | {performance_data(status)}"
     session.print_result(
@@ -102,8 +106,8 @@ def fetch_status(path: str, timeout: float) -> Status:
     status: Status = Control(path, timeout).status()
     if "health" not in status:
         raise SundogError(
-            "the coordinator is of an earlier version, which reports no health",
-            "restart it after the upgrade, or see 'sundog status'",
+            msg("the coordinator is of an earlier version, which reports no health"),
+            msg("restart it after the upgrade, or see 'sundog status'"),
             code="no-health",
         )
     return status
@@ -122,18 +126,29 @@ def format_summary(status: Status) -> str:
     """Return the first line. A pager shows only this line, so it includes the worst problem."""
     counts = _counts(status)
     current = status["problems"]
-    groups = localise(f"{counts['groups_serving']} of {counts['groups_wanted']} groups serving")
+    groups = localise(
+        msg(
+            "{groups_serving} of {groups_wanted} groups serving",
+            groups_serving=counts["groups_serving"],
+            groups_wanted=counts["groups_wanted"],
+        )
+    )
     if counts["groups_unknown"]:
         groups += f" ({counts['groups_unknown']} {localise('unknown')})"
-    nodes = localise(f"{counts['nodes_up']} of {len(status['nodes'])} nodes up")
+    nodes = localise(msg("{nodes_up} of {count} nodes up", nodes_up=counts["nodes_up"], count=len(status["nodes"])))
     if counts["nodes_unknown"] and "manager" in status:
         nodes += f" ({counts['nodes_unknown']} {localise('unknown')})"
-    health = localise(f"cluster {status['cluster']} is {status['health']}")
+    health = localise(msg("cluster {cluster} is {health}", cluster=status["cluster"], health=status["health"]))
     text = f"{health}: {groups}, {nodes}"
     if not current:
         return text
-    more = " " + localise(f"(and {len(current) - 1} more)") if len(current) > 1 else ""
-    return f"{text}; {localise_problem(current[0], 'message')}{more}"
+    more = " " + localise(msg("(and {count} more)", count=len(current) - 1)) if len(current) > 1 else ""
+    return msg(
+        "{text}; {localise_problem}{more}",
+        text=text,
+        localise_problem=localise_problem(current[0], "message"),
+        more=more,
+    )
 
 
 def performance_data(status: Status) -> str:

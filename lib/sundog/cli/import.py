@@ -10,6 +10,7 @@ from sundog.cli.parts.command_context import FAILED, Session, json_option, pass_
 from sundog.config.fields import Address, BadValue, Field, Network, RawPartition, quoted
 from sundog.errors import ConfigProblem, SundogError
 from sundog.language import localise
+from sundog.messages import msg
 
 if TYPE_CHECKING:
     from sundog.clusterpro.importer.options import Question
@@ -31,7 +32,7 @@ def parse_value(kind: type[Field], text: str, option: str) -> str:
 def split_pair(text: str, option: str, form: str) -> tuple[str, str]:
     name, _, value = text.partition("=")
     if not name.strip() or not value:
-        raise click.BadParameter(f"write it as {form}", param_hint=f"'{option}'")
+        raise click.BadParameter(msg("write it as {form}", form=form), param_hint=f"'{option}'")
     return name.strip(), value
 
 
@@ -113,7 +114,7 @@ def clusterpro(
     from sundog.config.schema import Timeout
 
     if vote_disk and prefer_ping:
-        raise click.UsageError("--vote-disk and --prefer-ping exclude each other")
+        raise click.UsageError(msg("--vote-disk and --prefer-ping exclude each other"))
     server_addresses = [split_pair(text, "--address", "SERVER=ADDRESS") for text in addresses]
     password_files = [split_pair(text, "--password", "NAME=FILE") for text in passwords]
     options = ImportOptions(
@@ -130,12 +131,16 @@ def clusterpro(
     source = read_source(path)
     existing = find_existing(out, source)
     if existing and not force:
-        problem = f"{out} already has {', '.join(existing)}"
-        if not is_interactive or not click.confirm(localise(f"{problem}. Move them to a subfolder?"), err=True):
-            raise ConfigProblem(problem, "name another folder, or add --force", code="exists")
+        problem = msg("{out} already has {existing}", out=out, existing=", ".join(existing))
+        if not is_interactive or not click.confirm(
+            localise(msg("{problem}. Move them to a subfolder?", problem=problem)), err=True
+        ):
+            raise ConfigProblem(problem, msg("name another folder, or add --force"), code="exists")
     result = convert(source, options._replace(ask=ask_at_terminal) if is_interactive else options)
     backup = write_result(result, out, may_replace=bool(existing))
-    written = f"written to {out}" + (f"; the earlier files are in {backup}" if backup else "")
+    written = msg("written to {out}", out=out) + (
+        msg("; the earlier files are in {backup}", backup=backup) if backup else ""
+    )
     lines = [result.report.format(localise), localise(written)]
     session.print_result(
         "\n".join(lines), {**result.report.plain(), "out": os.path.abspath(out), "backup": backup or None}
@@ -146,7 +151,9 @@ def clusterpro(
 def read_password(name: str, file: str) -> str:
     """Read the file of --password. The error omits its name, in case the password was typed in its place."""
     if file != "-" and not os.path.exists(file):
-        raise click.BadParameter(f"the file for {quoted(name)} does not exist", param_hint="'--password'")
+        raise click.BadParameter(
+            msg("the file for {quoted} does not exist", quoted=quoted(name)), param_hint="'--password'"
+        )
     return password_prompt.read_hidden(file, "password", twice=True)
 
 
@@ -175,7 +182,7 @@ def export_zone(zone: str) -> Optional[str]:
 def ask_at_terminal(question: "Question") -> Optional[str]:
     """Ask until the answer is valid. An empty answer takes the default, or leaves the question to the report."""
     if question.kind == "password":
-        text = localise(f"{question.text} (Enter to set it later)")
+        text = localise(msg("{text} (Enter to set it later)", text=question.text))
         return click.prompt(text, default="", show_default=False, hide_input=True, err=True) or None
     parse = checked_by(question.check)
     answer = click.prompt(

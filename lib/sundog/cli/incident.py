@@ -17,6 +17,7 @@ from sundog.incident import queries, render
 from sundog.incident.history_files import DIRECTORY
 from sundog.language import localise
 from sundog.language.records import localise_entry
+from sundog.messages import msg
 from sundog.support.fetch_journal_entries import report_skipped
 from sundog.terminal import formatting
 
@@ -81,7 +82,7 @@ def list_incidents(session: Session, lines: int, planned: bool, directory: str) 
         for incident in incidents
     ]
     session.print_result(
-        formatting.table(COLUMNS, rows) if rows else "no incidents are recorded", {"ok": True, **answer}
+        formatting.table(COLUMNS, rows) if rows else msg("no incidents are recorded"), {"ok": True, **answer}
     )
 
 
@@ -90,7 +91,11 @@ def _describe_with_downtime(headline: str, groups: Sequence[Mapping[str, Any]]) 
     if not known:
         return headline
     age = render.format_duration(max(known))
-    downtime = f"downtime at least {age}" if any(group.get("at_least") for group in groups) else f"downtime {age}"
+    downtime = (
+        msg("downtime at least {age}", age=age)
+        if any(group.get("at_least") for group in groups)
+        else msg("downtime {age}", age=age)
+    )
     return f"{headline}; {downtime}"
 
 
@@ -111,7 +116,7 @@ def show_incident(session: Session, incident: str, directory: str) -> None:
     """
     answer = _load_incidents(session, directory, 1, incident or "")
     if not answer["incidents"]:
-        raise ConfigProblem("no incidents are recorded", "see 'sundog log' for the journal")
+        raise ConfigProblem(msg("no incidents are recorded"), msg("see 'sundog log' for the journal"))
     details = answer["incidents"][0]
     session.print_result(
         f"{details['headline']}\n\n{render.render_report(details, localise, localise_entry)}".rstrip(),
@@ -138,7 +143,9 @@ def show_availability(session: Session, groups: tuple[str, ...]) -> None:
     selected = set(match_groups(groups, [row["group"] for row in answer["groups"]], ()))
     rows = [row for row in answer["groups"] if not groups or row["group"] in selected]
     report_skipped(answer["skipped"])
-    session.print_result(render_availability(rows) if rows else "no groups are configured", {**answer, "groups": rows})
+    session.print_result(
+        render_availability(rows) if rows else msg("no groups are configured"), {**answer, "groups": rows}
+    )
 
 
 def _fetch_history(session: Session) -> None:

@@ -17,6 +17,7 @@ from sundog.joining import host_discovery
 from sundog.joining.cluster_init import init_cluster
 from sundog.joining.initial_config import InitialConfig
 from sundog.joining.node_paths import NodePaths
+from sundog.messages import join, msg
 from sundog.resource.parts.platform_limits import require_cluster_mode
 from sundog.solaris.global_zone_check import require_global_zone
 from sundog.system.run import run
@@ -48,13 +49,13 @@ def check_option_modes(context: click.Context) -> None:
     given = {option.opts[0] for option in context.command.params if context.params.get(option.name or "")}
     modes = [mode for mode in MODE_OPTIONS if mode in given]
     if len(modes) > 1:
-        raise click.UsageError(f"{modes[0]} and {modes[1]} exclude each other")
+        raise click.UsageError(msg("{modes} and {modes2} exclude each other", modes=modes[0], modes2=modes[1]))
     for option in sorted(given - set(modes)):
         owners = [mode for mode, options in MODE_OPTIONS.items() if option in options]
         if modes and modes[0] not in owners:
-            raise click.UsageError(f"{modes[0]} and {option} exclude each other")
+            raise click.UsageError(msg("{modes} and {option} exclude each other", modes=modes[0], option=option))
         if not modes and owners and option != "--name":
-            raise click.UsageError(f"{option} needs {' or '.join(owners)}")
+            raise click.UsageError(msg("{option} needs {owners}", option=option, owners=join(msg(" or "), owners)))
 
 
 def parse_name_option(context: click.Context, option: click.Parameter, value: Optional[str]) -> Optional[str]:
@@ -172,22 +173,22 @@ def command(
         return
     require_cluster_mode()
     if witness is not None and vote_disk not in (None, "-"):
-        raise click.UsageError("a new cluster takes one tie-breaker: --vote-disk or --witness")
+        raise click.UsageError(msg("a new cluster takes one tie-breaker: --vote-disk or --witness"))
     if standby_site and not site:
-        raise click.UsageError("--standby-site needs --site")
+        raise click.UsageError(msg("--standby-site needs --site"))
     require_global_zone()
     PLACES.check_not_in_cluster(session.control)
     is_interactive = not session.json and is_terminal()
     if name is None and not is_interactive:
-        raise click.UsageError("the cluster needs a name: --name NAME")
+        raise click.UsageError(msg("the cluster needs a name: --name NAME"))
     node = host_discovery.local_node_name()
     available = host_discovery.find_primary_addresses(run)
     if not available:
         raise SundogError(
-            "this host has no address at which other nodes could reach it",
-            "create one with 'ipadm create-addr'; 'ipadm show-addr' lists the existing addresses",
+            msg("this host has no address at which other nodes could reach it"),
+            msg("create one with 'ipadm create-addr'; 'ipadm show-addr' lists the existing addresses"),
         )
-    cluster = name or click.prompt("Name of the cluster", value_proc=parse_cluster_name)
+    cluster = name or click.prompt(msg("Name of the cluster"), value_proc=parse_cluster_name)
     selected = choose_networks(available, links, is_interactive)
     machine = host_discovery.detect_virtual_machine(run)
     controller = host_discovery.find_bmc_address(
@@ -223,7 +224,13 @@ def command(
         "\n".join(
             (
                 f"{PLACES.key}: {'created' if new_key else 'already exists, and is used as the cluster key'}",
-                f"{PLACES.file}: cluster {cluster}, node {node} at {', '.join(addresses)}",
+                msg(
+                    "{file}: cluster {cluster}, node {node} at {addresses}",
+                    file=PLACES.file,
+                    cluster=cluster,
+                    node=node,
+                    addresses=", ".join(addresses),
+                ),
                 *(str(problem) for problem in reading.problems if problem.severity == RISK),
                 *virtual_machine_advice.format_advice(node, machine),
                 describe_next_steps(draft),
@@ -252,10 +259,13 @@ def command(
 def describe_next_steps(draft: InitialConfig) -> str:
     steps = replicated_pair.preparation_steps(draft)
     if not steps:
-        return f"next: '{start_command()}' starts Sundog on this host,\n      'sundog invite' adds another node"
+        return msg(
+            "next: '{start_command}' starts Sundog on this host,\n      'sundog invite' adds another node",
+            start_command=start_command(),
+        )
     if draft.pair is None:
-        steps.append("run 'sundog invite' to add another node")
-    steps.append(f"run '{start_command()}' on each node")
+        steps.append(msg("run 'sundog invite' to add another node"))
+    steps.append(msg("run '{start_command}' on each node", start_command=start_command()))
     return "\n".join(("next:", *(f"  {number}. {step}" for number, step in enumerate(steps, 1))))
 
 
@@ -267,8 +277,11 @@ def choose_networks(
     unknown = [link for link in links if not any(candidate.network in subnets[link] for candidate in available)]
     if unknown:
         raise click.BadParameter(
-            f"this host has no address in {unknown[0]}; it is in "
-            f"{', '.join(candidate.network for candidate in available)}",
+            msg(
+                "this host has no address in {unknown}; it is in {available}",
+                unknown=unknown[0],
+                available=", ".join(candidate.network for candidate in available),
+            ),
             param_hint="'--link'",
         )
     if links:
@@ -280,14 +293,16 @@ def choose_networks(
         )
     if not is_interactive or len(available) == 1:
         return tuple(available)
-    click.echo("Choose the networks for heartbeats:")
+    click.echo(msg("Choose the networks for heartbeats:"))
     selected = tuple(
         candidate
         for candidate in available
         if click.confirm(f"  {candidate.network} ({candidate.interface}, {candidate.address})", default=True)
     )
     if not selected:
-        raise SundogError("a cluster needs a network for its heartbeats", "run the command again, and choose one")
+        raise SundogError(
+            msg("a cluster needs a network for its heartbeats"), msg("run the command again, and choose one")
+        )
     return selected
 
 
@@ -300,9 +315,14 @@ def _with_routed_subnets(own: host_discovery.HostAddress, subnets: Sequence[str]
 
 def ask_for_disk(candidates: list[str]) -> str:
     """Ask which of the blank partitions, if any, becomes the quorum disk."""
-    click.echo(f"A two-node cluster needs a tie-breaker. Blank partitions here: {', '.join(candidates)}")
+    click.echo(
+        msg(
+            "A two-node cluster needs a tie-breaker. Blank partitions here: {candidates}",
+            candidates=", ".join(candidates),
+        )
+    )
     answer = click.prompt(
-        "Quorum disk that all nodes can reach, or '-' for none", default="-", value_proc=parse_partition
+        msg("Quorum disk that all nodes can reach, or '-' for none"), default="-", value_proc=parse_partition
     )
     return "" if answer == "-" else str(answer)
 

@@ -17,6 +17,7 @@ from sundog.joining.inviter_cluster_access import InvitingCluster
 from sundog.joining.json_connection import PORT
 from sundog.joining.listener import InvitationListener, PortInUse
 from sundog.joining.node_paths import NodePaths
+from sundog.messages import msg
 from sundog.net.tcp.certificate import create_certificate
 from sundog.resource.parts.platform_limits import require_cluster_mode
 from sundog.solaris.host import Host
@@ -68,7 +69,12 @@ def command(session: Session, port: int, hosts: int, site: str, home_site: str) 
         "\n".join(
             (
                 *(
-                    f"{name} has joined cluster {cluster.name}, at {', '.join(addresses)}"
+                    msg(
+                        "{name} has joined cluster {cluster}, at {addresses}",
+                        name=name,
+                        cluster=cluster.name,
+                        addresses=", ".join(addresses),
+                    )
                     for name, addresses in sorted(joined.items())
                 ),
                 *warnings,
@@ -91,11 +97,15 @@ def accept_joiners(
     """
     own_name = host_discovery.local_node_name()
     if cluster.single:
-        raise SundogError("this host is in single mode, so no other host can join", "see docs/single.md")
+        raise SundogError(msg("this host is in single mode, so no other host can join"), msg("see docs/single.md"))
     if own_name not in cluster.nodes:
         raise SundogError(
-            f"this host is called {own_name}, the cluster has the nodes {', '.join(cluster.nodes)}",
-            "invite from one of them",
+            msg(
+                "this host is called {own_name}, the cluster has the nodes {nodes}",
+                own_name=own_name,
+                nodes=", ".join(cluster.nodes),
+            ),
+            msg("invite from one of them"),
         )
     load_key_text(cluster.key_file)
 
@@ -136,14 +146,17 @@ def accept_joiners(
     session.record_change(bool(reception.joined))
     if not reception.finished.is_set():
         raise TimedOut(
-            f"{'no host has' if hosts == 1 else f'fewer than {hosts} hosts have'} joined, and the code has expired",
-            f"'{retry_command}' shows another one",
+            msg(
+                "{value} joined, and the code has expired",
+                value=msg("no host has") if hosts == 1 else msg("fewer than {hosts} hosts have", hosts=hosts),
+            ),
+            msg("'{retry_command}' shows another one", retry_command=retry_command),
         )
     return reception.joined
 
 
 def describe_joiners(hosts: int) -> str:
-    return "the new host" if hosts == 1 else f"the {hosts} new hosts"
+    return msg("the new host") if hosts == 1 else msg("the {hosts} new hosts", hosts=hosts)
 
 
 def wait_for_joiners(reception: Inviter, lasts_s: float) -> None:

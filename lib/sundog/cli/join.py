@@ -16,6 +16,7 @@ from sundog.joining.joiner import JoinOffer, join_cluster
 from sundog.joining.joiner_connect import connect_to_inviter
 from sundog.joining.json_connection import PORT
 from sundog.joining.node_paths import NodePaths
+from sundog.messages import msg
 from sundog.resource.parts.platform_limits import require_cluster_mode
 from sundog.solaris.global_zone_check import require_global_zone
 from sundog.solaris.host import Host
@@ -64,7 +65,7 @@ def command(
     require_global_zone()
     is_interactive = is_terminal() and not session.json
     if not is_interactive and (code_file is None or not yes):
-        raise click.UsageError("there is no terminal to prompt on; use --code-file FILE and --yes")
+        raise click.UsageError(msg("there is no terminal to prompt on; use --code-file FILE and --yes"))
     PLACES.check_not_in_cluster(session.control)
     guest = JoiningHost(
         host_discovery.local_node_name(),
@@ -80,8 +81,13 @@ def command(
 
     def confirm_join(offer: JoinOffer) -> bool:
         return yes or click.confirm(
-            f"Cluster {offer.cluster} consists of {', '.join(offer.nodes)}. Add this host as {offer.node}, "
-            f"at {', '.join(offer.addresses)}?"
+            msg(
+                "Cluster {cluster} consists of {nodes}. Add this host as {node}, at {addresses}?",
+                cluster=offer.cluster,
+                nodes=", ".join(offer.nodes),
+                node=offer.node,
+                addresses=", ".join(offer.addresses),
+            )
         )
 
     connection = connect_to_inviter(host.strip(), port, code)
@@ -102,11 +108,16 @@ def command(
     session.print_result(
         "\n".join(
             (
-                f"this host is now node {guest.name} of cluster {cluster.name}, at {', '.join(addresses)}",
-                *([f"site: {node.site}; votes: {node.votes}"] if node.site else ()),
-                *(f"missing prerequisite: {text}" for text in missing),
+                msg(
+                    "this host is now node {guest} of cluster {cluster}, at {addresses}",
+                    guest=guest.name,
+                    cluster=cluster.name,
+                    addresses=", ".join(addresses),
+                ),
+                *([msg("site: {site}; votes: {votes}", site=node.site, votes=node.votes)] if node.site else ()),
+                *(msg("missing prerequisite: {text}", text=text) for text in missing),
                 *advice,
-                f"next: {start_command()}",
+                msg("next: {start_command}", start_command=start_command()),
             )
         ),
         {

@@ -15,14 +15,17 @@ from sundog.config.model import Cluster, DiskHolder, DiskLink, WitnessHolder
 from sundog.config.sections import heartbeat_links
 from sundog.control.client import NoDaemon
 from sundog.errors import ConfigProblem, SundogError
+from sundog.messages import join, msg
 from sundog.net.key_files import ClusterKey, accepted_keys, derive_witness_key, format_key_file, load_key
 from sundog.net.tcp import key_rotation
 
 COORDINATOR = "svc:/system/sundog/coordinator:default"
 STEP_MESSAGES = {
-    "accepts": "accepts the new key as well as the old one; repeat this on every other node, then here again",
-    "speaks": "sends with the new key, and still accepts the old one; repeat this on every other node, then here again",
-    "over": "uses only the new key; repeat this on every other node, and remove {file}",
+    "accepts": msg("accepts the new key as well as the old one; repeat this on every other node, then here again"),
+    "speaks": msg(
+        "sends with the new key, and still accepts the old one; repeat this on every other node, then here again"
+    ),
+    "over": msg("uses only the new key; repeat this on every other node, and remove {file}"),
 }
 _RESTART_TIMEOUT_S = 60.0
 _POLL_S = 0.2
@@ -67,34 +70,46 @@ def change(session: Session, file: str, away: tuple[str, ...]) -> None:
     cluster = load_configuration()
     if cluster.single:
         raise ConfigProblem(
-            "this host is in single mode, so it shares its key with no other node", "see docs/single.md"
+            msg("this host is in single mode, so it shares its key with no other node"), msg("see docs/single.md")
         )
     here = os.uname().nodename.split(".")[0]
     if here not in cluster.nodes:
         raise ConfigProblem(
-            f"this host, {here}, is not a node of cluster {cluster.name}", "run the command on the nodes"
+            msg("this host, {here}, is not a node of cluster {cluster}", here=here, cluster=cluster.name),
+            msg("run the command on the nodes"),
         )
     if not os.path.exists(file):
         raise ConfigProblem(
-            f"{file} does not exist",
-            "all nodes need the same file: copy it from the node that has it; create it only on the first node: "
-            f"(umask 077; openssl rand -base64 32 > {file})",
+            msg("{file} does not exist", file=file),
+            msg(
+                "all nodes need the same file: copy it from the node that has it; create it only on the first "
+                "node: (umask 077; openssl rand -base64 32 > {file})",
+                file=file,
+            ),
         )
     own = load_key(cluster.key_file)
     new = load_key(file)
     if new.also:
-        raise ConfigProblem(f"{file}: it holds two keys", "name a file with only the new key")
+        raise ConfigProblem(msg("{file}: it holds two keys", file=file), msg("name a file with only the new key"))
     if own.also and new not in accepted_keys(own):
         raise ConfigProblem(
-            f"{cluster.key_file}: this node is already changing to a different key than the one in {file}",
-            "finish that change first, with its own file; or, if no other node has that key, abandon it: (umask 077; "
-            f"head -1 {cluster.key_file} > {file}.before); sundog key change {file}.before",
+            msg(
+                "{key_file}: this node is already changing to a different key than the one in {file}",
+                key_file=cluster.key_file,
+                file=file,
+            ),
+            msg(
+                "finish that change first, with its own file; or, if no other node has that key, abandon it: "
+                "(umask 077; head -1 {key_file} > {file}.before); sundog key change {file}.before",
+                key_file=cluster.key_file,
+                file=file,
+            ),
         )
     step = key_rotation.next_step(own, new)
     if accepted_keys(step) != accepted_keys(own):
         blockers = find_blockers(cluster, here, own, new, away) if new in accepted_keys(own) else []
         if blockers:
-            raise Failed("; ".join(blockers), f"then repeat here: sundog key change {file}")
+            raise Failed(join("; ", blockers), msg("then repeat here: sundog key change {file}", file=file))
         write_atomically(cluster.key_file, format_key_file(step), 0o600)
         session.record_change()
         restart_coordinator(session, list(heartbeat_links.lan_endpoints(cluster, here).values()), own, step, new)
@@ -105,7 +120,9 @@ def change(session: Session, file: str, away: tuple[str, ...]) -> None:
         name = "speaks"
     else:
         name = "over"
-    session.print_result(f"{here} {STEP_MESSAGES[name].format(file=file)}", {"ok": True, "step": name})
+    session.print_result(
+        msg("{here} {format}", here=here, format=STEP_MESSAGES[name].format(file=file)), {"ok": True, "step": name}
+    )
 
 
 def load_configuration() -> Cluster:
@@ -127,14 +144,19 @@ def find_blockers(cluster: Cluster, here: str, own: ClusterKey, new: ClusterKey,
         )
         if key_state == key_rotation.SILENT:
             blockers.append(
-                f"{node} does not answer: start its coordinator, or, if it is switched off, --without {node}"
+                msg(
+                    "{node} does not answer: start its coordinator, or, if it is switched off, --without {node}",
+                    node=node,
+                )
             )
         elif key_state == key_rotation.UNKNOWN:
-            blockers.append(f"{node} runs an earlier version of Sundog, or has no openssl: upgrade it first")
+            blockers.append(
+                msg("{node} runs an earlier version of Sundog, or has no openssl: upgrade it first", node=node)
+            )
         elif key_state not in wanted:
             blockers.append(
-                f"{node} has not done the previous step: "
-                + (f"svcadm restart {COORDINATOR}" if node == here else "run the same command there first")
+                msg("{node} has not done the previous step: ", node=node)
+                + (f"svcadm restart {COORDINATOR}" if node == here else msg("run the same command there first"))
             )
     return blockers + (find_devices_with_old_key(cluster, here, new) if own == new else [])
 
@@ -153,8 +175,11 @@ def find_devices_with_old_key(cluster: Cluster, here: str, new: ClusterKey) -> l
     for device in dict.fromkeys(disk.devices.get(here, disk.device) for disk in disks):
         if not init_disk.read_store_id(device, cluster.name, new):
             blockers.append(
-                f"{device} has the old key: sundog quorum init-disk {device} --force sundog, then wait until "
-                "'sundog quorum status' shows that it answers"
+                msg(
+                    "{device} has the old key: sundog quorum init-disk {device} --force sundog, then wait "
+                    "until 'sundog quorum status' shows that it answers",
+                    device=device,
+                )
             )
     for holder in cluster.holders.values():
         if isinstance(holder, WitnessHolder):
@@ -162,7 +187,9 @@ def find_devices_with_old_key(cluster: Cluster, here: str, new: ClusterKey) -> l
             try:
                 client.exchange(None)
             except SundogError as error:
-                blockers.append(f"witness {holder.name} does not have the new key: {error}")
+                blockers.append(
+                    msg("witness {holder} does not have the new key: {error}", holder=holder.name, error=error)
+                )
             finally:
                 client.close()
     return blockers
@@ -194,10 +221,10 @@ def restart_coordinator(
     ):
         if runtime.current().monotonic() > until:
             raise TimedOut(
-                "the coordinator on this node has restarted, but has no lease yet",
-                "see 'sundog status' for the reason; continue with the next node when it has a lease",
+                msg("the coordinator on this node has restarted, but has no lease yet"),
+                msg("see 'sundog status' for the reason; continue with the next node when it has a lease"),
             )
-        session.step("waiting for the restarted coordinator to get a lease")
+        session.step(msg("waiting for the restarted coordinator to get a lease"))
         runtime.current().sleep(_POLL_S)
 
 
@@ -226,12 +253,15 @@ def witness(session: Session, name: str, file: str) -> None:
     """
     key = load_key(load_configuration().key_file)
     if os.path.lexists(file):
-        raise ConfigProblem(f"{file} already exists", "name a new file")
+        raise ConfigProblem(msg("{file} already exists", file=file), msg("name a new file"))
     try:
         write_synced(file, format_key_file(derive_witness_key(key, name)), 0o600)
     except OSError as error:
-        raise ConfigProblem(f"{file}: {error.strerror}", "name a file in a writable directory") from None
+        raise ConfigProblem(
+            msg("{file}: {error}", file=file, error=error.strerror), msg("name a file in a writable directory")
+        ) from None
     session.record_change()
     session.print_result(
-        f"{file} has the key of witness {name}: copy it there, then remove it here", {"ok": True, "file": file}
+        msg("{file} has the key of witness {name}: copy it there, then remove it here", file=file, name=name),
+        {"ok": True, "file": file},
     )

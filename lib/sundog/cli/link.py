@@ -5,6 +5,7 @@ from typing import Any
 import click
 
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
+from sundog.messages import msg
 from sundog.terminal import formatting
 
 COLUMNS = ("TO", "FROM", "LINK", "STATE", "FOR")
@@ -62,9 +63,13 @@ def format_links(answer: dict[str, Any]) -> str:
         )
         for link in answer["links"]
     ]
-    text = formatting.table(COLUMNS, rows) if rows else "no link is lost"
+    text = formatting.table(COLUMNS, rows) if rows else msg("no link is lost")
     return (
         text
         if answer["leader"]
-        else f"{text}\nthere is no leader, so only the heartbeats that {answer['node']} receives are shown"
+        else msg(
+            "{text}\nthere is no leader, so only the heartbeats that {node} receives are shown",
+            text=text,
+            node=answer["node"],
+        )
     )

@@ -15,6 +15,7 @@ from sundog.errors import SundogError
 from sundog.incident import journal_entries
 from sundog.incident.journal_entries import SEVERITIES, EntryFilter
 from sundog.language import localise as local_words
+from sundog.messages import msg
 from sundog.support import fetch_journal_entries
 from sundog.terminal import formatting
 
@@ -126,16 +127,19 @@ def command(
     if say is not None or text is not None:
         if len(groups) > 1 or any((nodes, codes, since, until, files, follow, hosts, grep, say and text)):
             raise click.UsageError(
-                "a note takes one TEXT, and only --severity and one --group; to search for a text, use --grep"
+                msg("a note takes one TEXT, and only --severity and one --group; to search for a text, use --grep")
             )
         written = session.control.note(say or text or "", (severity or SEVERITIES[0]).lower(), "".join(groups))
         session.record_change()
-        session.print_result(written if say else f"written into the journal: {written}", {"ok": True, "text": written})
+        session.print_result(
+            written if say else msg("written into the journal: {written}", written=written),
+            {"ok": True, "text": written},
+        )
         return
     if files and follow:
-        raise click.UsageError("--follow follows the coordinators, and --file reads a file")
+        raise click.UsageError(msg("--follow follows the coordinators, and --file reads a file"))
     if local and hosts:
-        raise click.UsageError("give --local or --host, not both")
+        raise click.UsageError(msg("give --local or --host, not both"))
     has_default_limit = lines is None and not follow
     if lines is None:
         lines = journal_entries.MAX_LINES if since else 20
@@ -160,15 +164,25 @@ def command(
         for entry in map(journal_entries.with_remedy, selected) if advice else selected:
             printed += 1
             remedy = entry["remedy"] if advice else ""
-            to_do = f"\n  {local_words('to do')}: {local_words(remedy)}" if remedy else ""
+            to_do = (
+                msg(
+                    "\n  {local_words}: {local_words2}",
+                    local_words=local_words(msg("to do")),
+                    local_words2=local_words(remedy),
+                )
+                if remedy
+                else ""
+            )
             session.print_result(formatting.format_journal_entry(entry) + to_do, entry, is_localised=True)
         if not printed and choice and not session.json:
-            click.echo(f"sundog: {local_words('no journal entry matches')}", err=True)
+            click.echo(msg("sundog: {local_words}", local_words=local_words(msg("no journal entry matches"))), err=True)
             for hint in unknown_name_hints(session, choice, files):
-                click.echo(f"sundog: {formatting.printable(local_words(hint))}", err=True)
+                click.echo(msg("sundog: {local_words}", local_words=formatting.printable(local_words(hint))), err=True)
         if printed == lines and has_default_limit and choice and not session.json:
-            note = f"these are the last {printed} matching entries; use -n or --until to see earlier ones"
-            click.echo(f"sundog: {local_words(note)}", err=True)
+            note = msg(
+                "these are the last {printed} matching entries; use -n or --until to see earlier ones", printed=printed
+            )
+            click.echo(msg("sundog: {local_words}", local_words=local_words(note)), err=True)
 
 
 def unknown_name_hints(session: Session, choice: EntryFilter, files: Sequence[str]) -> Iterator[str]:
@@ -176,7 +190,11 @@ def unknown_name_hints(session: Session, choice: EntryFilter, files: Sequence[st
     from sundog.codes import CODES
     from sundog.terminal.status_overview import abbreviate_names
 
-    yield from (f"there is no code {code!r}{suggest_name(code, CODES)}" for code in choice.codes if code not in CODES)
+    yield from (
+        msg("there is no code {code!r}{suggest_name}", code=code, suggest_name=suggest_name(code, CODES))
+        for code in choice.codes
+        if code not in CODES
+    )
     requested = dict.fromkeys(
         [*(("group", name) for name in choice.groups), *(("node", name) for name in (*choice.nodes, *choice.hosts))]
     )
@@ -184,14 +202,15 @@ def unknown_name_hints(session: Session, choice: EntryFilter, files: Sequence[st
     for kind, name in requested:
         if known.get(kind) and name not in known[kind]:
             yield f"{prefix} {kind} {name!r}" + (
-                suggest_name(name, known[kind]) or f"; it has {abbreviate_names(sorted(known[kind]))}"
+                suggest_name(name, known[kind])
+                or msg("; it has {abbreviate_names}", abbreviate_names=abbreviate_names(sorted(known[kind])))
             )
 
 
 def suggest_name(word: str, known: Collection[str]) -> str:
     from difflib import get_close_matches
 
-    return "".join(f"; did you mean {match}?" for match in get_close_matches(word, list(known), 1))
+    return "".join(msg("; did you mean {match}?", match=match) for match in get_close_matches(word, list(known), 1))
 
 
 def known_names(session: Session, files: Sequence[str]) -> tuple[str, dict[str, set[str]]]:
@@ -202,7 +221,7 @@ def known_names(session: Session, files: Sequence[str]) -> tuple[str, dict[str, 
     if not files:
         with suppress(SundogError):
             status = session.control.status()
-            return "the cluster has no", {"group": set(status["groups"]), "node": set(status["nodes"])}
+            return msg("the cluster has no"), {"group": set(status["groups"]), "node": set(status["nodes"])}
     known: dict[str, set[str]] = {"group": set(), "node": set()}
     # A pipe cannot be read a second time.
     sources = (
@@ -217,4 +236,4 @@ def known_names(session: Session, files: Sequence[str]) -> tuple[str, dict[str, 
                     known[kind].add(entry[key])
     except SundogError:
         return "", {}
-    return "the journal has no", known
+    return msg("the journal has no"), known

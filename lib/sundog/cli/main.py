@@ -21,6 +21,7 @@ from sundog.cli.parts.command_context import BAD, EXITS, FAILED, NO_DAEMON, Fail
 from sundog.control.client import CONTROL, NoDaemon
 from sundog.errors import ConfigProblem, SundogError
 from sundog.language import ENGLISH, current_language, localise
+from sundog.messages import join, msg
 from sundog.system.log import sanitize
 from sundog.system.output import run_with_output
 
@@ -33,15 +34,15 @@ SUBCOMMANDS: Mapping[str, str] = {
 
 #: The sections of `sundog --help`, and their commands. Any other command is listed under OTHER_SECTION.
 HELP_SECTIONS: Mapping[str, str] = {
-    "Status and diagnosis": "status health explain log incident timeline link alert collect",
-    "Groups and resources": "group resource replica monitor balance cluster site event",
-    "Maintenance": "suspend resume timeouts upgrade",
-    "Configuration": "builder check diff apply rollback export schema secret key allow",
-    "Nodes, quorum and fencing": "node quorum fence",
-    "Failover testing": "preflight drill simulate rehearse trial",
-    "Setup and recovery": "init invite join import backup restore",
+    "Status and diagnosis": msg("status health explain log incident timeline link alert collect"),
+    "Groups and resources": msg("group resource replica monitor balance cluster site event"),
+    "Maintenance": msg("suspend resume timeouts upgrade"),
+    "Configuration": msg("builder check diff apply rollback export schema secret key allow"),
+    "Nodes, quorum and fencing": msg("node quorum fence"),
+    "Failover testing": msg("preflight drill simulate rehearse trial"),
+    "Setup and recovery": msg("init invite join import backup restore"),
 }
-OTHER_SECTION = "Other commands"
+OTHER_SECTION = msg("Other commands")
 
 
 def with_localised_help(command: click.Command) -> click.Command:
@@ -102,12 +103,15 @@ class LazyCommandGroup(click.Group):
             candidates = [
                 f"{name} {word}" for name in SUBCOMMANDS if word in getattr(self.get_command(ctx, name), "commands", ())
             ]
-            hint = " or ".join(
-                f"'sundog {candidate}'"
-                for candidate in candidates or get_close_matches(word, list(SUBCOMMANDS), 1, 0.8)
+            hint = join(
+                msg(" or "),
+                (
+                    f"'sundog {candidate}'"
+                    for candidate in candidates or get_close_matches(word, list(SUBCOMMANDS), 1, 0.8)
+                ),
             )
             if hint:
-                ctx.fail(f"No such command {word!r}. Did you mean {hint}?")
+                ctx.fail(msg("No such command {word!r}. Did you mean {hint}?", word=word, hint=hint))
         return super().resolve_command(ctx, args)
 
 
@@ -174,13 +178,13 @@ def run(args: Optional[Sequence[str]] = None) -> int:
             show_usage_error(error)
         return error.exit_code
     except (click.Abort, KeyboardInterrupt):
-        click.echo(f"sundog: {localise('interrupted')}", err=True)
+        click.echo(msg("sundog: {localise}", localise=localise("interrupted")), err=True)
         return FAILED
     except SundogError as error:
         if session.json:
             click.echo(as_json({**error.answer(), **session.facts}))
         else:
-            click.echo(sanitize(f"sundog: {localise(str(error))}"), err=True)
+            click.echo(sanitize(msg("sundog: {localise}", localise=localise(str(error)))), err=True)
         return exit_status(error)
     return status if isinstance(status, int) else 0
 

@@ -13,6 +13,7 @@ from sundog.cli.parts.durations import parse_seconds
 from sundog.cli.parts.maintenance import parse_duration_option
 from sundog.errors import SundogError
 from sundog.json_types import Plain
+from sundog.messages import msg
 from sundog.terminal import formatting
 
 COLUMNS = ("GROUP", "MONITOR", "TYPE", "RESOURCE", "NODE", "STATE", "FOR", "TOOK", "ANSWER")
@@ -68,7 +69,7 @@ def list_monitors(session: Session, group: str) -> None:
             monitor["type"],
             monitor["resource"] or "-",
             monitor["node"] or "-",
-            monitor["state"] + (", frozen" if monitor["frozen"] else ""),
+            monitor["state"] + (msg(", frozen") if monitor["frozen"] else ""),
             formatting.format_age(monitor["for_s"]),
             _format_duration(monitor["took_s"]),
             formatting.printable(monitor["said"]) or "-",
@@ -81,10 +82,14 @@ def list_monitors(session: Session, group: str) -> None:
         [
             formatting.table(COLUMNS, rows)
             if rows
-            else "no monitors are configured; see docs/reference/monitors.md for examples",
+            else msg("no monitors are configured; see docs/reference/monitors.md for examples"),
             *(
-                f"warning: {recovery_suspension.label(monitor['group'], monitor['monitor'])} on {monitor['node']}: "
-                f"{formatting.printable(monitor['warning'])}"
+                msg(
+                    "warning: {label} on {node}: {warning}",
+                    label=recovery_suspension.label(monitor["group"], monitor["monitor"]),
+                    node=monitor["node"],
+                    warning=formatting.printable(monitor["warning"]),
+                )
                 for monitor in monitors
                 if monitor.get("warning")
             ),
@@ -121,7 +126,7 @@ def test(session: Session, monitor: str, file: Optional[str], node: Optional[str
       sundog monitor test web.shop-page --file cluster.yaml --json
     """
     if file and node:
-        raise click.UsageError("--file and --node exclude each other: a file is tested on this node")
+        raise click.UsageError(msg("--file and --node exclude each other: a file is tested on this node"))
     target = node or (None if file or os.access(ACTIVE_CONFIG, os.R_OK) else session.control.status()["node"])
     answer = (
         _query(session, "monitor-test", monitor, node=target)
@@ -134,13 +139,22 @@ def test(session: Session, monitor: str, file: Optional[str], node: Optional[str
         session,
         answer,
         [
-            f"{_monitor_label(answer)}: {answer['state']} after {answer['took_s']:.3f} s: "
-            f"{formatting.printable(answer['said'])}",
-            *([f"warning: {formatting.printable(answer['warning'])}"] if answer["warning"] else []),
+            msg(
+                "{monitor_label}: {state} after {took_s:.3f} s: {said}",
+                monitor_label=_monitor_label(answer),
+                state=answer["state"],
+                took_s=answer["took_s"],
+                said=formatting.printable(answer["said"]),
+            ),
+            *(
+                [msg("warning: {warning}", warning=formatting.printable(answer["warning"]))]
+                if answer["warning"]
+                else []
+            ),
             *(
                 [
-                    f"{answer['group']} runs on {owner}, not on this host: "
-                    + ("try the file there" if file else f"add --node {owner}")
+                    msg("{group} runs on {owner}, not on this host: ", group=answer["group"], owner=owner)
+                    + (msg("try the file there") if file else msg("add --node {owner}", owner=owner))
                 ]
                 if owner
                 else []
@@ -233,7 +247,7 @@ def answers(session: Session, monitor: str, since_s: int, points: int) -> None:
         [
             formatting.table(("FROM", "NODE", "ANSWERS", "WORST", "SLOWEST", "OF LIMIT"), rows)
             if rows
-            else f"{_monitor_label(answer)} has no stored check results in that period"
+            else msg("{monitor_label} has no stored check results in that period", monitor_label=_monitor_label(answer))
         ],
     )
 
@@ -241,7 +255,7 @@ def answers(session: Session, monitor: str, since_s: int, points: int) -> None:
 def _parse_check_timeout(context: click.Context, option: click.Parameter, value: Optional[str]) -> Optional[float]:
     within_s = None if value is None else parse_seconds(context, option, value)
     if within_s is not None and not 1 <= within_s <= 600:
-        raise click.BadParameter("from 1s to 10m", context, option)
+        raise click.BadParameter(msg("from 1s to 10m"), context, option)
     return within_s
 
 
@@ -280,15 +294,19 @@ def replay(session: Session, monitor: str, within_s: Optional[float], tries: Opt
       sundog monitor replay db.sql --within 20s --tries 2
     """
     answer = _query(session, "monitor-replay", monitor, within_s=within_s, tries=tries, since_s=since_s)
-    lines = [f"{_monitor_label(answer)} has no stored check results in that period"]
+    lines = [msg("{monitor_label} has no stored check results in that period", monitor_label=_monitor_label(answer))]
     if answer["answers"]:
         lines = [
-            f"{_monitor_label(answer)}: {answer['answers']} check results since {_format_time(answer['first'])}; the "
-            "slowest good one "
-            f"took {_format_duration(answer['slowest_s'])}",
-            *_format_replay("as configured", answer["present"]),
+            msg(
+                "{monitor_label}: {answers} check results since {time}; the slowest good one took {duration}",
+                monitor_label=_monitor_label(answer),
+                answers=answer["answers"],
+                time=_format_time(answer["first"]),
+                duration=_format_duration(answer["slowest_s"]),
+            ),
+            *_format_replay(msg("as configured"), answer["present"]),
         ]
-        lines += _format_replay("as proposed", answer["proposed"]) if within_s or tries else []
+        lines += _format_replay(msg("as proposed"), answer["proposed"]) if within_s or tries else []
     _print_result(session, answer, lines)
 
 
@@ -299,10 +317,26 @@ def _format_replay(title: str, setting: Plain) -> list[str]:
     )
     return [
         "",
-        f"{title} (within {setting['within_s']:g}s, tries {setting['tries']}): {counts or 'no failure'}",
-        *([f"  the last {SHOWN_FAILURES}; --json has more"] if len(failures) > SHOWN_FAILURES else []),
+        msg(
+            "{title} (within {within_s:g}s, tries {tries}): {counts}",
+            title=title,
+            within_s=setting["within_s"],
+            tries=setting["tries"],
+            counts=counts or msg("no failure"),
+        ),
         *(
-            f"  {_format_time(failure['time'])}  {failure['node']}  {failure['action']}: {failure['why']}"
+            [msg("  the last {shown_failures}; --json has more", shown_failures=SHOWN_FAILURES)]
+            if len(failures) > SHOWN_FAILURES
+            else []
+        ),
+        *(
+            msg(
+                "  {time}  {node}  {action}: {why}",
+                time=_format_time(failure["time"]),
+                node=failure["node"],
+                action=failure["action"],
+                why=failure["why"],
+            )
             for failure in failures[-SHOWN_FAILURES:]
         ),
     ]
@@ -349,7 +383,7 @@ def _query(session: Session, op: str, wanted: str, **params: Any) -> Plain:
 
 def _print_result(session: Session, answer: Plain, lines: list[str]) -> None:
     missing = [
-        f"no results from {node}: {formatting.printable(reason)}"
+        msg("no results from {node}: {reason}", node=node, reason=formatting.printable(reason))
         for node, reason in answer.get("unreached", {}).items()
     ]
     session.print_result("\n".join(lines + missing), answer)
@@ -362,7 +396,7 @@ def _monitor_label(answer: Plain) -> str:
 def _format_duration(took_s: Optional[float]) -> str:
     if took_s is None:
         return "-"
-    return f"{took_s * 1000:.0f} ms" if took_s < 1 else f"{took_s:.1f} s"
+    return msg("{took_s:.0f} ms", took_s=took_s * 1000) if took_s < 1 else f"{took_s:.1f} s"
 
 
 def _format_time(at: float) -> str:

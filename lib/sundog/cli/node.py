@@ -12,6 +12,7 @@ from sundog.cli.parts.comment_option import comment_option
 from sundog.cli.parts.site_options import home_site_option, site_option, votes_option
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import START_COMMAND, STOP_COMMAND
+from sundog.messages import msg
 from sundog.terminal import formatting
 
 _REPLACE_TIMEOUT_S = 60.0
@@ -100,7 +101,7 @@ def add(
     base = session.control.status()["config_version"]
     old = load_active(session)
     if name in old.nodes:
-        raise CannotEdit(f"{name} is already a node of the cluster", "sundog node list")
+        raise CannotEdit(msg("{name} is already a node of the cluster", name=name), "sundog node list")
     node = resolve_prefixes(old, NewNode(name, addresses, site, votes, home_site, link=link))
     new = parse_with_nodes(with_new_node(old, node), {*old.nodes, name})
     text, version = apply_configuration(session, new, comment, base)
@@ -108,9 +109,15 @@ def add(
     warnings = new_warnings(old, new)
     report = "\n".join((text, *warnings))
     session.print_result(
-        f"{report}\nnext: copy {DIRECTORY} and the key {new.key_file} from this node to {name}, and run "
-        f"'{START_COMMAND}' "
-        f"there; add {name} to the nodes of each group that it may run",
+        msg(
+            "{report}\nnext: copy {directory} and the key {key_file} from this node to {name}, and run "
+            "'{start_command}' there; add {name} to the nodes of each group that it may run",
+            report=report,
+            directory=DIRECTORY,
+            key_file=new.key_file,
+            name=name,
+            start_command=START_COMMAND,
+        ),
         {"ok": True, "text": text, "version": version, "warnings": warnings},
     )
 
@@ -146,7 +153,12 @@ def remove(session: Session, name: str, comment: str) -> None:
     warnings = removal_warnings(old, new)
     report = "\n".join((text, *warnings))
     session.print_result(
-        f"{report}\nnext: on {name}, run '{STOP_COMMAND}'; if it is powered off, do so after it boots",
+        msg(
+            "{report}\nnext: on {name}, run '{stop_command}'; if it is powered off, do so after it boots",
+            report=report,
+            name=name,
+            stop_command=STOP_COMMAND,
+        ),
         {"ok": True, "text": text, "version": version, "warnings": warnings},
     )
 
@@ -197,13 +209,20 @@ def replace(session: Session, name: str, port: Optional[int], invites: bool, dry
         return
     if invites:
         version = invite_replacement(session, name, port, lambda: int(ask(check=False)["version"]))
-        next_step = f"on {name}, run '{START_COMMAND}'"
+        next_step = msg("on {name}, run '{start_command}'", name=name, start_command=START_COMMAND)
     else:
         version = answer["version"]
-        next_step = f"copy /etc/sundog and the cluster key from this node to {name}, and run '{START_COMMAND}' there"
+        next_step = msg(
+            "copy /etc/sundog and the cluster key from this node to {name}, and run '{start_command}' there",
+            name=name,
+            start_command=START_COMMAND,
+        )
     session.record_change()
-    text = f"node {name} is replaced, by configuration {version}"
-    session.print_result(f"{text}\nnext: {next_step}", {"ok": True, "node": name, "text": text, "version": version})
+    text = msg("node {name} is replaced, by configuration {version}", name=name, version=version)
+    session.print_result(
+        msg("{text}\nnext: {next_step}", text=text, next_step=next_step),
+        {"ok": True, "node": name, "text": text, "version": version},
+    )
 
 
 def invite_replacement(session: Session, name: str, port: Optional[int], revoke: Callable[[], int]) -> Optional[int]:
@@ -261,8 +280,8 @@ def drain(session: Session, name: str, reason: str, for_s: int, dry_run: bool, w
         dry_run_module.show_drain(session, name)
         return
     if not reason:
-        raise click.UsageError("Missing option '--reason'.")
-    with continues_after_interrupt(f"the drain of {name}"):
+        raise click.UsageError(msg("Missing option '--reason'."))
+    with continues_after_interrupt(msg("the drain of {name}", name=name)):
         maintenance.drain(session, name, reason, for_s, timeout if wait else None)
 
 

@@ -9,6 +9,7 @@ from sundog.cli.parts.command_context import EXITS, FAILED, Session, json_option
 from sundog.cli.parts.dry_run import warn_of_unverified_monitors
 from sundog.cli.parts.group_patterns import match_groups
 from sundog.control.client import FENCE_TEST_TIMEOUT_S
+from sundog.messages import join, msg
 from sundog.terminal import formatting
 from sundog.terminal.status_overview import move_blocking_maintenance_lines
 
@@ -43,11 +44,15 @@ def command(session: Session, groups: Sequence[str], node: str) -> int:
     table = formatting.table(
         ("GROUP", "NODE", "STATE", "PROBLEMS"),
         [
-            (row["group"], row["node"], row["state"], "; ".join(row["problems"]) or "-")
+            (row["group"], row["node"], row["state"], join("; ", row["problems"]) or "-")
             for row in sorted(rows, key=lambda row: not row["problems"])
         ],
     )
-    summary = f"{ready} of {len(standbys)} standbys are ready" if standbys else "there is no standby"
-    notes = [f"note: {line}" for line in move_blocking_maintenance_lines(status)]
+    summary = (
+        msg("{ready} of {count} standbys are ready", ready=ready, count=len(standbys))
+        if standbys
+        else msg("there is no standby")
+    )
+    notes = [msg("note: {line}", line=line) for line in move_blocking_maintenance_lines(status)]
     session.print_result("\n".join([table, summary, *notes]), {"ok": ready == len(standbys), "preflight": rows})
     return 0 if ready == len(standbys) else FAILED

@@ -9,6 +9,7 @@ from sundog.cli.parts import forced_quorum
 from sundog.cli.parts.command_context import EXITS, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.comment_option import comment_option
 from sundog.cli.parts.site_options import parse_site
+from sundog.messages import join, msg
 from sundog.terminal import formatting
 
 _POLL_S = 0.2
@@ -60,30 +61,44 @@ def format_quorum(answer: dict[str, Any]) -> str:
             name,
             voter["kind"],
             voter["life"] or voter["seen_life"] or "-",
-            "-" if voter["answered_s"] is None else f"{voter['answered_s']:.1f} s ago",
+            "-" if voter["answered_s"] is None else msg("{answered_s:.1f} s ago", answered_s=voter["answered_s"]),
             voter["state"],
         )
         for name, voter in answer["holders"].items()
     ]
     lines = [formatting.table(("HOLDER", "KIND", "LIFE", "ANSWERED", "STATE"), rows), ""]
     voting = sum(voter["votes"] for voter in answer["holders"].values())
-    majority = " and ".join(map(str, answer["majority"])) or "-"
-    lines.append(f"{voting} votes, {majority} needed for quorum; leader: {answer['leader'] or 'none'}")
+    majority = join(msg(" and "), map(str, answer["majority"])) or "-"
+    lines.append(
+        msg(
+            "{voting} votes, {majority} needed for quorum; leader: {leader}",
+            voting=voting,
+            majority=majority,
+            leader=answer["leader"] or "none",
+        )
+    )
     if answer["changing"]:
-        lines.append("the voters are changing: a majority of both the old and the new voters must agree")
+        lines.append(msg("the voters are changing: a majority of both the old and the new voters must agree"))
     if answer["waits"]:
-        lines.append(answer["waits"] if answer["leader"] is None else f"a change waits: {answer['waits']}")
+        lines.append(
+            answer["waits"] if answer["leader"] is None else msg("a change waits: {waits}", waits=answer["waits"])
+        )
     if answer["leader"] is None and answer["majority"]:
         lines.append(
-            "if the missing votes are lost, 'sundog quorum force --dry-run' shows how to continue without them"
+            msg("if the missing votes are lost, 'sundog quorum force --dry-run' shows how to continue without them")
         )
     forced = answer.get("forced")
     if forced and forced["absent"]:
         lines.append(
-            f"quorum was forced by {forced['by']} at {forced['time']}; not back since: {', '.join(forced['absent'])}"
+            msg(
+                "quorum was forced by {by} at {time}; not back since: {absent}",
+                by=forced["by"],
+                time=forced["time"],
+                absent=", ".join(forced["absent"]),
+            )
         )
     if answer["this_node"]["distrust"]:
-        lines.append(f"this node does not vote: {answer['this_node']['distrust']}")
+        lines.append(msg("this node does not vote: {distrust}", distrust=answer["this_node"]["distrust"]))
     return "\n".join(lines)
 
 
@@ -122,21 +137,23 @@ def add(session: Session, name: str, disks: tuple[str, ...], witness: Optional[s
     from sundog.config.membership_edits import with_quorum_device
 
     if bool(disks) == (witness is not None):
-        raise click.UsageError("name the quorum device: --disk DEVICE or --witness ADDRESS")
+        raise click.UsageError(msg("name the quorum device: --disk DEVICE or --witness ADDRESS"))
     spec = disk_spec(disks) if witness is None else witness_spec(witness)
     if site:
-        spec = f"{spec[:-1]}, site: '{site}'}}"
+        spec = msg("{spec}, site: '{site}'}}", spec=spec[:-1], site=site)
     change_quorum_devices(session, lambda text: with_quorum_device(text, name, spec), (name,), (), comment)
 
 
 def disk_spec(disks: tuple[str, ...]) -> str:
     """Return the YAML value of a quorum disk, given as one DEVICE or as NODE=DEVICE for each node."""
     if len(disks) == 1 and disks[0].startswith("/"):
-        return f"{{type: disk, device: {disks[0]}}}"
+        return msg("{{type: disk, device: {disks}}}", disks=disks[0])
     pairs = [disk.partition("=") for disk in disks]
     if any(not node or node.startswith("/") or not device for node, _, device in pairs):
-        raise click.UsageError("--disk DEVICE for all nodes, or --disk NODE=DEVICE for each of them")
-    return f"{{type: disk, devices: {{{', '.join(f'{node}: {device}' for node, _, device in pairs)}}}}}"
+        raise click.UsageError(msg("--disk DEVICE for all nodes, or --disk NODE=DEVICE for each of them"))
+    return msg(
+        "{{type: disk, devices: {{{pairs}}}}}", pairs=", ".join((f"{node}: {device}" for node, _, device in pairs))
+    )
 
 
 def witness_spec(endpoint: str) -> str:
@@ -149,7 +166,9 @@ def witness_spec(endpoint: str) -> str:
             if not endpoint.endswith("]")
             else (endpoint.strip("[]"), "", "")
         )
-    return f"{{type: witness, address: '{address}'" + (f", port: {port}}}" if port else "}")
+    return msg("{{type: witness, address: '{address}'", address=address) + (
+        msg(", port: {port}}}", port=port) if port else "}"
+    )
 
 
 @command.command(epilog=EXITS)
@@ -193,16 +212,16 @@ def change_quorum_devices(
         if set(added) <= names and not set(removed) & names and not answer["changing"]:
             break
         if runtime.current().monotonic() > until:
-            reason = answer["waits"] or "no reason given"
+            reason = answer["waits"] or msg("no reason given")
             raise TimedOut(
-                f"applied, but the ledger's voters have not changed yet: {reason}",
-                "'sundog quorum status' shows when they have",
+                msg("applied, but the ledger's voters have not changed yet: {reason}", reason=reason),
+                msg("'sundog quorum status' shows when they have"),
             )
-        session.step(answer["waits"] or "the voters are changing")
+        session.step(answer["waits"] or msg("the voters are changing"))
         runtime.current().sleep(_POLL_S)
     warnings = new_warnings(old, new)
     session.print_result(
-        "\n".join((f"the voters are {', '.join(sorted(names))}", *warnings)),
+        "\n".join((msg("the voters are {names}", names=", ".join(sorted(names))), *warnings)),
         {"ok": True, "voters": sorted(names), "warnings": warnings},
     )
 
@@ -235,7 +254,7 @@ def force_quorum(session: Session, yes: bool, dry_run: bool) -> None:
     plan = forced_quorum.request_plan(session, dry_run or not yes)
     if dry_run:
         session.print_result(
-            f"{forced_quorum.format_plan(plan)}\n\ndry run: nothing was changed",
+            msg("{plan}\n\ndry run: nothing was changed", plan=forced_quorum.format_plan(plan)),
             {"ok": True, "dry_run": True, **plan, "risks": forced_quorum.describe_risks(plan)},
         )
         return
@@ -243,7 +262,11 @@ def force_quorum(session: Session, yes: bool, dry_run: bool) -> None:
         forced_quorum.confirm(session, plan)
         plan = forced_quorum.request_plan(session, False, plan["lost_nodes"])
     leader = forced_quorum.wait_for_leader(session, plan)
-    done = f"quorum is forced: the cluster continues with {', '.join(plan['survivors'])}; leader: {leader}"
+    done = msg(
+        "quorum is forced: the cluster continues with {survivors}; leader: {leader}",
+        survivors=", ".join(plan["survivors"]),
+        leader=leader,
+    )
     session.print_result(
         f"{forced_quorum.format_plan(plan)}\n\n{done}" if yes else done,
         {"ok": True, "dry_run": False, **plan, "risks": forced_quorum.describe_risks(plan), "leader": leader},
@@ -285,6 +308,11 @@ def init_disk(session: Session, device: str, force: str) -> None:
     store_id = initialise(device, cluster.name, tuple(nodes), load_key(cluster.key_file), force)
     session.record_change()
     session.print_result(
-        f"{device} is labelled for cluster {cluster.name}, store ID {store_id}",
+        msg(
+            "{device} is labelled for cluster {cluster}, store ID {store_id}",
+            device=device,
+            cluster=cluster.name,
+            store_id=store_id,
+        ),
         {"ok": True, "device": device, "cluster": cluster.name, "life": store_id},
     )

@@ -13,6 +13,7 @@ from sundog.cli.parts.progress import Progress
 from sundog.errors import ConfigProblem
 from sundog.incident import history_files
 from sundog.incident.start_stop_durations import measure_durations
+from sundog.messages import msg
 from sundog.support.host_check import ACTIVE_CONFIG
 from sundog.terminal import formatting
 
@@ -70,7 +71,12 @@ def command(
     if file is not None or os.access(ACTIVE_CONFIG, os.R_OK):
         report = rehearse_file(session, ACTIVE_CONFIG if file is None else file, faults, within_s, seed, directory)
     elif (within_s, seed, directory) != (_DEFAULT_DURATION_S, _DEFAULT_SEED, None):
-        raise click.UsageError(f"--for, --seed and --directory need a FILE here: you cannot read {ACTIVE_CONFIG}")
+        raise click.UsageError(
+            msg(
+                "--for, --seed and --directory need a FILE here: you cannot read {active_config}",
+                active_config=ACTIVE_CONFIG,
+            )
+        )
     else:
         report = session.ask(_REPLY_TIMEOUT_S, op="rehearse", faults=faults)["rehearsal"]
     ok = not report["single_points"] and not report["two_owners"] and all(group["runs"] for group in report["groups"])
@@ -89,7 +95,7 @@ def rehearse_file(
     except ConfigProblem as error:
         if directory:
             raise
-        click.echo(f"sundog: warning: all times are assumed: {error.what}", err=True)
+        click.echo(msg("sundog: warning: all times are assumed: {what}", what=error.what), err=True)
         entries = history_files.History()
     with Progress() as progress:
         return rehearse(
@@ -98,7 +104,7 @@ def rehearse_file(
             faults,
             within_s,
             seed,
-            lambda done: progress.step(f"{done // 100 * 100} of {faults} faults tried"),
+            lambda done: progress.step(msg("{done} of {faults} faults tried", done=done // 100 * 100, faults=faults)),
         )
 
 
@@ -107,28 +113,28 @@ def format_report(report: Mapping[str, Any]) -> str:
         (
             group["group"],
             *("-" if group[key] is None else format_estimate(group[key]) for key in ("expected_s", "worst_s")),
-            "measured" if group["measured"] else f"assumed {report['assumed_s']:g} s",
-            group["worst_fault"] or ("-" if group["runs"] else "it does not start even without a fault"),
+            "measured" if group["measured"] else msg("assumed {assumed_s:g} s", assumed_s=report["assumed_s"]),
+            group["worst_fault"] or ("-" if group["runs"] else msg("it does not start even without a fault")),
         )
         for group in report["groups"]
     ]
     more = len(report["pairs"]) - _MAX_PAIRS
     return "\n".join(
         [
-            f"{report['faults']} faults in {report['trials']} trials",
+            msg("{faults} faults in {trials} trials", faults=report["faults"], trials=report["trials"]),
             formatting.table(("GROUP", "EXPECTED", "WORST", "TIMES", "WORST CASE"), rows),
-            *format_faults("faults that cause a split brain", report["two_owners"]),
+            *format_faults(msg("faults that cause a split brain"), report["two_owners"]),
             *(
-                format_faults("single points of failure", report["single_points"])
-                or ["", "no single point of failure was found"]
+                format_faults(msg("single points of failure"), report["single_points"])
+                or ["", msg("no single point of failure was found")]
             ),
             *(
-                [f"{report['untried']} single faults were not tried: raise --faults or --for"]
+                [msg("{untried} single faults were not tried: raise --faults or --for", untried=report["untried"])]
                 if report["untried"]
                 else []
             ),
-            *format_faults("pairs of faults that leave a group down", report["pairs"][:_MAX_PAIRS]),
-            *([f"  and {more} more: see --json"] if more > 0 else []),
+            *format_faults(msg("pairs of faults that leave a group down"), report["pairs"][:_MAX_PAIRS]),
+            *([msg("  and {more} more: see --json", more=more)] if more > 0 else []),
         ]
     )
 

@@ -15,6 +15,7 @@ from sundog.cli.parts.group_patterns import match_groups
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import REPLY_TIMEOUT_S, Control
 from sundog.control.operation_table import MAX_RESTART_WAIT_S
+from sundog.messages import join, msg
 from sundog.terminal import formatting, replicas
 
 Reply = Mapping[str, Any]
@@ -41,7 +42,12 @@ def parse_timeout(context: click.Context, option: click.Parameter, value: str) -
     seconds = parse_seconds(context, option, value)
     if seconds > MAX_RESTART_WAIT_S:
         raise click.BadParameter(
-            f"at most {MAX_RESTART_WAIT_S // 3600}h; for more, use --no-wait and 'sundog replica list'", context, option
+            msg(
+                "at most {max_restart_wait_s}h; for more, use --no-wait and 'sundog replica list'",
+                max_restart_wait_s=MAX_RESTART_WAIT_S // 3600,
+            ),
+            context,
+            option,
         )
     return seconds
 
@@ -91,8 +97,8 @@ def list_replicas(session: Session, groups: Sequence[str]) -> None:
     shown = [replica for replica in answer["replicas"] if not names or replica["group"] in names]
     if names and not shown:
         raise Failed(
-            f"no group that matches {' '.join(groups)} has a resource of type zfs-replica",
-            "see 'sundog replica list'",
+            msg("no group that matches {groups} has a resource of type zfs-replica", groups=" ".join(groups)),
+            msg("see 'sundog replica list'"),
             code="not-replicated",
         )
     session.print_result(format_list(shown, answer["unreached"]), {**answer, "replicas": shown})
@@ -104,10 +110,13 @@ def fetch_replicas(session: Session, group: str) -> Reply:
 
 def format_list(shown: Sequence[replicas.Replica], unreached: Mapping[str, str]) -> str:
     if not shown:
-        return "no group has a resource of type zfs-replica"
+        return msg("no group has a resource of type zfs-replica")
     notes = [
         *replicas.remedy_lines(shown),
-        *(formatting.printable(f"no answer from {node}: {reason}") for node, reason in unreached.items()),
+        *(
+            formatting.printable(msg("no answer from {node}: {reason}", node=node, reason=reason))
+            for node, reason in unreached.items()
+        ),
     ]
     sections = ([replicas.format_table(shown)], notes, replicas.history_lines(shown), replicas.kept_lines(shown))
     return "\n\n".join("\n".join(lines) for lines in sections if lines)
@@ -137,10 +146,16 @@ def sync(session: Session, group: str, node: str, timeout: float, wait: bool) ->
     reply = run_task(session, "sync", group, node, timeout if wait else 0)
     session.record_change()
     if reply["result"] == "running" and not wait:
-        session.print_result(f"{group}: {reply['node']} is sending a round", {"ok": True, **session.facts})
+        session.print_result(
+            msg("{group}: {node} is sending a round", group=group, node=reply["node"]), {"ok": True, **session.facts}
+        )
         return
-    lines = [f"{group}: {outcome['node']} is up to date" for outcome in reply["outcomes"] if not outcome["cause"]]
-    report_task(session, f"the synchronisation of {group}", reply, lines)
+    lines = [
+        msg("{group}: {node} is up to date", group=group, node=outcome["node"])
+        for outcome in reply["outcomes"]
+        if not outcome["cause"]
+    ]
+    report_task(session, msg("the synchronisation of {group}", group=group), reply, lines)
 
 
 @command.command(epilog=EXITS)
@@ -164,10 +179,19 @@ def verify(session: Session, group: str, node: str, timeout: float) -> None:
     lines = []
     for outcome in reply["outcomes"]:
         if not outcome["cause"]:
-            lines.append(f"{group}: the copy on {outcome['node']} matches the source as of its last round")
-        lines += [f"{group} on {outcome['node']}: {difference}" for difference in outcome["differences"]]
+            lines.append(
+                msg(
+                    "{group}: the copy on {node} matches the source as of its last round",
+                    group=group,
+                    node=outcome["node"],
+                )
+            )
+        lines += [
+            msg("{group} on {node}: {difference}", group=group, node=outcome["node"], difference=difference)
+            for difference in outcome["differences"]
+        ]
     lines += dict.fromkeys(outcome["compared"] for outcome in reply["outcomes"] if outcome["compared"])
-    report_task(session, f"the verification of {group}", reply, lines)
+    report_task(session, msg("the verification of {group}", group=group), reply, lines)
 
 
 @command.command(epilog=EXITS)
@@ -187,9 +211,11 @@ def pause(session: Session, group: str) -> None:
       sundog replica pause shop
     """
     changed = set_paused(session, "pause", group)
-    text = (
-        f"replication of {group} is {'' if changed else 'already '}paused; the group cannot fail over automatically "
-        f"until 'sundog replica resume {group}'"
+    text = msg(
+        "replication of {group} is {value}paused; the group cannot fail over automatically until 'sundog "
+        "replica resume {group}'",
+        group=group,
+        value="" if changed else msg("already "),
     )
     session.print_result(text, {"ok": True, "group": group, "paused": True})
 
@@ -206,7 +232,11 @@ def resume(session: Session, group: str) -> None:
       sundog replica resume shop && sundog replica sync shop
     """
     changed = set_paused(session, "resume", group)
-    text = f"replication of {group} is resumed" if changed else f"replication of {group} was not paused"
+    text = (
+        msg("replication of {group} is resumed", group=group)
+        if changed
+        else msg("replication of {group} was not paused", group=group)
+    )
     session.print_result(text, {"ok": True, "group": group, "paused": False})
 
 
@@ -241,17 +271,19 @@ def discard(session: Session, group: str, dataset: str, node: str, yes: bool, dr
     """
     keeper, kept = find_kept(fetch_replicas(session, group), dataset, node)
     size = "" if kept["used_bytes"] is None else f" ({replicas.format_size(kept['used_bytes'])})"
-    subject = formatting.printable(f"{dataset} on {keeper}{size}")
+    subject = formatting.printable(msg("{dataset} on {keeper}{size}", dataset=dataset, keeper=keeper, size=size))
     session.record_change(False)
     session.facts.update(group=group, node=keeper, dataset=dataset, used_bytes=kept["used_bytes"])
     if dry_run:
-        session.print_result(f"{subject} would be destroyed", {"ok": True, **session.facts})
+        session.print_result(msg("{subject} would be destroyed", subject=subject), {"ok": True, **session.facts})
         return
-    require_confirmation(session, f"{subject} may hold the only copy of some writes. Destroy it?", yes)
+    require_confirmation(
+        session, msg("{subject} may hold the only copy of some writes. Destroy it?", subject=subject), yes
+    )
     reply = run_task(session, "discard", group, keeper, timeout, name=dataset)
     session.record_change(reply["result"] != "failed")
-    lines = [f"{subject} was destroyed"] if reply["result"] == "done" else []
-    report_task(session, f"the removal of {dataset}", reply, lines)
+    lines = [msg("{subject} was destroyed", subject=subject)] if reply["result"] == "done" else []
+    report_task(session, msg("the removal of {dataset}", dataset=dataset), reply, lines)
 
 
 @command.command(epilog=EXITS)
@@ -285,38 +317,51 @@ def rebuild(
     kept = [each["name"] for each in find_standby(replica, node)["kept"]]
     if kept and not discard_kept:
         raise Failed(
-            f"{', '.join(kept)} may hold the only copy of some writes",
-            "copy what you need from it, then add --discard-kept",
+            msg("{kept} may hold the only copy of some writes", kept=", ".join(kept)),
+            msg("copy what you need from it, then add --discard-kept"),
         )
     datasets = [replica["dataset"], *kept]
-    subject = formatting.printable(f"{', '.join(datasets)} on {node}")
+    subject = formatting.printable(msg("{datasets} on {node}", datasets=", ".join(datasets), node=node))
     session.record_change(False)
     session.facts.update(group=group, standby=node, datasets=datasets)
     if dry_run:
-        session.print_result(f"{subject} would be destroyed", {"ok": True, **session.facts})
+        session.print_result(msg("{subject} would be destroyed", subject=subject), {"ok": True, **session.facts})
         return
-    question = f"{group} cannot fail over to {node} until the new copy is complete. Destroy {subject}?"
+    question = msg(
+        "{group} cannot fail over to {node} until the new copy is complete. Destroy {subject}?",
+        group=group,
+        node=node,
+        subject=subject,
+    )
     require_confirmation(session, question, yes)
     reply = run_task(session, "rebuild", group, node, timeout, kept=",".join(kept))
     session.record_change(reply["result"] != "failed")
     if reply["result"] != "done":
-        report_task(session, f"the removal of {replica['dataset']}", reply, [])
+        report_task(session, msg("the removal of {dataset}", dataset=replica["dataset"]), reply, [])
         return
     reply = run_task(session, "sync", group, node, timeout if wait else 0)
     if reply["result"] == "running" and not wait:
-        session.print_result(f"{group}: {reply['node']} is sending a round", {"ok": True, **session.facts})
+        session.print_result(
+            msg("{group}: {node} is sending a round", group=group, node=reply["node"]), {"ok": True, **session.facts}
+        )
         return
-    lines = [f"{group}: {node} is up to date"] if reply["result"] == "done" else []
-    report_task(session, f"the synchronisation of {group}", reply, lines)
+    lines = [msg("{group}: {node} is up to date", group=group, node=node)] if reply["result"] == "done" else []
+    report_task(session, msg("the synchronisation of {group}", group=group), reply, lines)
 
 
 def find_standby(replica: replicas.Replica, node: str) -> Mapping[str, Any]:
     """Return the status of a standby's copy. Raises Failed."""
     group = replica["group"]
     if node not in replica["copies"]:
-        raise Failed(f"{node} is not among the nodes of group {group}", f"choose one of {', '.join(replica['copies'])}")
+        raise Failed(
+            msg("{node} is not among the nodes of group {group}", node=node, group=group),
+            msg("choose one of {copies}", copies=", ".join(replica["copies"])),
+        )
     if node == replica["source"]:
-        raise Failed(f"{node} is the source of group {group}, not a standby", f"see 'sundog replica list {group}'")
+        raise Failed(
+            msg("{node} is the source of group {group}, not a standby", node=node, group=group),
+            msg("see 'sundog replica list {group}'", group=group),
+        )
     copy: Mapping[str, Any] = replica["copies"][node]
     return copy
 
@@ -326,7 +371,10 @@ def find_kept(answer: Reply, dataset: str, node: str) -> tuple[str, Mapping[str,
     (replica,) = answer["replicas"]
     group = replica["group"]
     if node and node not in replica["copies"]:
-        raise Failed(f"{node} is not among the nodes of group {group}", f"choose one of {', '.join(replica['copies'])}")
+        raise Failed(
+            msg("{node} is not among the nodes of group {group}", node=node, group=group),
+            msg("choose one of {copies}", copies=", ".join(replica["copies"])),
+        )
     found = {
         keeper: kept
         for keeper, copy in replica["copies"].items()
@@ -334,19 +382,28 @@ def find_kept(answer: Reply, dataset: str, node: str) -> tuple[str, Mapping[str,
         if kept["name"] == dataset and node in ("", keeper)
     }
     if len(found) > 1:
-        raise Failed(f"{' and '.join(found)} each keep a dataset {dataset}", "name one of them with --node")
-    if not found:
-        silent = "".join(f"; {other} did not reply" for other in answer["unreached"])
         raise Failed(
-            f"{dataset} is not a kept dataset of group {group}{f' on {node}' if node else ''}{silent}",
-            f"'sundog replica list {group}' shows them",
+            msg("{found} each keep a dataset {dataset}", found=join(msg(" and "), found), dataset=dataset),
+            msg("name one of them with --node"),
+        )
+    if not found:
+        silent = "".join(msg("; {other} did not reply", other=other) for other in answer["unreached"])
+        raise Failed(
+            msg(
+                "{dataset} is not a kept dataset of group {group}{value}{silent}",
+                dataset=dataset,
+                group=group,
+                value=msg(" on {node}", node=node) if node else "",
+                silent=silent,
+            ),
+            msg("'sundog replica list {group}' shows them", group=group),
         )
     return found.popitem()
 
 
 def run_task(session: Session, task: str, group: str, node: str, wait_s: float, **fields: str) -> Reply:
     """Request a task, and show the progress of full copies while it runs."""
-    display = FullCopyDisplay(session, group, node, f"{group}: waiting for the replication service")
+    display = FullCopyDisplay(session, group, node, msg("{group}: waiting for the replication service", group=group))
     control = Control(session.path, wait_s + REPLY_TIMEOUT_S, display.refresh)
     request = {"op": f"replica-{task}", "group": group, "node": node, "wait_s": math.ceil(wait_s), **fields}
     begin = runtime.current().monotonic()
@@ -354,7 +411,8 @@ def run_task(session: Session, task: str, group: str, node: str, wait_s: float, 
         reply = control.ask(**request, by=current_user_label())
     except KeyboardInterrupt:
         raise Failed(
-            f"replica {task} continues in the background", f"follow it with 'sundog replica list {group}'"
+            msg("replica {task} continues in the background", task=task),
+            msg("follow it with 'sundog replica list {group}'", group=group),
         ) from None
     session.facts.update(
         group=group,
@@ -370,17 +428,23 @@ def report_task(session: Session, task: str, reply: Reply, lines: Sequence[str])
     """Print the lines for a finished task. Raises TimedOut if it still runs, and Failed if it failed on any node."""
     if reply["result"] == "running":
         raise TimedOut(
-            f"{task} continues on {reply['node']} after the timeout",
-            f"follow it with 'sundog replica list {session.facts['group']}'",
+            msg("{task} continues on {node} after the timeout", task=task, node=reply["node"]),
+            msg("follow it with 'sundog replica list {group}'", group=session.facts["group"]),
         )
     causes = {outcome["node"]: outcome["cause"] for outcome in reply["outcomes"] if outcome["cause"]}
     if not causes or (lines and not session.json):
         session.print_result("\n".join(map(formatting.printable, lines)), {"ok": True, **session.facts})
     if causes:
-        reasons = "; ".join(f"on {node}: {cause['detail'] or cause['code']}" for node, cause in causes.items())
-        remedies = "; ".join(dict.fromkeys(cause["remedy"] for cause in causes.values() if cause["remedy"]))
+        reasons = join(
+            "; ",
+            (
+                msg("on {node}: {detail}", node=node, detail=cause["detail"] or cause["code"])
+                for node, cause in causes.items()
+            ),
+        )
+        remedies = join("; ", dict.fromkeys(cause["remedy"] for cause in causes.values() if cause["remedy"]))
         raise Failed(
-            f"{task} failed {reasons}",
-            remedies or f"see 'sundog replica list {session.facts['group']}'",
+            msg("{task} failed {reasons}", task=task, reasons=reasons),
+            remedies or msg("see 'sundog replica list {group}'", group=session.facts["group"]),
             code=next(iter(causes.values()))["code"],
         )

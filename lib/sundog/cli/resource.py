@@ -13,6 +13,7 @@ from sundog.cli.parts.durations import timeout_extension_s
 from sundog.cli.parts.group_patterns import match_groups
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.operation_table import MAX_RESTART_WAIT_S
+from sundog.messages import msg
 
 
 @click.group(epilog=EXITS)
@@ -71,7 +72,10 @@ def restart(session: Session, resource: str, wait: bool, timeout: float) -> None
     """
     if timeout > MAX_RESTART_WAIT_S:
         raise click.BadParameter(
-            f"at most {MAX_RESTART_WAIT_S // 3600}h; for a longer restart use --no-wait and 'sundog status --watch'",
+            msg(
+                "at most {max_restart_wait_s}h; for a longer restart use --no-wait and 'sundog status --watch'",
+                max_restart_wait_s=MAX_RESTART_WAIT_S // 3600,
+            ),
             param_hint="'--timeout'",
         )
     group, name = recovery_suspension.resolve_active_name(session, "resource", resource)
@@ -79,7 +83,7 @@ def restart(session: Session, resource: str, wait: bool, timeout: float) -> None
         timeout = min(timeout + timeout_extension_s([session.control.status()["groups"][group]]), MAX_RESTART_WAIT_S)
     label = recovery_suspension.label(group, name)
     begin = runtime.current().monotonic()
-    with continues_after_interrupt(f"the restart of {label}"):
+    with continues_after_interrupt(msg("the restart of {label}", label=label)):
         answer = resource_table.send_request(
             session,
             f"sundog group restart {group}",
@@ -95,15 +99,22 @@ def restart(session: Session, resource: str, wait: bool, timeout: float) -> None
     session.facts.update(group=group, resource=name, node=node, resources=answer["resources"], result=answer["result"])
     if answer["result"] == "failed":
         raise Failed(
-            f"the restart of {label} failed on {node}: {answer['reason']}",
-            f"see 'sundog status {group}' and 'sundog log'",
+            msg("the restart of {label} failed on {node}: {reason}", label=label, node=node, reason=answer["reason"]),
+            msg("see 'sundog status {group}' and 'sundog log'", group=group),
         )
     if answer["result"] == "running" and wait:
-        raise TimedOut(f"{label} is still restarting on {node}", "follow it with 'sundog status --watch'")
-    text = f"{label} restarted on {node} in {took:.1f} s" if wait else f"{label} is restarting on {node}"
+        raise TimedOut(
+            msg("{label} is still restarting on {node}", label=label, node=node),
+            msg("follow it with 'sundog status --watch'"),
+        )
+    text = (
+        msg("{label} restarted on {node} in {took:.1f} s", label=label, node=node, took=took)
+        if wait
+        else msg("{label} is restarting on {node}", label=label, node=node)
+    )
     dependents = ", ".join(other for other in answer["resources"] if other != name)
     session.print_result(
-        f"{text}; with its dependents {dependents}" if dependents else text,
+        msg("{text}; with its dependents {dependents}", text=text, dependents=dependents) if dependents else text,
         {"ok": True, **session.facts, "elapsed_s": round(took, 3)},
     )
 

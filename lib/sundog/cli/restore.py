@@ -10,6 +10,7 @@ from sundog.cli.parts.backup_common import describe_backup, passphrase_option, r
 from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.cli.parts.password_prompt import is_interactive, read_hidden
 from sundog.control.audit_user_name import current_user_label
+from sundog.messages import join, msg
 from sundog.system.log import sanitize
 
 if TYPE_CHECKING:
@@ -70,7 +71,7 @@ def command(
     from sundog.system.run import run
 
     if keep_votes and reset_votes:
-        raise click.UsageError("--keep-votes and --reset-votes exclude each other")
+        raise click.UsageError(msg("--keep-votes and --reset-votes exclude each other"))
     session.record_change(False)
     if not list_only:
         require_root("restore")
@@ -79,10 +80,18 @@ def command(
     backup = verify.open_backup(raw, read_hidden(passphrase_file, "passphrase", twice=False), file)
     contents = backup.contents
     summary = backup.contents.summary()
-    origin = sanitize(f"the backup of cluster {contents.cluster} that was made on {contents.host} at {contents.time}")
+    origin = sanitize(
+        msg(
+            "the backup of cluster {cluster} that was made on {host} at {time}",
+            cluster=contents.cluster,
+            host=contents.host,
+            time=contents.time,
+        )
+    )
     if list_only:
         session.print_result(
-            "\n".join([f"{file} is {origin}:", *describe_backup(summary)]), {"ok": True, "file": file, **summary}
+            "\n".join([msg("{file} is {origin}:", file=file, origin=origin), *describe_backup(summary)]),
+            {"ok": True, "file": file, **summary},
         )
         return
     require_supported(backup.cluster)
@@ -102,16 +111,34 @@ def command(
             restore.execute_plan(plan, run, session.record_change)
             offline_audit_log.record(
                 "RESTORED",
-                "; ".join([f"{current_user_label()} has restored this host from {origin}", *_describe_actions(plan)]),
+                join(
+                    "; ",
+                    [
+                        msg(
+                            "{current_user_label} has restored this host from {origin}",
+                            current_user_label=current_user_label(),
+                            origin=origin,
+                        ),
+                        *_describe_actions(plan),
+                    ],
+                ),
             )
             plan.warnings += _missing_prerequisites(plan)
     next_steps = _next_steps(plan)
     lines = [
-        f"{'would restore' if dry_run else 'restored'} {plan.node} from {origin}:",
+        msg(
+            "{value} {node} from {origin}:",
+            value=msg("would restore") if dry_run else "restored",
+            node=plan.node,
+            origin=origin,
+        ),
         *describe_backup(summary),
-        *(f"{'to do' if dry_run else 'done'}: {text}" for text in _describe_actions(plan)),
-        *(f"warning: {text}" for text in plan.warnings),
-        *(f"next: {text}" for text in next_steps),
+        *(
+            msg("{value}: {text}", value=msg("to do") if dry_run else "done", text=text)
+            for text in _describe_actions(plan)
+        ),
+        *(msg("warning: {text}", text=text) for text in plan.warnings),
+        *(msg("next: {text}", text=text) for text in next_steps),
     ]
     session.print_result(
         "\n".join(lines),
@@ -135,9 +162,16 @@ def _describe_losses(plan: "RestorePlan") -> list[str]:
     """Describe the files and votes of this node that the restore replaces."""
     from sundog.backup.restore_staging import REPLACED_SUFFIX
 
-    losses = [f"replace {path}, and keep the old file as {path}{REPLACED_SUFFIX}" for path in plan.replaced]
+    losses = [
+        msg(
+            "replace {path}, and keep the old file as {path}{replaced_suffix}",
+            path=path,
+            replaced_suffix=REPLACED_SUFFIX,
+        )
+        for path in plan.replaced
+    ]
     if plan.discards_own_votes:
-        losses.append("discard this host's votes")
+        losses.append(msg("discard this host's votes"))
     return losses
 
 
@@ -146,9 +180,14 @@ def _describe_actions(plan: "RestorePlan") -> list[str]:
 
     actions = [*_describe_losses(plan), *(holder.action for holder in plan.holders)]
     if plan.survivor:
-        actions.append(f"keep all votes and take the configuration of {plan.survivor}, where the cluster still runs")
+        actions.append(
+            msg(
+                "keep all votes and take the configuration of {survivor}, where the cluster still runs",
+                survivor=plan.survivor,
+            )
+        )
     elif plan.votes == KEEP:
-        actions.append("keep all votes (--reset-votes begins a new cluster)")
+        actions.append(msg("keep all votes (--reset-votes begins a new cluster)"))
     return actions
 
 
@@ -157,17 +196,17 @@ def _confirm(session: Session, plan: "RestorePlan") -> None:
     losses = _describe_losses(plan)
     if not losses:
         return
-    question = f"this host is not freshly installed; the restore would {'; '.join(losses)}"
+    question = msg("this host is not freshly installed; the restore would {losses}", losses=join("; ", losses))
     if session.json or not is_interactive():
-        raise Failed(question, "confirm that with --yes")
-    if not click.confirm(f"{question}. Continue?", err=True):
-        raise Failed("nothing was restored")
+        raise Failed(question, msg("confirm that with --yes"))
+    if not click.confirm(msg("{question}. Continue?", question=question), err=True):
+        raise Failed(msg("nothing was restored"))
 
 
 def _missing_prerequisites(plan: "RestorePlan") -> list[str]:
     from sundog.support.host.prerequisites import find_missing_prerequisites
 
-    return [f"this host is not ready yet: {text}" for text in find_missing_prerequisites(plan.cluster)]
+    return [msg("this host is not ready yet: {text}", text=text) for text in find_missing_prerequisites(plan.cluster)]
 
 
 def _next_steps(plan: "RestorePlan") -> list[str]:
@@ -179,14 +218,21 @@ def _next_steps(plan: "RestorePlan") -> list[str]:
     commands = platforms.current().commands
     steps = []
     if plan.votes == RESET and others:
-        steps.append(f"restore {', '.join(others)} too, unless that is done; the cluster forms when all have started")
+        steps.append(
+            msg(
+                "restore {others} too, unless that is done; the cluster forms when all have started",
+                others=", ".join(others),
+            )
+        )
     steps.append(start_command())
     if plan.backup.contents.paths(CONSOLE, CONSOLE_RECORDS):
-        steps.append(f"for the console: {commands.enable(commands.short_daemon_name('console'))}")
+        steps.append(msg("for the console: {enable}", enable=commands.enable(commands.short_daemon_name("console"))))
     if plan.votes != RESET and others:
-        steps.append("if the cluster has no quorum when all surviving nodes are up, see 'sundog quorum force --help'")
+        steps.append(
+            msg("if the cluster has no quorum when all surviving nodes are up, see 'sundog quorum force --help'")
+        )
     if plan.votes == RESET and plan.backup.contents.pools:
         steps.append(
-            "a pool that was not exported, or is missing a device, is not imported; see 'sundog explain GROUP'"
+            msg("a pool that was not exported, or is missing a device, is not imported; see 'sundog explain GROUP'")
         )
     return steps

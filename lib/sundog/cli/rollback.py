@@ -9,6 +9,7 @@ import click
 from sundog.cli.parts import config_change
 from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.cli.parts.comment_option import comment_option
+from sundog.messages import msg
 from sundog.terminal import formatting
 
 _CHANGE_COLUMNS = 32
@@ -55,18 +56,23 @@ def command(
         session.print_result(formatting.table(("VERSION", "SAVED", "CHANGE", "AUTHOR", "COMMENT"), rows), history)
         return 0
     if version is None and base < 2:
-        raise Failed("there is no earlier configuration: the first one is active")
+        raise Failed(msg("there is no earlier configuration: the first one is active"))
     params = {"version": version or history.get("previous", base - 1), "base_version": base}
     change = config_change.request_preview(session, **params, check=check)
     if dry_run:
         session.record_change(False)
         return config_change.print_preview(session, change, unified=True)
-    stop = config_change.confirm_change(session, change, f"configuration {params['version']}", yes)
+    stop = config_change.confirm_change(session, change, msg("configuration {version}", version=params["version"]), yes)
     config_change.report_result(
         session, config_change.submit_change(session, op="rollback", **params, stop=stop, comment=comment)
     )
     if not session.json and not change["same"]:
         session.print_result(
-            f"it is a copy of configuration {params['version']}; another 'sundog rollback' returns to {base}", None
+            msg(
+                "it is a copy of configuration {version}; another 'sundog rollback' returns to {base}",
+                version=params["version"],
+                base=base,
+            ),
+            None,
         )
     return 0

@@ -9,6 +9,7 @@ from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option
 from sundog.cli.parts.password_prompt import read_hidden
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import CONTROL, NoDaemon
+from sundog.messages import msg
 from sundog.secret.validation import parse_name
 from sundog.terminal import formatting
 
@@ -58,8 +59,10 @@ def set_secret(session: Session, name: str, file: Optional[str], dry_run: bool) 
     # click would repeat the extra arguments in its error message, and they may be the password.
     if click.get_current_context().args or "=" in name:
         raise click.UsageError(
-            "the value is not accepted on the command line, where other users can read it; "
-            "type it at the prompt, or use --file"
+            msg(
+                "the value is not accepted on the command line, where other users can read it; type it at the "
+                "prompt, or use --file"
+            )
         )
     name = parse_name(name)
     _change(session, name, read_hidden(file, "value", twice=True), False, dry_run)
@@ -99,8 +102,8 @@ def _change(session: Session, name: str, value: Optional[str], force: bool, dry_
         session.print_result(_describe(answer, value is None, dry_run), answer)
     if failed:
         raise Failed(
-            f"secret {name} cannot be changed on {', '.join(failed)}",
-            "correct the cause; the cluster retries automatically",
+            msg("secret {name} cannot be changed on {failed}", name=name, failed=", ".join(failed)),
+            msg("correct the cause; the cluster retries automatically"),
         )
 
 
@@ -118,9 +121,17 @@ def _change_locally(name: str, value: Optional[str], force: bool, dry_run: bool)
     store.check_change(name, value)
     changed = not dry_run and store.change(name, value, current_user_label())
     if changed:
-        record("ASKED", f"{current_user_label()} asks: {'remove' if value is None else 'set'} secret {name}")
+        record(
+            "ASKED",
+            msg(
+                "{current_user_label} asks: {value} secret {name}",
+                current_user_label=current_user_label(),
+                value="remove" if value is None else "set",
+                name=name,
+            ),
+        )
     others = cluster.nodes if cluster is not None and not cluster.single else ()
-    hosts = {node: {"error": f"no coordinator runs on {here}", "up": False} for node in others}
+    hosts = {node: {"error": msg("no coordinator runs on {here}", here=here), "up": False} for node in others}
     hosts[here] = {"error": "", "up": True}
     return {"ok": True, "name": name, "file": store.path(name), "hosts": hosts, "changed": changed}
 
@@ -128,10 +139,25 @@ def _change_locally(name: str, value: Optional[str], force: bool, dry_run: bool)
 def _describe(answer: dict[str, Any], removes: bool, dry_run: bool) -> str:
     action = f"{'would be' if dry_run else 'is'} {'removed' if removes else 'set'}"
     done = [node for node, host in answer["hosts"].items() if not host["error"]]
-    lines = [f"secret {answer['name']} {action} on {', '.join(done)}: {answer['file']}"]
+    lines = [
+        msg(
+            "secret {answer} {action} on {done}: {file}",
+            answer=answer["name"],
+            action=action,
+            done=", ".join(done),
+            file=answer["file"],
+        )
+    ]
     for node, host in answer["hosts"].items():
         if host["error"]:
-            lines.append(f"{node}: {'failed' if host['up'] else 'pending until it joins'} ({host['error']})")
+            lines.append(
+                msg(
+                    "{node}: {value} ({error})",
+                    node=node,
+                    value="failed" if host["up"] else msg("pending until it joins"),
+                    error=host["error"],
+                )
+            )
     return "\n".join(lines)
 
 
@@ -151,7 +177,7 @@ def list_secrets(session: Session) -> None:
     """
     answer = session.control.ask(op="secrets")
     rows = [_row(secret) for secret in answer["secrets"]]
-    text = formatting.table(("NAME", "IN USE", "SET", "BY", "NODES"), rows) if rows else "there are no secrets"
+    text = formatting.table(("NAME", "IN USE", "SET", "BY", "NODES"), rows) if rows else msg("there are no secrets")
     session.print_result("\n".join([text, *answer["unreached"].values()]), answer)
 
 

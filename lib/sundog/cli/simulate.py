@@ -12,6 +12,7 @@ from sundog.control.client import Refused
 from sundog.core.placement import forecast, survivor_forecast, what_if
 from sundog.core.placement.constraints import NodeConditions
 from sundog.errors import ConfigProblem
+from sundog.messages import msg
 from sundog.support.host_check import read_configuration
 from sundog.terminal import formatting
 
@@ -75,12 +76,22 @@ def format_forecast(answer: Mapping[str, Any]) -> str:
     quorum = answer["quorum"]
     unplaced = answer["homeless"]
     failed = ", ".join(entry["name"] for entry in answer["failed"])
-    conclusion = f"no node can run {', '.join(unplaced)}" if unplaced else "every group can run"
+    conclusion = (
+        msg("no node can run {unplaced}", unplaced=", ".join(unplaced)) if unplaced else msg("every group can run")
+    )
     has_survivor = any(entry["state"] != survivor_forecast.FAILED for entry in answer["nodes"].values())
     head = [
-        f"{f'Without {failed}' if failed else 'With no failure'}: {conclusion}.",
-        f"Votes: {quorum['votes']} of {quorum['of']}, {quorum['needed']} needed."
-        + ("" if quorum["holds"] or not has_survivor else " No quorum: every node that runs a group resets itself."),
+        msg(
+            "{value}: {conclusion}.",
+            value=msg("Without {failed}", failed=failed) if failed else msg("With no failure"),
+            conclusion=conclusion,
+        ),
+        msg("Votes: {votes} of {of}, {needed} needed.", votes=quorum["votes"], of=quorum["of"], needed=quorum["needed"])
+        + (
+            ""
+            if quorum["holds"] or not has_survivor
+            else msg(" No quorum: every node that runs a group resets itself.")
+        ),
     ]
     groups = [
         (name, entry["from"] or "-", entry["to"] or "nowhere", entry["why"])
@@ -96,9 +107,9 @@ def format_forecast(answer: Mapping[str, Any]) -> str:
             None,
             (
                 "\n".join(head),
-                formatting.table(("GROUP", "FROM", "TO", "WHY"), groups) if groups else "No group moves.",
+                formatting.table(("GROUP", "FROM", "TO", "WHY"), groups) if groups else msg("No group moves."),
                 formatting.table(("NODE", "STATE", "LOAD"), nodes),
-                "\n".join(f"note: {note}" for note in answer["notes"]),
+                "\n".join(msg("note: {note}", note=note) for note in answer["notes"]),
             ),
         )
     )

@@ -14,6 +14,7 @@ from sundog.cli.parts.group_request_outcome import Entry, GroupGoal, is_online, 
 from sundog.cli.parts.site_plans import Plan, rows_with
 from sundog.control.audit_user_name import current_user_label
 from sundog.language import localise
+from sundog.messages import msg
 from sundog.terminal import formatting
 
 _SYNC_POLL_S = 5
@@ -78,7 +79,7 @@ def list_sites(session: Session) -> None:
         )
         for name, site in sites.items()
     ]
-    text = formatting.table(("SITE", "NODES", "GROUPS"), rows) if rows else "no sites are configured"
+    text = formatting.table(("SITE", "NODES", "GROUPS"), rows) if rows else msg("no sites are configured")
     session.print_result(text, {"ok": True, "sites": sites})
 
 
@@ -105,7 +106,7 @@ def switchover(session: Session, site: str, dry_run: bool, yes: bool, timeout: f
         site_plans.end_dry_run(session)
         return
     if targets and not yes:
-        site_plans.confirm(session, f"Move these groups to site {site}?")
+        site_plans.confirm(session, msg("Move these groups to site {site}?", site=site))
     began_at = runtime.current().monotonic()
     before = session.control.status()["groups"]
     for row in rows_with(plan, "move"):
@@ -118,8 +119,8 @@ def switchover(session: Session, site: str, dry_run: bool, yes: bool, timeout: f
         session.record_change(len(reply["refused"]) < len(targets))
         for row in plan["groups"]:
             if row["group"] in reply["refused"]:
-                row.update(ok=False, text=f"the leader has refused to move {row['group']}")
-    with continues_after_interrupt("site switchover"):
+                row.update(ok=False, text=msg("the leader has refused to move {group}", group=row["group"]))
+    with continues_after_interrupt(msg("site switchover")):
         await_groups(session, plan, before, timeout, began_at)
 
 
@@ -147,32 +148,37 @@ def takeover(session: Session, site: str, dry_run: bool, yes: bool, timeout: flo
         site_plans.end_dry_run(session)
         return
     if (starts or force) and not yes:
-        site_plans.confirm(session, f"Have you made sure that {', '.join(plan['lost_nodes'])} cannot run? Take over")
+        site_plans.confirm(
+            session,
+            msg("Have you made sure that {lost_nodes} cannot run? Take over", lost_nodes=", ".join(plan["lost_nodes"])),
+        )
     began_at = runtime.current().monotonic()
     try:
         if force:
             session.facts["force"] = forced_quorum.request_plan(session, False, plan["lost_nodes"])
             forced_quorum.wait_for_leader(session, force)
-            site_plans.print_line(session, "quorum is forced")
+            site_plans.print_line(session, msg("quorum is forced"))
         before = site_takeover.await_release(session, plan, timeout)
         site_takeover.request_starts(session, plan)
         await_groups(session, plan, before, timeout, began_at)
     except KeyboardInterrupt:
-        raise Failed("the takeover was interrupted", "repeat the command", code="interrupted") from None
+        raise Failed(msg("the takeover was interrupted"), msg("repeat the command"), code="interrupted") from None
 
 
 def send_round(session: Session, group: str, node: str, timeout_s: float) -> None:
     """Bring the node's copy up to date while all groups still run. Raises Failed, TimedOut."""
     deadline = runtime.current().monotonic() + timeout_s
     request = {"op": "replica-sync", "group": group, "node": node, "wait_s": _SYNC_POLL_S, "by": current_user_label()}
-    problem = f"the copy of {group} on {node} did not catch up, so nothing was moved"
+    problem = msg("the copy of {group} on {node} did not catch up, so nothing was moved", group=group, node=node)
     while runtime.current().monotonic() < deadline:
-        reply = site_plans.ask_with_progress(session, f"sending the latest writes of {group} to {node}", **request)
+        reply = site_plans.ask_with_progress(
+            session, msg("sending the latest writes of {group} to {node}", group=group, node=node), **request
+        )
         if reply["result"] == "done":
             return
         if reply["result"] == "failed":
-            raise Failed(problem, f"see 'sundog replica list {group}'", code=site_plans.SITE_BLOCKED)
-    raise TimedOut(problem, f"see 'sundog replica list {group}'")
+            raise Failed(problem, msg("see 'sundog replica list {group}'", group=group), code=site_plans.SITE_BLOCKED)
+    raise TimedOut(problem, msg("see 'sundog replica list {group}'", group=group))
 
 
 def await_groups(session: Session, plan: Plan, before: Entry, timeout_s: float, began_at: float) -> None:
@@ -199,10 +205,16 @@ def await_groups(session: Session, plan: Plan, before: Entry, timeout_s: float, 
     session.facts["elapsed_s"] = round(took_s, 3)
     if failed:
         raise (TimedOut if set(failed) <= set(late) else Failed)(
-            f"these groups are not online at site {plan['site']}: {', '.join(failed)}",
-            f"see 'sundog explain {failed[0]}', and repeat the command if necessary",
+            msg("these groups are not online at site {site}: {failed}", site=plan["site"], failed=", ".join(failed)),
+            msg("see 'sundog explain {failed}', and repeat the command if necessary", failed=failed[0]),
         )
-    summary = f"site {plan['site']} runs {len(rows)} of {len(plan['groups'])} groups, after {took_s:.1f} s"
+    summary = msg(
+        "site {site} runs {count} of {count2} groups, after {took_s:.1f} s",
+        site=plan["site"],
+        count=len(rows),
+        count2=len(plan["groups"]),
+        took_s=took_s,
+    )
     session.print_result(summary, {"ok": True, **session.facts})
 
 

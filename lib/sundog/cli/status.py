@@ -18,6 +18,7 @@ from sundog.cli.parts.command_context import (
 from sundog.cli.parts.group_patterns import match_groups
 from sundog.control.client import Control, NoDaemon
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.support import direct_peer_queries
 from sundog.system.log import sanitize
 from sundog.terminal import formatting
@@ -64,7 +65,7 @@ def command(session: Session, groups: Sequence[str], watch: bool, every: bool, n
     """
     if node:
         if watch or local:
-            raise click.UsageError("--from cannot be combined with --watch or --local")
+            raise click.UsageError(msg("--from cannot be combined with --watch or --local"))
         status = filter_status(direct_peer_queries.fetch_status(node), groups)
         session.print_result(render_overview(status, {}, formatting.terminal_size(), every, remote=True), status)
         return 0
@@ -108,7 +109,7 @@ def show_once(session: Session, groups: Sequence[str], every: bool, local: bool)
         if local or not show_from_peer(session, groups, str(error), every):
             raise
         return NO_DAEMON
-    reason = f"{status['node']} is out of the cluster; 'sundog status --local' shows its own view"
+    reason = msg("{node} is out of the cluster; 'sundog status --local' shows its own view", node=status["node"])
     if local or direct_peer_queries.is_in_cluster(status) or not show_from_peer(session, groups, reason, every):
         shown = filter_status(status, groups)
         text = format_status(session, shown, every)
@@ -131,7 +132,7 @@ def show_from_peer(session: Session, groups: Sequence[str], reason: str, every: 
     status = direct_peer_queries.fetch_member_status(session.path)
     if status is not None:
         session.close()
-        click.echo(sanitize(f"sundog: {reason}"), err=True)
+        click.echo(sanitize(msg("sundog: {reason}", reason=reason)), err=True)
         session.print_result(
             render_overview(filter_status(status, groups), {}, formatting.terminal_size(), every, remote=True), status
         )

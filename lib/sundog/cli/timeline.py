@@ -13,6 +13,7 @@ from sundog.incident import queries
 from sundog.incident.failover_timeline import PHASE_KINDS, GroupMove, TimelinePhase, TimelineStep, from_plain
 from sundog.incident.history_files import DIRECTORY
 from sundog.language import localise
+from sundog.messages import msg
 from sundog.support.fetch_journal_entries import report_skipped
 from sundog.terminal import formatting
 
@@ -68,7 +69,7 @@ def command(session: Session, group: str, count: int, directory: str, files: Seq
     answer = answer or queries.timeline(directory, group, count, files)
     report_skipped(answer.get("skipped", []))
     if not answer["moves"]:
-        raise Failed(f"no move of {group} is recorded", "'sundog status' lists the groups")
+        raise Failed(msg("no move of {group} is recorded", group=group), msg("'sundog status' lists the groups"))
     session.print_result(
         format_timeline(
             group, list(map(from_plain, answer["moves"])), formatting.terminal_size().width or DEFAULT_WIDTH
@@ -92,7 +93,14 @@ def fetch_timeline(session: Session, group: str, count: int) -> Optional[dict[st
 def format_timeline(group: str, moves: Sequence[GroupMove], width: int) -> str:
     lines = [
         formatting.truncate(
-            f"{group}, {format_start_time(moves[-1])}, {describe_route(moves[-1])}: {moves[-1].why}", width
+            msg(
+                "{group}, {start_time}, {route}: {why}",
+                group=group,
+                start_time=format_start_time(moves[-1]),
+                route=describe_route(moves[-1]),
+                why=moves[-1].why,
+            ),
+            width,
         ),
         *draw_bars(moves[-1], width),
     ]
@@ -112,13 +120,17 @@ def format_timeline(group: str, moves: Sequence[GroupMove], width: int) -> str:
 
 def _format_downtime(move: GroupMove) -> str:
     age = format_duration(move.away_s)
-    return localise(f"at least {age}") if move.at_least and move.away_s else age
+    return localise(msg("at least {age}", age=age)) if move.at_least and move.away_s else age
 
 
 def describe_route(move: GroupMove) -> str:
     if not move.target:
-        return f"stops on {move.source}"
-    return f"from {move.source} to {move.target}" if move.source else f"starts on {move.target}"
+        return msg("stops on {source}", source=move.source)
+    return (
+        msg("from {source} to {target}", source=move.source, target=move.target)
+        if move.source
+        else msg("starts on {target}", target=move.target)
+    )
 
 
 def format_start_time(move: GroupMove) -> str:

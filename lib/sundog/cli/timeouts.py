@@ -6,6 +6,7 @@ from sundog.cli.parts import completion
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.cli.parts.maintenance import parse_duration_option
 from sundog.cli.parts.timeout_multiplier import FACTOR, find_multiplier, set_multiplier, timeouts_of
+from sundog.messages import msg
 from sundog.terminal.status_overview import maintenance_lines
 
 
@@ -52,7 +53,7 @@ def stretch(session: Session, factor: float, group: str, for_s: int, reason: str
     text = set_multiplier(session, factor, for_s, group, reason)
     session.record_change(changed)
     now = timeouts_of(session.control.status())
-    more = "" if group else f"; the groups of a silent node fail over after {now['wait_s']:g} s"
+    more = "" if group else msg("; the groups of a silent node fail over after {wait_s:g} s", wait_s=now["wait_s"])
     session.print_result(text + more, {"ok": True, "text": text, **now})
 
 
@@ -79,7 +80,7 @@ def reset(session: Session, group: str) -> None:
         if "factor" in entry and entry["group"] != group
     ]
     session.print_result(
-        "\n".join([text, *(f"note: {line}" for line in maintenance_lines({"maintenance": others}))]),
+        "\n".join([text, *(msg("note: {line}", line=line) for line in maintenance_lines({"maintenance": others}))]),
         {"ok": True, "text": text},
     )
 
@@ -98,11 +99,15 @@ def show(session: Session) -> None:
     status = session.control.status()
     now = timeouts_of(status)
     rows = [entry for entry in status.get("maintenance", ()) if "factor" in entry]
-    head = f"timing.timeout is {now['timeout_s']:g} s; the groups of a silent node fail over after {now['wait_s']:g} s"
+    head = msg(
+        "timing.timeout is {timeout_s:g} s; the groups of a silent node fail over after {wait_s:g} s",
+        timeout_s=now["timeout_s"],
+        wait_s=now["wait_s"],
+    )
     if now["wait_s"] > now["lease_s"]:
-        head += ", until the last long lease has expired"
+        head += msg(", until the last long lease has expired")
     session.print_result(
-        "\n".join([head, *(maintenance_lines({"maintenance": rows}) or ["no timeout multiplier is set"])]),
+        "\n".join([head, *(maintenance_lines({"maintenance": rows}) or [msg("no timeout multiplier is set")])]),
         {**now, "stretches": rows},
     )
 

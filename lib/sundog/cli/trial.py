@@ -12,6 +12,7 @@ import click
 from sundog import platforms
 from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.config.fields import BadValue, Cidr
+from sundog.messages import join, msg
 from sundog.terminal import formatting
 from sundog.trial import report, zone
 from sundog.trial.anonymise import Anonymiser
@@ -139,12 +140,14 @@ def command(
     """
     if not platforms.current().has_cluster_mode:
         raise Failed(
-            "the self-test needs Solaris or illumos, because it tests pools, zones and floating addresses",
-            "to check this host, run 'sundog check --here'",
+            msg("the self-test needs Solaris or illumos, because it tests pools, zones and floating addresses"),
+            msg("to check this host, run 'sundog check --here'"),
             code="unsupported",
         )
     if os.geteuid():
-        raise Failed("only root may run the self-test, because it creates pools, zones and addresses", "run it as root")
+        raise Failed(
+            msg("only root may run the self-test, because it creates pools, zones and addresses"), msg("run it as root")
+        )
     log: Log = []
     here = LocalTestHost(log)
     if clean:
@@ -171,7 +174,7 @@ def command(
         if is_interactive or not session.json:
             click.echo(format_plan(facts, wanted), err=session.json)
         if is_interactive and not click.confirm("Begin?", err=True):
-            raise Failed("cancelled; nothing was changed")
+            raise Failed(msg("cancelled; nothing was changed"))
         path = path or time.strftime("sundog-trial-%Y%m%d-%H%M%S.txt")
         with open_report(path) as file:
             with handle_signals(here.run):
@@ -192,8 +195,11 @@ def command(
 def describe_skipped(facts: Sequence[dict[str, Any]]) -> list[str]:
     """Return a line for each host on which the self-test does not run the coordinator."""
     return [
-        f"The coordinator and SMF instances are not tried on {host_facts['name']}: "
-        f"{host_facts['coordinator_obstacle']}."
+        msg(
+            "The coordinator and SMF instances are not tried on {host_facts}: {coordinator_obstacle}.",
+            host_facts=host_facts["name"],
+            coordinator_obstacle=host_facts["coordinator_obstacle"],
+        )
         for host_facts in facts
         if host_facts.get("coordinator_obstacle")
     ]
@@ -209,16 +215,26 @@ def prepare_hosts(hosts: Hosts, facts: Sequence[dict[str, Any]], wanted: TrialOp
     if len(hosts) > 1:
         first, second = facts
         if first["name"] == second["name"]:
-            raise Failed(f"{hosts[1].name} is this host, or has its name", "name another host: --with HOST")
+            raise Failed(
+                msg("{hosts} is this host, or has its name", hosts=hosts[1].name), msg("name another host: --with HOST")
+            )
         if first["hostid"] == second["hostid"]:
             raise Failed(
-                f"both hosts have the hostid {first['hostid']}, which ZFS uses to identify a pool's owner",
-                "remove /etc/hostid on one of them, svcadm restart svc:/system/hostid, and reboot it",
+                msg(
+                    "both hosts have the hostid {hostid}, which ZFS uses to identify a pool's owner",
+                    hostid=first["hostid"],
+                ),
+                msg("remove /etc/hostid on one of them, svcadm restart svc:/system/hostid, and reboot it"),
             )
         if first["sundog"] != second["sundog"]:
             raise Failed(
-                f"{hosts[1].name} has sundog {second['sundog']}, and this host {first['sundog']}",
-                "install the same version on both",
+                msg(
+                    "{hosts} has sundog {sundog}, and this host {sundog2}",
+                    hosts=hosts[1].name,
+                    sundog=second["sundog"],
+                    sundog2=first["sundog"],
+                ),
+                msg("install the same version on both"),
             )
     try:
         for host in hosts:
@@ -227,7 +243,9 @@ def prepare_hosts(hosts: Hosts, facts: Sequence[dict[str, Any]], wanted: TrialOp
             if wanted.address:  # check now, before the slow installation of a zone
                 host.do("free", cidr=wanted.address)
     except OSError as error:
-        raise Failed(f"{error.filename or TRIAL_DIRECTORY}: {error.strerror}") from None
+        raise Failed(
+            msg("{filename}: {error}", filename=error.filename or TRIAL_DIRECTORY, error=error.strerror)
+        ) from None
 
 
 @contextmanager
@@ -241,7 +259,9 @@ def open_report(path: str) -> Iterator[TextIO]:
             file.truncate()
             yield file
     except OSError as error:
-        raise Failed(f"{path}: {error.strerror}", "name another file: --report FILE") from None
+        raise Failed(
+            msg("{path}: {error}", path=path, error=error.strerror), msg("name another file: --report FILE")
+        ) from None
 
 
 def host_check_lines() -> list[str]:
@@ -264,18 +284,18 @@ def choose_settings(known: Sequence[str], address: str, brand: str, install: str
     if no_zone:
         return TrialOptions("", "", zone.POOL_ONLY_SIZE, address)
     if brand and known and brand not in known:
-        raise Failed(f"this host has no brand {brand}", f"it has {', '.join(known)}")
+        raise Failed(msg("this host has no brand {brand}", brand=brand), msg("it has {known}", known=", ".join(known)))
     if brand and brand not in zone.BRAND_REQUIREMENTS and not install:
         raise Failed(
-            f"a zone of brand {brand} is installed from an image",
-            "name the image: --zone-install '-s FILE', as 'zoneadm install' takes it; or choose another brand: "
+            msg("a zone of brand {brand} is installed from an image", brand=brand),
+            msg("name the image: --zone-install '-s FILE', as 'zoneadm install' takes it; or choose another brand: ")
             + ", ".join(name for name in zone.BRAND_REQUIREMENTS if name in known or not known),
         )
     brand = brand or zone.fastest_brand(known)
     if not brand:
         raise Failed(
-            "this host has no zone brand that the self-test can install without an image",
-            "name a brand and its image with --zone-brand BRAND --zone-install WORDS, or use --no-zone",
+            msg("this host has no zone brand that the self-test can install without an image"),
+            msg("name a brand and its image with --zone-brand BRAND --zone-install WORDS, or use --no-zone"),
         )
     return TrialOptions(brand, install, zone.BRAND_REQUIREMENTS.get(brand, zone.OTHER_BRAND).size, address)
 
@@ -283,28 +303,51 @@ def choose_settings(known: Sequence[str], address: str, brand: str, install: str
 def format_plan(facts: Sequence[dict[str, Any]], wanted: TrialOptions) -> str:
     names = [str(host_facts["name"]) for host_facts in facts]
     lines = [
-        f"On this host ({names[0]}) {f'and on {names[1]} ' if names[1:] else ''}the self-test creates, and later "
-        "removes:",
-        f"  a pool {NAME} in a file in {TRIAL_DIRECTORY}, which grows up to {wanted.size >> 20} MB",
+        msg(
+            "On this host ({names}) {value}the self-test creates, and later removes:",
+            names=names[0],
+            value=msg("and on {names} ", names=names[1]) if names[1:] else "",
+        ),
+        msg(
+            "  a pool {name} in a file in {trial_directory}, which grows up to {size} MB",
+            name=NAME,
+            trial_directory=TRIAL_DIRECTORY,
+            size=wanted.size >> 20,
+        ),
     ]
     if wanted.brand:
         takes = (
-            "an unknown time" if wanted.install else zone.BRAND_REQUIREMENTS.get(wanted.brand, zone.OTHER_BRAND).takes
+            msg("an unknown time")
+            if wanted.install
+            else zone.BRAND_REQUIREMENTS.get(wanted.brand, zone.OTHER_BRAND).takes
         )
-        lines.append(f"  a zone {NAME} of brand {wanted.brand} on it; to install it takes {takes}")
+        lines.append(
+            msg(
+                "  a zone {name} of brand {brand} on it; to install it takes {takes}",
+                name=NAME,
+                brand=wanted.brand,
+                takes=takes,
+            )
+        )
     lines.append(
-        f"  the address {wanted.address}, if it is not in use"
+        msg("  the address {address}, if it is not in use", address=wanted.address)
         if wanted.address
-        else "  an address on a network within this host (etherstub sdtrial0 with two VNICs)"
+        else msg("  an address on a network within this host (etherstub sdtrial0 with two VNICs)")
     )
     if wanted.coordinators:
-        lines.append(f"  a configuration in /etc/sundog, with which Sundog's services run these as group {NAME}")
-    lines += ["Nothing else is changed. Do not run this on production hosts.", *describe_skipped(facts)]
+        lines.append(
+            msg("  a configuration in /etc/sundog, with which Sundog's services run these as group {name}", name=NAME)
+        )
+    lines += [msg("Nothing else is changed. Do not run this on production hosts."), *describe_skipped(facts)]
     return "\n".join(
         [
             *lines,
             *(
-                f"Careful: {host_facts['name']} is in a cluster, and runs {', '.join(host_facts['groups'])}."
+                msg(
+                    "Careful: {host_facts} is in a cluster, and runs {groups}.",
+                    host_facts=host_facts["name"],
+                    groups=", ".join(host_facts["groups"]),
+                )
                 for host_facts in facts
                 if host_facts["groups"]
             ),
@@ -330,13 +373,15 @@ def clean_up(here: LocalTestHost, hosts: Hosts) -> StepOutcome:
     errors: list[str] = []
     for host in hosts:
         try:
-            errors += [f"{host.name}: {text}" for text in host.do("clean")]
+            errors += [msg("{host}: {text}", host=host.name, text=text) for text in host.do("clean")]
         except TrialFailed as error:
             errors.append(str(error))
     return StepOutcome(
-        "take away all that was made",
+        msg("take away all that was made"),
         FAILED if errors else PASSED,
-        f"{'; '.join(errors)}; try again: {CLEAN_COMMAND}" if errors else "",
+        msg("{errors}; try again: {clean_command}", errors=join("; ", errors), clean_command=CLEAN_COMMAND)
+        if errors
+        else "",
         time.monotonic() - begun,
         tuple(here.log),
     )
@@ -348,14 +393,16 @@ def clean_leftovers(session: Session, here: LocalTestHost) -> int:
         here.player.made.open()
         objects = list(here.player.made.things)
     except OSError as error:
-        raise Failed(f"{TRIAL_DIRECTORY}: {error.strerror}") from None
+        raise Failed(msg("{trial_directory}: {error}", trial_directory=TRIAL_DIRECTORY, error=error.strerror)) from None
     here.run.finish()
     errors = here.do("clean")
     if errors:
-        raise Failed("; ".join(errors))
+        raise Failed(join("; ", errors))
     session.record_change(bool(objects))
     session.print_result(
-        f"removed: {', '.join(objects)}" if objects else "no self-test has left anything on this host",
+        msg("removed: {objects}", objects=", ".join(objects))
+        if objects
+        else msg("no self-test has left anything on this host"),
         {"ok": True, "removed": objects},
     )
     return 0
@@ -369,7 +416,8 @@ def print_progress(session: Session, text: str) -> None:
 def print_outcome(session: Session, outcome: StepOutcome) -> None:
     print_progress(
         session,
-        f"{outcome.verdict:7s} {outcome.took_s:6.1f} s  {outcome.text}" + (f": {outcome.said}" if outcome.said else ""),
+        f"{outcome.verdict:7s} {outcome.took_s:6.1f} s  {outcome.text}"
+        + (msg(": {said}", said=outcome.said) if outcome.said else ""),
     )
 
 
@@ -380,11 +428,11 @@ def print_summary(session: Session, outcomes: list[StepOutcome], path: str, left
         {"step": outcome.text, "verdict": outcome.verdict, "said": outcome.said, "took_s": round(outcome.took_s, 3)}
         for outcome in outcomes
     ]
-    text = f"{report.summary(outcomes)}; the report is in {path}"
+    text = msg("{summary}; the report is in {path}", summary=report.summary(outcomes), path=path)
     ended = any(outcome.is_ended for outcome in outcomes)
     session.record_change()
     session.print_result(
-        text if ok or ended else f"{text}; it shows what failed, so attach it to a bug report",
+        text if ok or ended else msg("{text}; it shows what failed, so attach it to a bug report", text=text),
         {"ok": ok, "steps": steps, "report": path, "not_tried": list(left_out)},
     )
     return 0 if ok else Failed.exit

@@ -16,6 +16,7 @@ from sundog.cli.parts.group_request_outcome import is_online
 from sundog.cli.parts.maintenance import parse_duration_option
 from sundog.cli.parts.timeout_multiplier import FACTOR, find_multiplier, set_multiplier, timeouts_of
 from sundog.control.client import NoDaemon, Refused
+from sundog.messages import join, msg
 from sundog.system.log import sanitize
 
 Status = Mapping[str, Any]
@@ -23,10 +24,10 @@ Status = Mapping[str, Any]
 _NOTHING_TO_DO = 4  # exit status of pkg(1)
 #: Remedies by the exit status of pkg(1) or ssh(1).
 _REMEDIES = {
-    1: "see its output above; on a host with zones pkg takes a file only with -I, see docs/install.md",
-    5: "pkg needs a new boot environment: drain the host, update it by hand, and reboot it",
-    7: "another pkg runs there: wait for it",
-    255: "ssh has failed; where root may not log in, name a user in --via and begin --run with pfexec",
+    1: msg("see its output above; on a host with zones pkg takes a file only with -I, see docs/install.md"),
+    5: msg("pkg needs a new boot environment: drain the host, update it by hand, and reboot it"),
+    7: msg("another pkg runs there: wait for it"),
+    255: msg("ssh has failed; where root may not log in, name a user in --via and begin --run with pfexec"),
 }
 _IPS_UPDATE = "pkg update --deny-new-be sundog"
 _POLL_S = 0.1
@@ -36,7 +37,7 @@ _STDERR = 2
 
 def _parse_via_option(context: click.Context, option: click.Parameter, value: str) -> list[str]:
     if value and "{node}" not in value:
-        raise click.BadParameter("write {node} where the host's name goes: 'ssh root@{node}'", context, option)
+        raise click.BadParameter(msg("write {node} where the host's name goes: 'ssh root@{node}'"), context, option)
     try:
         return shlex.split(value)
     except ValueError as error:
@@ -103,8 +104,11 @@ def command(
     """
     if line == _IPS_UPDATE and not _has_ips():
         raise Failed(
-            "on Linux, pip upgrades Sundog",
-            f"run '{sys.executable} -m pip install --upgrade PATH', then repeat this host's 'sundog init' command",
+            msg("on Linux, pip upgrades Sundog"),
+            msg(
+                "run '{executable} -m pip install --upgrade PATH', then repeat this host's 'sundog init' command",
+                executable=sys.executable,
+            ),
             code="unsupported",
         )
     first = session.control.status()
@@ -123,17 +127,22 @@ def command(
     session.facts["hosts"] = done
     with _longer_timeouts(session, first, factor, len(order) * _INSTALL_S):
         for node, call in calls.items():
-            continue_hint = f"to continue, with the same options: sundog upgrade {' '.join(order[len(done) :])}"
+            continue_hint = msg(
+                "to continue, with the same options: sundog upgrade {order}", order=" ".join(order[len(done) :])
+            )
             try:
                 done.append(_upgrade_node(session, node, call, within_s, continue_hint))
             except KeyboardInterrupt:
-                raise Failed(f"interrupted at {node}", continue_hint) from None
+                raise Failed(msg("interrupted at {node}", node=node), continue_hint) from None
     count = sum(result["upgraded"] for result in done)
     if not count and _has_ips():
         _print_progress(
-            session, "pkg found no newer package; for a package file, use --run 'pkg install -I -g FILE sundog'"
+            session, msg("pkg found no newer package; for a package file, use --run 'pkg install -I -g FILE sundog'")
         )
-    session.print_result(f"{count} of {len(done)} nodes upgraded; the cluster is healthy", {"ok": True, "hosts": done})
+    session.print_result(
+        msg("{count} of {count2} nodes upgraded; the cluster is healthy", count=count, count2=len(done)),
+        {"ok": True, "hosts": done},
+    )
 
 
 def _has_ips() -> bool:
@@ -148,14 +157,14 @@ def upgrade_order(status: Status) -> list[str]:
 
 def find_upgrade_blockers(status: Status, before: Status) -> list[str]:
     """Return the reasons why no further node may be upgraded."""
-    problems = [] if status["leader"] else ["there is no leader"]
+    problems = [] if status["leader"] else [msg("there is no leader")]
     for name, node in status["nodes"].items():
         links = node.get("links", {}).values()
         if node["state"] != "up" or node.get("detached") or (links and "up" not in links):
-            problems.append(f"{name} is not up")
+            problems.append(msg("{name} is not up", name=name))
     for name, group in status["groups"].items():
         if group["state"] not in ("online", "offline") or _is_serving(before["groups"].get(name)) > _is_serving(group):
-            problems.append(f"group {name} is {group['state']} ({group['why']})")
+            problems.append(msg("group {name} is {state} ({why})", name=name, state=group["state"], why=group["why"]))
     return problems
 
 
@@ -167,12 +176,14 @@ def _require_ready(status: Status, order: Sequence[str]) -> None:
     timeouts_of(status)
     for node in order:
         if node not in status["nodes"]:
-            raise click.BadParameter(f"there is no node {node}; there are {', '.join(status['nodes'])}")
+            raise click.BadParameter(
+                msg("there is no node {node}; there are {nodes}", node=node, nodes=", ".join(status["nodes"]))
+            )
     problems = find_upgrade_blockers(status, status)
     if problems:
         raise Failed(
-            f"nothing is upgraded: {'; '.join(problems)}",
-            "see 'sundog status', and try again when the cluster is healthy",
+            msg("nothing is upgraded: {problems}", problems=join("; ", problems)),
+            msg("see 'sundog status', and try again when the cluster is healthy"),
         )
 
 
@@ -181,7 +192,7 @@ def _remote_command(via: Sequence[str], node: str, here: str) -> list[str]:
 
 
 def _version(status: Status, node: str) -> str:
-    return str(status["nodes"][node].get("version") or "version unknown")
+    return str(status["nodes"][node].get("version") or msg("version unknown"))
 
 
 def _print_progress(session: Session, text: str) -> None:
@@ -198,7 +209,7 @@ def _longer_timeouts(session: Session, status: Status, factor: float, for_s: int
             set_multiplier(session, factor, for_s, reason="sundog upgrade")
     except Refused as refused:
         ours = False
-        _print_progress(session, f"the timeout multiplier was not set: {refused.what}")
+        _print_progress(session, msg("the timeout multiplier was not set: {what}", what=refused.what))
     try:
         yield
     finally:
@@ -212,18 +223,28 @@ def _upgrade_node(
 ) -> dict[str, Any]:
     before = session.control.status()
     began = runtime.current().monotonic()
-    _print_progress(session, f"{node}: upgrading")
+    _print_progress(session, msg("{node}: upgrading", node=node))
     try:
         exit_status = subprocess.run(call, stdout=_STDERR, check=False).returncode
     except OSError as error:
         raise Failed(
-            f"{node}: {call[0]}: {error.strerror}", f"give another command with --via; {continue_hint}"
+            msg("{node}: {call}: {error}", node=node, call=call[0], error=error.strerror),
+            msg("give another command with --via; {continue_hint}", continue_hint=continue_hint),
         ) from None
     if exit_status not in (0, _NOTHING_TO_DO):
         remedies = _REMEDIES if _has_ips() else {}
         raise Failed(
-            f"{node}: {shlex.join(call)} ended with status {exit_status}",
-            f"{remedies.get(exit_status, 'see its output above')}; {continue_hint}",
+            msg(
+                "{node}: {call} ended with status {exit_status}",
+                node=node,
+                call=shlex.join(call),
+                exit_status=exit_status,
+            ),
+            msg(
+                "{remedies}; {continue_hint}",
+                remedies=remedies.get(exit_status, msg("see its output above")),
+                continue_hint=continue_hint,
+            ),
         )
     upgraded = exit_status == 0
     session.record_change(upgraded)
@@ -231,9 +252,15 @@ def _upgrade_node(
     took_s = runtime.current().monotonic() - began
     _print_progress(
         session,
-        f"{node}: {_version(before, node)} -> {_version(after, node)}, healthy after {took_s:.1f} s"
+        msg(
+            "{node}: {version} -> {version2}, healthy after {took_s:.1f} s",
+            node=node,
+            version=_version(before, node),
+            version2=_version(after, node),
+            took_s=took_s,
+        )
         if upgraded
-        else f"{node}: up to date",
+        else msg("{node}: up to date", node=node),
     )
     return {
         "node": node,
@@ -259,19 +286,30 @@ def _wait_until_healthy(session: Session, node: str, before: Status, within_s: f
             status = session.control.status()
             run = status["nodes"][node]["run"]
             problems = find_upgrade_blockers(status, before) + (
-                [f"no new coordinator has joined from {node}"] if run == old else []
+                [msg("no new coordinator has joined from {node}", node=node)] if run == old else []
             )
         except NoDaemon as error:
             problems = [error.what]
         if problems or run != last:
             if now >= until:
-                remedy = "see 'svcs -x' there, and whether pkg made a new boot environment"
+                remedy = msg("see 'svcs -x' there, and whether pkg made a new boot environment")
                 raise TimedOut(
-                    f"{within_s:g} s after {node}: {'; '.join(problems) or 'its coordinator keeps restarting'}",
-                    f"{remedy if _has_ips() else platforms.current().commands.describe_start(True)}; {continue_hint}",
+                    msg(
+                        "{within_s:g} s after {node}: {problems}",
+                        within_s=within_s,
+                        node=node,
+                        problems=join("; ", problems) or msg("its coordinator keeps restarting"),
+                    ),
+                    msg(
+                        "{remedy}; {continue_hint}",
+                        remedy=remedy if _has_ips() else platforms.current().commands.describe_start(True),
+                        continue_hint=continue_hint,
+                    ),
                 )
             healthy_since = now
         elif now >= healthy_since + 2 * timeouts_of(status)["timeout_s"]:
             return status
-        session.step(f"{node}: {'; '.join(problems) or 'watching its new coordinator'}")
+        session.step(
+            msg("{node}: {problems}", node=node, problems=join("; ", problems) or msg("watching its new coordinator"))
+        )
         runtime.current().sleep(_POLL_S)

@@ -3,6 +3,7 @@
 from typing import Annotated, ClassVar, Optional
 
 from sundog.config.fields import AbsPath, Duration, Field, Fmri, ZoneName, strangers
+from sundog.messages import msg
 
 
 class ApplicationZone(ZoneName):
@@ -39,7 +40,7 @@ class ApplicationPath(ApplicationValue, AbsPath):
 
 class DataDirectory(ApplicationPath):
     example = "/shop/db"
-    unique_in_zone = "data directory"
+    unique_in_zone = msg("data directory")
 
 
 class ProgramDirectory(ApplicationPath):
@@ -49,23 +50,23 @@ class ProgramDirectory(ApplicationPath):
 class WebServerConfig(ApplicationPath):
     example = "/shop/web/server.conf"
     is_incomplete = True
-    unique_in_zone = "configuration file"
+    unique_in_zone = msg("configuration file")
 
 
 class ApplicationUser(Field):
     """A user of the host, or of the application's zone."""
 
-    kind = "the name of a user"
+    kind = msg("the name of a user")
     example = "postgres"
 
     @classmethod
     def objection(cls, text: str) -> str:
-        return "it is empty or begins with '-'" if text[:1] in ("", "-") else strangers(text, "-_.")
+        return msg("it is empty or begins with '-'") if text[:1] in ("", "-") else strangers(text, "-_.")
 
 
 class ApplicationTimeout(Duration):
-    kind = "a timeout"
-    example = "30s or 5m, from 1s to 12h"
+    kind = msg("a timeout")
+    example = msg("30s or 5m, from 1s to 12h")
     least_s = 1.0
     most_s = 12 * 3600.0
 

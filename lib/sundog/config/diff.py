@@ -4,6 +4,7 @@ from dataclasses import field, replace
 from typing import Mapping, Optional, Union
 
 from sundog.config.model import Cluster, DiskLink, Group, LanLink, Monitor, Resource, Rules, SerialLink, Steps, Watch
+from sundog.messages import join, msg
 from sundog.records import dataclass
 
 Link = Union[LanLink, Monitor, SerialLink, DiskLink]
@@ -49,12 +50,14 @@ class ConfigDiff:
             ("added", self.added),
             ("removed", self.removed),
             ("changed", self.changed),
-            ("placement changed", self.preference),
-            ("nodes added", self.coming),
-            ("nodes removed", self.going),
+            (msg("placement changed"), self.preference),
+            (msg("nodes added"), self.coming),
+            (msg("nodes removed"), self.going),
             ("settings", self.live + self.fixed),
         )
-        return "; ".join(f"{what}: {', '.join(names)}" for what, names in parts if names) or "nothing changed"
+        return join(
+            "; ", (msg("{what}: {names}", what=what, names=", ".join(names)) for what, names in parts if names)
+        ) or msg("nothing changed")
 
 
 def diff(old: Cluster, new: Cluster) -> ConfigDiff:

@@ -10,6 +10,7 @@ from sundog.config.group_checks import ResourceValue, resource_values, values_of
 from sundog.config.install import DIRECTORY
 from sundog.config.schema_shapes import LocatedValue, ParsedSection, ProblemCollector
 from sundog.config.validation_errors import WARNING
+from sundog.messages import msg
 
 _SECRET_NAME = r"(?:pass(?:word|wd|phrase)?|pwd|secret|token|api[-_]?key)"
 #: The start of a literal value. A variable, a command substitution or a file reference is not a secret itself.
@@ -32,26 +33,42 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
         if isinstance(place.word, Command) and seems_to_contain_password(place.word):
             report.say(
                 place.mark,
-                f"{owner}: a command seems to contain a password, which every user of the host can read with ps "
-                "and svcprop",
-                "have the command read it from a file of mode 0600",
+                msg(
+                    "{owner}: a command seems to contain a password, which every user of the host can read "
+                    "with ps and svcprop",
+                    owner=owner,
+                ),
+                msg("have the command read it from a file of mode 0600"),
                 WARNING,
             )
         if isinstance(place.word, Assignment) and seems_to_contain_password(place.word):
             report.say(
                 place.mark,
-                f"{owner}: {place.word.name} seems to be a password, which every user of the host can read "
-                "with svcprop",
-                f"put it into a file of mode 0600, and write 'secrets: {{{place.word.name}: {DIRECTORY}/FILE}}'",
+                msg(
+                    "{owner}: {word} seems to be a password, which every user of the host can read with svcprop",
+                    owner=owner,
+                    word=place.word.name,
+                ),
+                msg(
+                    "put it into a file of mode 0600, and write 'secrets: {{{word}: {directory}/FILE}}'",
+                    word=place.word.name,
+                    directory=DIRECTORY,
+                ),
                 WARNING,
             )
         path = f"{DIRECTORY}/{place.word}"
         if isinstance(place.word, FileName) and path in local_paths:
             report.refuse(
                 place.mark,
-                f"{owner}: {quoted(place.word)} is copied to every node, but line {local_paths[path]} uses {path} as a "
-                "local file of each host",
-                "rename one of the files",
+                msg(
+                    "{owner}: {quoted} is copied to every node, but line {local_paths} uses {path} as a local "
+                    "file of each host",
+                    owner=owner,
+                    quoted=quoted(place.word),
+                    local_paths=local_paths[path],
+                    path=path,
+                ),
+                msg("rename one of the files"),
             )
 
 

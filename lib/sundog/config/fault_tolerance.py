@@ -7,21 +7,22 @@ from typing import Any, NamedTuple
 
 from sundog.config.model import Cluster, DiskHolder, PingArbiter, ZooKeeperHolder
 from sundog.config.sections import ping_tie_breaker
+from sundog.messages import join, msg
 
-STOPS = "every group stops"
+STOPS = msg("every group stops")
 ASSUMPTIONS = (
-    "the clocks of any two hosts run at the same rate, to within 5 %",
-    "a host's clock keeps running while the host is paused, or a fence device makes sure that it is off",
-    "uadmin(2) resets a host whose lease has expired",
-    "a voter does not lose what it has acknowledged",
-    "only hosts of the cluster have its key",
-    "only Sundog imports the pools and configures the addresses of groups",
+    msg("the clocks of any two hosts run at the same rate, to within 5 %"),
+    msg("a host's clock keeps running while the host is paused, or a fence device makes sure that it is off"),
+    msg("uadmin(2) resets a host whose lease has expired"),
+    msg("a voter does not lose what it has acknowledged"),
+    msg("only hosts of the cluster have its key"),
+    msg("only Sundog imports the pools and configures the addresses of groups"),
 )
-FENCE_ASSUMPTION = (
+FENCE_ASSUMPTION = msg(
     "a host is off when its fence device reports off, and a disk without a node's key refuses that node's writes"
 )
-DISK_ASSUMPTION = "a read of a shared partition returns the latest write: no cache without a battery"
-PING_ASSUMPTION = "when two nodes cannot reach each other, at most one of them reaches the targets"
+DISK_ASSUMPTION = msg("a read of a shared partition returns the latest write: no cache without a battery")
+PING_ASSUMPTION = msg("when two nodes cannot reach each other, at most one of them reaches the targets")
 
 ToleranceText = tuple[
     str, tuple[str, ...], tuple[str, ...]
@@ -33,7 +34,7 @@ class Voter(NamedTuple):
     kind: str  # node, disk, witness, zookeeper, ping
 
     def __str__(self) -> str:
-        return {"node": self.name, "ping": "ping tie-breaker"}.get(self.kind, f"{self.kind} {self.name}")
+        return {"node": self.name, "ping": msg("ping tie-breaker")}.get(self.kind, f"{self.kind} {self.name}")
 
 
 class FaultTolerance(NamedTuple):
@@ -57,16 +58,21 @@ class FaultTolerance(NamedTuple):
         return len(self.voters) - self.majority
 
     def lines(self) -> tuple[str, ...]:
-        owners = "possible as described above, otherwise excluded" if PING_ASSUMPTION in self.assumes else "excluded"
+        owners = (
+            msg("possible as described above, otherwise excluded") if PING_ASSUMPTION in self.assumes else "excluded"
+        )
         return (
-            f"votes: {self.votes}",
-            f"protects from: {'; '.join(self.protects)}",
-            f"does not protect from: {'; '.join(self.leaves)}",
-            f"split brain: {owners} while the assumptions in docs/safety.md hold (--explain lists them)",
+            msg("votes: {votes}", votes=self.votes),
+            msg("protects from: {protects}", protects=join("; ", self.protects)),
+            msg("does not protect from: {leaves}", leaves=join("; ", self.leaves)),
+            msg(
+                "split brain: {owners} while the assumptions in docs/safety.md hold (--explain lists them)",
+                owners=owners,
+            ),
         )
 
     def assumptions(self) -> tuple[str, ...]:
-        return tuple(f"assumed: {assumption}" for assumption in self.assumes)
+        return tuple(msg("assumed: {assumption}", assumption=assumption) for assumption in self.assumes)
 
     def plain(self) -> dict[str, Any]:
         """Return the description as a dictionary for JSON output."""
@@ -109,10 +115,14 @@ def no_redundancy_warnings(cluster: Cluster) -> list[str]:
     if len(cluster.nodes) < 2 or len(all_voters) > 2 or any(voter.kind == "zookeeper" for voter in all_voters):
         return []
     return [
-        f"{len(all_voters)} vote{'s' * (len(all_voters) > 1)}: if "
-        f"{join_with_conjunction(list(map(str, all_voters)), 'or')} fails, "
-        "the cluster "
-        f"has no quorum and {STOPS}; add a vote with 'sundog quorum add', or another node"
+        msg(
+            "{count} vote{value}: if {join_with_conjunction} fails, the cluster has no quorum and {stops}; add "
+            "a vote with 'sundog quorum add', or another node",
+            count=len(all_voters),
+            value="s" * (len(all_voters) > 1),
+            join_with_conjunction=join_with_conjunction(list(map(str, all_voters)), "or"),
+            stops=STOPS,
+        )
     ]
 
 
@@ -121,24 +131,40 @@ def _describe_majority(cluster: Cluster, all_voters: tuple[Voter, ...]) -> Toler
     names = list(map(str, all_voters))
     majority = count // 2 + 1
     voteless = [node.name for node in cluster.nodes.values() if not node.votes]
-    protects = [f"the loss of {_any(count - majority)} of them"] if count > majority else []
+    protects = [msg("the loss of {any} of them", any=_any(count - majority))] if count > majority else []
     if voteless:
         protects.append(
-            f"the loss of {join_with_conjunction(voteless)}, which {'has' if len(voteless) == 1 else 'have'} no vote"
+            msg(
+                "the loss of {join_with_conjunction}, which {value} no vote",
+                join_with_conjunction=join_with_conjunction(voteless),
+                value="has" if len(voteless) == 1 else "have",
+            )
         )
-    votes = f"{join_with_conjunction(names)}; {majority} of {count} are a majority"
+    votes = msg(
+        "{join_with_conjunction}; {majority} of {count} are a majority",
+        join_with_conjunction=join_with_conjunction(names),
+        majority=majority,
+        count=count,
+    )
     if count == 1:
-        votes = f"{names[0]}; it is the majority by itself"
-        leaves = f"the loss of {names[0]}, the only vote"
+        votes = msg("{names}; it is the majority by itself", names=names[0])
+        leaves = msg("the loss of {names}, the only vote", names=names[0])
     elif count == majority:
-        leaves = f"the loss of {join_with_conjunction(names, 'or')}"
+        leaves = msg("the loss of {join_with_conjunction}", join_with_conjunction=join_with_conjunction(names, "or"))
     else:
-        leaves = f"the loss of {count - majority + 1} of them at once"
+        leaves = msg("the loss of {count} of them at once", count=count - majority + 1)
         outside = [str(voter) for voter in all_voters if voter.kind != "node"]
         if outside and count - majority == 1:
-            leaves += f", such as a node and the path of the other to {join_with_conjunction(outside, 'or')}"
-        leaves += ", or a split into equal halves" * (count % 2 == 0)
-    return votes, tuple(protects) or ("no failure of a vote",), (f"{leaves}: {STOPS}", *_disk_majority_risk(all_voters))
+            leaves += msg(
+                ", such as a node and the path of the other to {join_with_conjunction}",
+                join_with_conjunction=join_with_conjunction(outside, "or"),
+            )
+        leaves += msg(", or a split into equal halves") * (count % 2 == 0)
+    return (
+        votes,
+        tuple(protects) or (msg("no failure of a vote"),),
+        (f"{leaves}: {STOPS}", *_disk_majority_risk(all_voters)),
+    )
 
 
 def _disk_majority_risk(all_voters: tuple[Voter, ...]) -> tuple[str, ...]:
@@ -150,46 +176,59 @@ def _disk_majority_risk(all_voters: tuple[Voter, ...]) -> tuple[str, ...]:
     if nodes < 3 or 1 + len(disks) <= len(all_voters) // 2:
         return ()
     return (
-        f"a network failure that isolates the leader: with {join_with_conjunction(disks)} it keeps quorum, and takes "
-        "over the other "
-        "nodes' groups; fewer disks avoid that",
+        msg(
+            "a network failure that isolates the leader: with {join_with_conjunction} it keeps quorum, and "
+            "takes over the other nodes' groups; fewer disks avoid that",
+            join_with_conjunction=join_with_conjunction(disks),
+        ),
     )
 
 
 def _describe_ensemble(servers: int) -> ToleranceText:
     majority = servers // 2 + 1
-    protects: list[str] = ["the loss of all nodes but one"]
+    protects: list[str] = [msg("the loss of all nodes but one")]
     if servers == 1:
-        votes = "one server"
-        lost = "the server, or of every node's path to it"
+        votes = msg("one server")
+        lost = msg("the server, or of every node's path to it")
     else:
-        votes = f"{servers} servers of which {majority} are a majority"
-        lost = f"{servers - majority + 1} of the servers, or of every node's path to them"
+        votes = msg("{servers} servers of which {majority} are a majority", servers=servers, majority=majority)
+        lost = msg("{servers} of the servers, or of every node's path to them", servers=servers - majority + 1)
     if servers > majority:
-        protects.append(f"the loss of {_any(servers - majority)} of the servers")
-    return f"ZooKeeper alone, {votes}; no node votes", tuple(protects), (f"the loss of {lost}: {STOPS}",)
+        protects.append(msg("the loss of {any} of the servers", any=_any(servers - majority)))
+    return (
+        msg("ZooKeeper alone, {votes}; no node votes", votes=votes),
+        tuple(protects),
+        (msg("the loss of {lost}: {stops}", lost=lost, stops=STOPS),),
+    )
 
 
 def _describe_ping(all_voters: tuple[Voter, ...], ping: PingArbiter) -> ToleranceText:
     nodes = [voter.name for voter in all_voters if voter.kind == "node"]
     targets = f"{len(ping.targets)} target{'s' if len(ping.targets) > 1 else ''}"
     return (
-        f"{', '.join(nodes)} and the ping tie-breaker, for which {ping.threshold} of {targets} must answer; "
-        f"{len(all_voters) // 2 + 1} of {len(all_voters)} are a majority",
-        (
-            "the failure of either node, or its isolation (it resets itself), while the other reaches the targets",
-            "unreachable targets, while the nodes reach each other",
+        msg(
+            "{nodes} and the ping tie-breaker, for which {threshold} of {targets} must answer; {count} of "
+            "{count2} are a majority",
+            nodes=", ".join(nodes),
+            threshold=ping.threshold,
+            targets=targets,
+            count=len(all_voters) // 2 + 1,
+            count2=len(all_voters),
         ),
         (
-            "both nodes reaching the targets but not each other: both continue, and a group may run on both",
-            f"the loss of a node while the other does not reach the targets: {STOPS}",
-            "the loss of changes that one node made alone, if it fails before the other has received them",
+            msg("the failure of either node, or its isolation (it resets itself), while the other reaches the targets"),
+            msg("unreachable targets, while the nodes reach each other"),
+        ),
+        (
+            msg("both nodes reaching the targets but not each other: both continue, and a group may run on both"),
+            msg("the loss of a node while the other does not reach the targets: {stops}", stops=STOPS),
+            msg("the loss of changes that one node made alone, if it fails before the other has received them"),
         ),
     )
 
 
 def _any(count: int) -> str:
-    return "any one" if count == 1 else f"any {count}"
+    return msg("any one") if count == 1 else msg("any {count}", count=count)
 
 
 def join_with_conjunction(words: list[str], last: str = "and") -> str:

@@ -10,6 +10,7 @@ that only one type needs is imported when that type is parsed.
 from typing import ClassVar, Sequence, TypeVar
 
 from sundog.errors import ConfigProblem
+from sundog.messages import join, msg
 from sundog.text import shorten
 
 LETTERS = frozenset("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ")
@@ -59,7 +60,10 @@ class Field(str):
         """Return `text` as a value of this type. Raises BadValue."""
         reason = cls.objection(text)
         if reason:
-            raise BadValue(f"{cls.told(text)} is not {cls.kind}: {reason}", remedy=f"write {cls.hint()}")
+            raise BadValue(
+                msg("{told} is not {kind}: {reason}", told=cls.told(text), kind=cls.kind, reason=reason),
+                remedy=msg("write {hint}", hint=cls.hint()),
+            )
         return cls(text)
 
     @classmethod
@@ -70,11 +74,11 @@ class Field(str):
     @classmethod
     def objection(cls, text: str) -> str:
         """Return the reason why `text` is invalid for this type, or an empty string."""
-        return "" if text.isprintable() and text.strip() else "it is empty or contains unprintable characters"
+        return "" if text.isprintable() and text.strip() else msg("it is empty or contains unprintable characters")
 
     @classmethod
     def hint(cls) -> str:
-        return f"it like {cls.example}"
+        return msg("it like {example}", example=cls.example)
 
     @property
     def refusal(self) -> str:
@@ -101,28 +105,28 @@ class Field(str):
 class Name(Field):
     """The name of a node, link, group or resource. A dot or a comma joins the names of a group and a resource."""
 
-    kind = "a name"
-    example = "web or n1: a letter, then letters, digits, '-' or '_', at most 32 characters"
+    kind = msg("a name")
+    example = msg("web or n1: a letter, then letters, digits, '-' or '_', at most 32 characters")
 
     @classmethod
     def objection(cls, text: str) -> str:
         if "." in text:
-            return "it contains a dot, which separates group and resource in GROUP.RESOURCE"
+            return msg("it contains a dot, which separates group and resource in GROUP.RESOURCE")
         if not text or text[0] not in LETTERS:
-            return "it does not begin with a letter"
-        return strangers(text, "-_") or ("it is longer than 32 characters" if len(text) > 32 else "")
+            return msg("it does not begin with a letter")
+        return strangers(text, "-_") or (msg("it is longer than 32 characters") if len(text) > 32 else "")
 
 
 def strangers(text: str, also: str) -> str:
     """Return an objection that names the first character that is not an ASCII letter, a digit or in `also`; or ""."""
     invalid = next((c for c in text if c not in LETTERS and c not in DIGITS and c not in also), "")
-    return f"it contains {quoted(invalid)}" if invalid else ""
+    return msg("it contains {quoted}", quoted=quoted(invalid)) if invalid else ""
 
 
 class Assignment(Field):
     """One entry of a mapping, as NAME=VALUE. A key whose type is a tuple of these is written as a mapping."""
 
-    kind = "a name with a value"
+    kind = msg("a name with a value")
     name_type: ClassVar[type[Field]] = Name
     value_type: ClassVar[type[Field]] = Field
 
@@ -138,8 +142,8 @@ class Assignment(Field):
 class Address(Field):
     """An IPv4 or IPv6 address without prefix."""
 
-    kind = "an address"
-    example = "10.0.0.1 or fd00::1"
+    kind = msg("an address")
+    example = msg("10.0.0.1 or fd00::1")
     follows_site = True
 
     @classmethod
@@ -147,13 +151,13 @@ class Address(Field):
         import ipaddress
 
         if "%" in text:
-            return "it names an interface"
+            return msg("it names an interface")
         try:
             address = ipaddress.ip_address(text)
         except ValueError:
-            return "it has a prefix length" if "/" in text else "it is neither IPv4 nor IPv6"
+            return msg("it has a prefix length") if "/" in text else msg("it is neither IPv4 nor IPv6")
         return (
-            "it is link-local, and cannot be reached without an interface"
+            msg("it is link-local, and cannot be reached without an interface")
             if address.version == 6 and address.is_link_local
             else ""
         )
@@ -168,8 +172,8 @@ class Address(Field):
 class Cidr(Field):
     """A floating IP address with the prefix length of its network, such as 10.0.0.100/24."""
 
-    kind = "an address with prefix"
-    example = "10.0.0.100/24 or fd00::100/64"
+    kind = msg("an address with prefix")
+    example = msg("10.0.0.100/24 or fd00::100/64")
     exclusive = "address"
 
     @property
@@ -185,21 +189,21 @@ class Cidr(Field):
         import ipaddress
 
         if not set(text.partition("/")[2]) <= DIGITS or not text.partition("/")[2] or "%" in text:
-            return "it has no prefix length"
+            return msg("it has no prefix length")
         try:
             interface = ipaddress.ip_interface(text)
         except ValueError:
-            return "it is neither IPv4 nor IPv6 with a valid prefix length"
+            return msg("it is neither IPv4 nor IPv6 with a valid prefix length")
         if interface.network.num_addresses > 2 and interface.ip == interface.network.network_address:
-            return "it is the network address, not a host address"
+            return msg("it is the network address, not a host address")
         if (
             interface.version == 4
             and interface.network.num_addresses > 2
             and interface.ip == interface.network.broadcast_address
         ):
-            return "it is the network's broadcast address"
+            return msg("it is the network's broadcast address")
         if interface.ip.is_loopback or interface.ip.is_multicast or interface.ip.is_unspecified:
-            return "it is a loopback, multicast or unspecified address"
+            return msg("it is a loopback, multicast or unspecified address")
         return ""
 
     @property
@@ -212,21 +216,21 @@ class Cidr(Field):
 class Network(Field):
     """An IPv4 or IPv6 network without host bits, such as 10.0.0.0/24."""
 
-    kind = "a network"
-    example = "10.0.0.0/24 or fd00::/64"
+    kind = msg("a network")
+    example = msg("10.0.0.0/24 or fd00::/64")
 
     @classmethod
     def objection(cls, text: str) -> str:
         import ipaddress
 
         if "/" not in text:
-            return "it has no prefix length"
+            return msg("it has no prefix length")
         try:
             network = ipaddress.ip_network(text, strict=False)
         except ValueError:
-            return "it is neither IPv4 nor IPv6 with a valid prefix length"
+            return msg("it is neither IPv4 nor IPv6 with a valid prefix length")
         if text.partition("/")[0] != str(network.network_address):
-            return f"the network is {network}"
+            return msg("the network is {network}", network=network)
         return ""
 
 
@@ -235,7 +239,7 @@ class PoolName(Field):
     (zpool(8)).
     """
 
-    kind = "a pool name"
+    kind = msg("a pool name")
     example = "shopweb"
     exclusive = "pool"
     fragile = True
@@ -243,14 +247,14 @@ class PoolName(Field):
     @classmethod
     def objection(cls, text: str) -> str:
         if not text or text[0] not in LETTERS:
-            return "it does not begin with a letter"
+            return msg("it does not begin with a letter")
         if text.startswith(POOL_WORDS) or text == "log":
-            return "zpool(8) reserves that word"
+            return msg("zpool(8) reserves that word")
         if text[0] == "c" and text[1:2] in DIGITS:
-            return "zpool(8) would read it as a disk name"
+            return msg("zpool(8) would read it as a disk name")
         if text == "rpool":
-            return "it is the host's own root pool"
-        return strangers(text, "_-.:") or ("it is longer than 255 characters" if len(text) > 255 else "")
+            return msg("it is the host's own root pool")
+        return strangers(text, "_-.:") or (msg("it is longer than 255 characters") if len(text) > 255 else "")
 
 
 class ZoneName(Field):
@@ -258,31 +262,31 @@ class ZoneName(Field):
     (zonecfg(8)).
     """
 
-    kind = "a zone name"
+    kind = msg("a zone name")
     example = "web1"
     exclusive = "zone"
 
     @classmethod
     def objection(cls, text: str) -> str:
         if not text or text[0] not in LETTERS and text[0] not in DIGITS:
-            return "it does not begin with a letter or a digit"
+            return msg("it does not begin with a letter or a digit")
         if text == "global" or text.startswith("SUNW"):
-            return "zonecfg(8) reserves that name"
-        return strangers(text, "-_.") or ("it is longer than 63 characters" if len(text) > 63 else "")
+            return msg("zonecfg(8) reserves that name")
+        return strangers(text, "-_.") or (msg("it is longer than 63 characters") if len(text) > 63 else "")
 
 
 class AbsPath(Field):
     """An absolute path on the host."""
 
-    kind = "an absolute path"
+    kind = msg("an absolute path")
     example = "/full/path"
 
     @classmethod
     def objection(cls, text: str) -> str:
         if not text.startswith("/"):
-            return "it does not begin with '/'"
+            return msg("it does not begin with '/'")
         if ".." in text.split("/"):
-            return "it contains '..'"
+            return msg("it contains '..'")
         return super().objection(text)
 
 
@@ -292,7 +296,7 @@ class TablePath(AbsPath):
     @classmethod
     def objection(cls, text: str) -> str:
         if "//" in text or "/./" in text or text.endswith(("/", "/.")):
-            return "it ends with '/', or has an empty or '.' component"
+            return msg("it ends with '/', or has an empty or '.' component")
         return super().objection(text)
 
     @property
@@ -310,15 +314,15 @@ class TablePath(AbsPath):
 class RawPartition(AbsPath):
     """A partition to which several hosts write, bypassing all caches."""
 
-    kind = "a raw partition"
+    kind = msg("a raw partition")
     example = "/dev/rdsk/c0t1d0s6"
 
     @classmethod
     def objection(cls, text: str) -> str:
         if text.startswith("/dev/dsk/"):
-            return "it is the block device, whose cache can hide the writes of other hosts"
+            return msg("it is the block device, whose cache can hide the writes of other hosts")
         if "//" in text or "/./" in text or text.endswith("/"):
-            return "it has an empty or '.' component"
+            return msg("it has an empty or '.' component")
         return super().objection(text)
 
 
@@ -328,18 +332,18 @@ class FileName(Field):
     A subclass for one file format can override `remarks` and `refusals` to validate the contents.
     """
 
-    kind = "a path relative to cluster.yaml"
+    kind = msg("a path relative to cluster.yaml")
     example = "zones/web1.cfg"
 
     @classmethod
     def objection(cls, text: str) -> str:
         parts = text.split("/")
         if text.startswith("/"):
-            return "it is absolute, but the file is copied to every node with the configuration"
+            return msg("it is absolute, but the file is copied to every node with the configuration")
         if any(part in ("", ".", "..") for part in parts):
-            return "it has an empty, '.' or '..' component"
+            return msg("it has an empty, '.' or '..' component")
         if text in ("cluster.yaml", "key"):
-            return "that name is reserved for Sundog's own file in /etc/sundog"
+            return msg("that name is reserved for Sundog's own file in /etc/sundog")
         return strangers(text, "-_./+@")
 
     @classmethod
@@ -359,8 +363,8 @@ class FileName(Field):
 class Fmri(Field):
     """The full name of an SMF instance (smf(7)): svc:/network/http:apache24."""
 
-    kind = "the name of an SMF instance"
-    example = "svc:/network/http:apache24, as 'svcs -H -o FMRI' prints it"
+    kind = msg("the name of an SMF instance")
+    example = msg("svc:/network/http:apache24, as 'svcs -H -o FMRI' prints it")
     exclusive = "service"
     platform = "solaris"
 
@@ -368,21 +372,21 @@ class Fmri(Field):
     def objection(cls, text: str) -> str:
         if not text.startswith("svc:/"):
             if text.endswith(UnitName.supported_suffixes):
-                return "it is a systemd unit, which belongs in the key unit"
-            return "it does not begin with 'svc:/' (on Linux, use the key unit)"
+                return msg("it is a systemd unit, which belongs in the key unit")
+            return msg("it does not begin with 'svc:/' (on Linux, use the key unit)")
         service, colon, instance = text[5:].partition(":")
         if not colon or not instance or not service:
-            return "it names no instance"
+            return msg("it names no instance")
         if service.startswith("system/sundog/"):
-            return "it is one of Sundog's own services"
+            return msg("it is one of Sundog's own services")
         return strangers(service, "-_.,/") or strangers(instance, "-_.,")
 
 
 class UnitName(Field):
     """The name of a systemd unit (systemd.unit(5)). Without a suffix it names a service, as it does for systemctl."""
 
-    kind = "the name of a systemd unit"
-    example = "nginx.service or postgresql@15-main.service, as 'systemctl list-units' prints it"
+    kind = msg("the name of a systemd unit")
+    example = msg("nginx.service or postgresql@15-main.service, as 'systemctl list-units' prints it")
     exclusive = "service"
     platform = "linux"
     supported_suffixes = (".service", ".socket", ".mount", ".timer")
@@ -392,18 +396,20 @@ class UnitName(Field):
     @classmethod
     def objection(cls, text: str) -> str:
         if text.startswith("svc:/"):
-            return "it is an FMRI, which belongs in the key fmri"
+            return msg("it is an FMRI, which belongs in the key fmri")
         if text.endswith(cls.other_suffixes):
-            return "only a service, socket, mount or timer can be a resource"
+            return msg("only a service, socket, mount or timer can be a resource")
         name = cls(text).identity
         prefix, at, instance = name.rpartition(".")[0].partition("@")
         if not prefix or prefix[0] in "-.":
-            return "it is empty, or begins with '-', '.' or '@'"
+            return msg("it is empty, or begins with '-', '.' or '@'")
         if at and not instance:
-            return "it is a template, and names no instance after the '@'"
+            return msg("it is a template, and names no instance after the '@'")
         if prefix == "sundog" or prefix.startswith("sundog-"):
-            return "it is one of Sundog's own units"
-        return strangers(text, ":-_.@\\") or ("it is longer than 255 characters" if len(name) > cls.longest else "")
+            return msg("it is one of Sundog's own units")
+        return strangers(text, ":-_.@\\") or (
+            msg("it is longer than 255 characters") if len(name) > cls.longest else ""
+        )
 
     @property
     def identity(self) -> str:
@@ -413,8 +419,8 @@ class UnitName(Field):
 class Command(Field):
     """A command line for /sbin/sh -c. The program must be an absolute path, because no search path is used."""
 
-    kind = "a command"
-    example = "/opt/app/bin/start --port 80, beginning with an absolute path"
+    kind = msg("a command")
+    example = msg("/opt/app/bin/start --port 80, beginning with an absolute path")
 
     @classmethod
     def told(cls, text: str) -> str:
@@ -432,7 +438,7 @@ class Command(Field):
             words = shlex.split(text)
         except ValueError as error:
             return str(error)[:1].lower() + str(error)[1:]
-        return "" if words and words[0].startswith("/") else "it does not begin with an absolute path"
+        return "" if words and words[0].startswith("/") else msg("it does not begin with an absolute path")
 
 
 class Quantity(Field):
@@ -451,21 +457,25 @@ class Quantity(Field):
         number, unit = cls.split_unit(text)
         whole, dot, part = number.partition(".")
         if not whole or not set(whole + part) <= DIGITS or (dot and not part):
-            return "it is not one number with one unit" if text[:1] in DIGITS else "it does not begin with a number"
+            return (
+                msg("it is not one number with one unit")
+                if text[:1] in DIGITS
+                else msg("it does not begin with a number")
+            )
         if len(number) > 12:
-            return "the number is too long"
+            return msg("the number is too long")
         if not unit:
-            return f"it has no unit ({', '.join(cls.units)})"
+            return msg("it has no unit ({units})", units=", ".join(cls.units))
         if unit not in cls.units:
-            return f"{quoted(unit)} is not a unit ({', '.join(cls.units)})"
-        return "" if float(number) > 0 or cls.may_be_zero else "it is zero"
+            return msg("{quoted} is not a unit ({units})", quoted=quoted(unit), units=", ".join(cls.units))
+        return "" if float(number) > 0 or cls.may_be_zero else msg("it is zero")
 
 
 class Duration(Quantity):
     """A duration, whose length is `seconds`. A subclass sets the bounds, and states them in its `example`."""
 
-    kind = "a duration"
-    example = "500ms, 2s, 5m, 1h or 1d"
+    kind = msg("a duration")
+    example = msg("500ms, 2s, 5m, 1h or 1d")
     units = tuple(SECONDS)
     least_s: ClassVar[float] = 0.0
     most_s: ClassVar[float] = float("inf")
@@ -473,7 +483,7 @@ class Duration(Quantity):
     @classmethod
     def objection(cls, text: str) -> str:
         reason = super().objection(text)
-        return reason or ("" if cls.least_s <= cls(text).seconds <= cls.most_s else "it is out of range")
+        return reason or ("" if cls.least_s <= cls(text).seconds <= cls.most_s else msg("it is out of range"))
 
     @property
     def seconds(self) -> float:
@@ -484,8 +494,8 @@ class Duration(Quantity):
 class Size(Quantity):
     """An amount of memory or disk space. Units are powers of 1024."""
 
-    kind = "a size"
-    example = "512M or 64G"
+    kind = msg("a size")
+    example = msg("512M or 64G")
     units = tuple(BYTES)
 
     @property
@@ -497,23 +507,23 @@ class Size(Quantity):
 class Word(Field):
     """An enumeration. A subclass lists the valid values in `allowed`."""
 
-    kind = "an allowed value"
+    kind = msg("an allowed value")
     allowed: ClassVar[tuple[str, ...]] = ()
 
     @classmethod
     def objection(cls, text: str) -> str:
-        return "" if text in cls.allowed else "it is not known"
+        return "" if text in cls.allowed else msg("it is not known")
 
     @classmethod
     def hint(cls) -> str:
-        return " or ".join(cls.allowed)
+        return join(msg(" or "), cls.allowed)
 
 
 class Boolean(Word):
     """`true` or `false`. YAML's other spellings of booleans are also accepted."""
 
-    kind = "true or false"
-    example = "true or false"
+    kind = msg("true or false")
+    example = msg("true or false")
     allowed = ("true", "false")
     is_boolean = True
 

@@ -18,6 +18,7 @@ from sundog.config.smf_values import length_problem
 from sundog.config.topology_checks import NamedNet, Topology
 from sundog.config.validation_errors import ERROR, RISK, WARNING, SourcePosition
 from sundog.config.zone_config_field import ZoneDescription
+from sundog.messages import join, msg
 
 #: Returns the contents of a file that the configuration references. Raises BadValue.
 Fetch = Callable[[str], str]
@@ -77,14 +78,24 @@ def check_nodes(group: str, spec: ParsedSection, nodes: ParsedSection, report: P
             near = closest_match(name, nodes.names)
             report.say(
                 mark,
-                f"group {group} names node {quoted(name)}, which does not exist",
-                (f"did you mean '{near}'? " if near else "") + f"nodes are {', '.join(nodes.names)}",
+                msg("group {group} names node {quoted}, which does not exist", group=group, quoted=quoted(name)),
+                (msg("did you mean '{near}'? ", near=near) if near else "")
+                + msg("nodes are {names}", names=", ".join(nodes.names)),
             )
         elif name in seen:
-            report.say(mark, f"group {group} names node {name} twice", "list each node once, in order of preference")
+            report.say(
+                mark,
+                msg("group {group} names node {name} twice", group=group, name=name),
+                msg("list each node once, in order of preference"),
+            )
         seen.add(name)
     if len(seen) == 1 and len(nodes.names) > 1:
-        report.say(spec["nodes"].mark, f"group {group} has one node and cannot fail over", "add another node", WARNING)
+        report.say(
+            spec["nodes"].mark,
+            msg("group {group} has one node and cannot fail over", group=group),
+            msg("add another node"),
+            WARNING,
+        )
 
 
 def check_lengths(group: str, resources: ParsedSection, report: ProblemCollector) -> None:
@@ -103,14 +114,22 @@ def check_oneshots(group: str, resources: ParsedSection, report: ProblemCollecto
         if params.value("oneshot") == "true" and params.value("pidfile"):
             report.say(
                 params["pidfile"].mark,
-                f"{group}.{resource} is a one-shot, so it has no process for a pidfile",
-                "remove oneshot if the command starts a server, otherwise remove pidfile",
+                msg(
+                    "{group}.{resource} is a one-shot, so it has no process for a pidfile",
+                    group=group,
+                    resource=resource,
+                ),
+                msg("remove oneshot if the command starts a server, otherwise remove pidfile"),
             )
         if params.value("background") == "true" and params.value("pidfile"):
             report.say(
                 params["pidfile"].mark,
-                f"{group}.{resource} runs in the background, so its main process is the start command itself",
-                "remove pidfile, or remove background if the command starts a server and returns",
+                msg(
+                    "{group}.{resource} runs in the background, so its main process is the start command itself",
+                    group=group,
+                    resource=resource,
+                ),
+                msg("remove pidfile, or remove background if the command starts a server and returns"),
             )
 
 
@@ -123,8 +142,13 @@ def check_unwatched_names(group: str, resources: ParsedSection, report: ProblemC
         if has_dns_record(params) and params.value("watch") == OFF:
             report.say(
                 params["watch"].mark,
-                f"{group}.{resource} cannot start without its name server, because no health check retries the update",
-                "remove 'watch: off'",
+                msg(
+                    "{group}.{resource} cannot start without its name server, because no health check retries "
+                    "the update",
+                    group=group,
+                    resource=resource,
+                ),
+                msg("remove 'watch: off'"),
                 WARNING,
             )
 
@@ -137,16 +161,30 @@ def check_needs(group: str, resources: ParsedSection, report: ProblemCollector) 
         for found in params.value("needs", ()):
             name = found.value
             if name == resource:
-                report.say(found.mark, f"resource {group}.{resource} needs itself", "remove it")
+                report.say(
+                    found.mark,
+                    msg("resource {group}.{resource} needs itself", group=group, resource=resource),
+                    msg("remove it"),
+                )
             elif name not in resources.names:
                 near = closest_match(name, resources.names)
                 report.say(
                     found.mark,
-                    f"resource {group}.{resource} needs {quoted(name)}, which is not in group {group}",
-                    (f"did you mean '{near}'? " if near else "") + f"its resources are {', '.join(resources.names)}",
+                    msg(
+                        "resource {group}.{resource} needs {quoted}, which is not in group {group}",
+                        group=group,
+                        resource=resource,
+                        quoted=quoted(name),
+                    ),
+                    (msg("did you mean '{near}'? ", near=near) if near else "")
+                    + msg("its resources are {names}", names=", ".join(resources.names)),
                 )
             elif any(name == other.value for other in known):
-                report.say(found.mark, f"resource {group}.{resource} needs {name} twice", "remove the duplicate")
+                report.say(
+                    found.mark,
+                    msg("resource {group}.{resource} needs {name} twice", group=group, resource=resource, name=name),
+                    msg("remove the duplicate"),
+                )
             else:
                 known.append(found)
         needs[resource] = known
@@ -174,7 +212,9 @@ def check_cycles(group: str, needs: dict[str, list[LocatedValue]], report: Probl
             elif found.value in path:
                 cycle = path[path.index(found.value) :] + [found.value]
                 report.say(
-                    found.mark, f"group {group}: dependency cycle: {' needs '.join(cycle)}", "remove one of these needs"
+                    found.mark,
+                    msg("group {group}: dependency cycle: {cycle}", group=group, cycle=join(msg(" needs "), cycle)),
+                    msg("remove one of these needs"),
                 )
             elif found.value not in done:
                 path.append(found.value)
@@ -185,7 +225,11 @@ def check_refusals(top: ParsedSection, report: ProblemCollector) -> None:
     for place in resource_values(top):
         word = place.word
         if word.refusal:
-            report.refuse(place.mark, f"{word.told(word)} is not {word.kind}: {word.refusal}", f"write {word.hint()}")
+            report.refuse(
+                place.mark,
+                msg("{told} is not {kind}: {refusal}", told=word.told(word), kind=word.kind, refusal=word.refusal),
+                msg("write {hint}", hint=word.hint()),
+            )
 
 
 def check_exclusive(top: ParsedSection, report: ProblemCollector) -> None:
@@ -193,7 +237,7 @@ def check_exclusive(top: ParsedSection, report: ProblemCollector) -> None:
     owners: dict[tuple[str, str], tuple[str, SourcePosition]] = {}
     for node, spec in top.record("nodes").records():
         for address, mark, _ in spec.value("addresses", ()):
-            owners.setdefault(("address", address.identity), (f"node {node}", mark))
+            owners.setdefault(("address", address.identity), (msg("node {node}", node=node), mark))
     for place in resource_values(top):
         if not place.word.exclusive:
             continue
@@ -203,8 +247,15 @@ def check_exclusive(top: ParsedSection, report: ProblemCollector) -> None:
             owner, where = owners[key]
             report.say(
                 place.mark,
-                f"{key[0]} {quoted(place.word)} of {here} is already used by {owner} on line {where.line}",
-                "it can have only one owner: remove it from one of them",
+                msg(
+                    "{key} {quoted} of {here} is already used by {owner} on line {line}",
+                    key=key[0],
+                    quoted=quoted(place.word),
+                    here=here,
+                    owner=owner,
+                    line=where.line,
+                ),
+                msg("it can have only one owner: remove it from one of them"),
             )
         else:
             owners[key] = (here, place.mark)
@@ -225,8 +276,14 @@ def check_partitions(top: ParsedSection, report: ProblemCollector) -> None:
             if user:
                 report.say(
                     place.mark,
-                    f"{place.word} of {place.group}.{place.resource} is the partition of {user}",
-                    "use a separate partition for each",
+                    msg(
+                        "{word} of {group}.{resource} is the partition of {user}",
+                        word=place.word,
+                        group=place.group,
+                        resource=place.resource,
+                        user=user,
+                    ),
+                    msg("use a separate partition for each"),
                 )
 
 
@@ -251,14 +308,26 @@ def check_implied_dependencies(top: ParsedSection, texts: dict[str, str], report
         if not use.sure and (base.group != place.group or place.resource in all_dependencies(base.resource, resources)):
             continue
         reported.add((here, base[:2]))
-        what = f"{use.shown} of {place.group}.{place.resource} is on {base.group}.{base.resource}"
+        what = msg(
+            "{shown} of {group}.{resource} is on {group2}.{resource2}",
+            shown=use.shown,
+            group=place.group,
+            resource=place.resource,
+            group2=base.group,
+            resource2=base.resource,
+        )
         if base.group != place.group:
-            report.say(place.mark, f"{what}, which may stop or move without it", "put both into one group", WARNING)
+            report.say(
+                place.mark,
+                msg("{what}, which may stop or move without it", what=what),
+                msg("put both into one group"),
+                WARNING,
+            )
         elif base.resource not in all_dependencies(place.resource, resources):
             report.say(
                 place.mark,
-                f"{what} and does not need it: they start and stop in any order",
-                f"add {base.resource} to its needs",
+                msg("{what} and does not need it: they start and stop in any order", what=what),
+                msg("add {resource} to its needs", resource=base.resource),
                 WARNING,
             )
 
@@ -298,9 +367,14 @@ def check_floating_addresses(
             if topology.is_complete and is_on_host:
                 report.say(
                     place.mark,
-                    f"address {place.word} of {place.group}.{place.resource} is outside every "
-                    f"network of the cluster ({topology.describe_networks()})",
-                    "correct it, or add its network under networks",
+                    msg(
+                        "address {word} of {group}.{resource} is outside every network of the cluster ({networks})",
+                        word=place.word,
+                        group=place.group,
+                        resource=place.resource,
+                        networks=topology.describe_networks(),
+                    ),
+                    msg("correct it, or add its network under networks"),
                 )
             continue
         _check_prefix(place, place.word, net, topology, report)
@@ -329,13 +403,19 @@ def _check_prefix(
     hides_route = any(
         other.name == net.name and other != net and other.net.overlaps(covered) for other in topology.nets
     )
-    remedy = f"write {cidr.address}/{net.net.prefixlen}"
+    remedy = msg("write {address}/{prefixlen}", address=cidr.address, prefixlen=net.net.prefixlen)
     if cidr.prefix > net.net.prefixlen:
-        remedy = "in both, use the prefix length that 'ipadm show-addr' prints; list routed subnets one by one"
+        remedy = msg("in both, use the prefix length that 'ipadm show-addr' prints; list routed subnets one by one")
     report.say(
         place.mark,
-        f"address {place.word} of {place.group}.{place.resource} has a different prefix length than "
-        f"network {net.name} {net.net}",
+        msg(
+            "address {word} of {group}.{resource} has a different prefix length than network {net} {net2}",
+            word=place.word,
+            group=place.group,
+            resource=place.resource,
+            net=net.name,
+            net2=net.net,
+        ),
         remedy,
         ERROR if hides_route else WARNING,
     )
@@ -352,16 +432,33 @@ def _check_node_subnet(
     if own or node in sites and sites[node] not in sites_in_network:
         report.say(
             place.mark,
-            f"node {node} is not in subnet {net.net}, so clients could not reach {place.word} of "
-            f"{place.group}.{place.resource} there",
-            "give the resource an address for each site, in the subnet of that site's nodes",
+            msg(
+                "node {node} is not in subnet {net}, so clients could not reach {word} of {group}.{resource} there",
+                node=node,
+                net=net.net,
+                word=place.word,
+                group=place.group,
+                resource=place.resource,
+            ),
+            msg("give the resource an address for each site, in the subnet of that site's nodes"),
         )
     else:
         report.say(
             place.mark,
-            f"node {node} has no address in network {net.name}, so it cannot host "
-            f"{place.word} of {place.group}.{place.resource}",
-            f"give {node} an address in {net.net}, or remove it from groups.{place.group}.nodes",
+            msg(
+                "node {node} has no address in network {net}, so it cannot host {word} of {group}.{resource}",
+                node=node,
+                net=net.name,
+                word=place.word,
+                group=place.group,
+                resource=place.resource,
+            ),
+            msg(
+                "give {node} an address in {net}, or remove it from groups.{group}.nodes",
+                node=node,
+                net=net.net,
+                group=place.group,
+            ),
         )
 
 
@@ -386,7 +483,7 @@ def check_zone_addresses(group: str, resources: ParsedSection, texts: dict[str, 
     zones = {str(one.word): name for name, places in held.items() for one in places if one.word.exclusive == "zone"}
     files = zone_files([one for places in held.values() for one in places], texts)
     address_refusals = {zone: file.against_address(text) for zone, (file, text) in files.items()}
-    removal_remedy = "remove it: the zone sets its address itself, and a monitor of type tcp can check it"
+    removal_remedy = msg("remove it: the zone sets its address itself, and a monitor of type tcp can check it")
     # A service, share or command in the global zone may be the intended user of the address.
     served = any(
         isinstance(one.word, (Fmri, UnitName, Command)) or one.word.before_address
@@ -404,26 +501,52 @@ def check_zone_addresses(group: str, resources: ParsedSection, texts: dict[str, 
         if zone_value is not None and zone not in zones:
             report.say(
                 zone_value.mark,
-                f"{group}.{name} is for zone {quoted(zone)}, which is not in group {group}",
-                f"its zones are {', '.join(zones)}" if zones else "add a resource of type zone",
+                msg(
+                    "{group}.{name} is for zone {quoted}, which is not in group {group}",
+                    group=group,
+                    name=name,
+                    quoted=quoted(zone),
+                ),
+                msg("its zones are {zones}", zones=", ".join(zones)) if zones else msg("add a resource of type zone"),
             )
         elif zone_value is not None and zones[zone] not in needs and needs <= set(held):
             report.say(
                 zone_value.mark,
-                f"{group}.{name} is for zone {zone} and does not need it: an address can be added only to a "
-                "running zone",
-                f"write needs: [{zones[zone]}]",
+                msg(
+                    "{group}.{name} is for zone {zone} and does not need it: an address can be added only to a "
+                    "running zone",
+                    group=group,
+                    name=name,
+                    zone=zone,
+                ),
+                msg("write needs: [{zones}]", zones=zones[zone]),
             )
         elif zone_value is not None and address_refusals.get(zone):
-            report.refuse(zone_value.mark, f"{group}.{name} cannot start: {address_refusals[zone]}", removal_remedy)
+            report.refuse(
+                zone_value.mark,
+                msg(
+                    "{group}.{name} cannot start: {address_refusals}",
+                    group=group,
+                    name=name,
+                    address_refusals=address_refusals[zone],
+                ),
+                removal_remedy,
+            )
         elif zone_value is not None and zone in files:
             check_allowed_address(places, *files[zone], report)
         elif zone_value is None and zones and not served:
             one = next(iter(zones))
             report.say(
                 resources.record(name).mark,
-                f"{group}.{name} answers ping, but requests to it do not reach zone {one}",
-                removal_remedy if address_refusals.get(one) else f"write zone: {one}, needs: [{zones[one]}]",
+                msg(
+                    "{group}.{name} answers ping, but requests to it do not reach zone {one}",
+                    group=group,
+                    name=name,
+                    one=one,
+                ),
+                removal_remedy
+                if address_refusals.get(one)
+                else msg("write zone: {one}, needs: [{zones}]", one=one, zones=zones[one]),
                 WARNING,
             )
 
@@ -448,17 +571,29 @@ def check_allowed_address(
         group, resource, _, mark = addresses[0]
         report.say(
             mark,
-            f"{group}.{resource} has an address for each site, but {file} sets the same addresses at every site",
-            "use a shared-IP zone",
+            msg(
+                "{group}.{resource} has an address for each site, but {file} sets the same addresses at every site",
+                group=group,
+                resource=resource,
+                file=file,
+            ),
+            msg("use a shared-IP zone"),
         )
         return
     for value in places:
         if isinstance(value.word, Cidr) and allowed and not is_among(value.word.address, allowed):
             report.refuse(
                 value.mark,
-                f"{value.group}.{value.resource} cannot start: {value.word.address} is not an "
-                f"allowed-address of {file}, which has {', '.join(allowed)}",
-                "write the same address in both",
+                msg(
+                    "{group}.{resource} cannot start: {address} is not an allowed-address of {file}, which has "
+                    "{allowed}",
+                    group=value.group,
+                    resource=value.resource,
+                    address=value.word.address,
+                    file=file,
+                    allowed=", ".join(allowed),
+                ),
+                msg("write the same address in both"),
             )
 
 
@@ -487,8 +622,13 @@ def check_address_order(group: str, resources: ParsedSection, report: ProblemCol
         if late and any(isinstance(one.word, Cidr) for one in places):
             report.say(
                 resources.record(name).mark,
-                f"{group}.{name} may be up before {' and '.join(late)}, so clients that connect early would get errors",
-                f"write needs: [{', '.join(late)}]",
+                msg(
+                    "{group}.{name} may be up before {late}, so clients that connect early would get errors",
+                    group=group,
+                    name=name,
+                    late=join(msg(" and "), late),
+                ),
+                msg("write needs: [{late}]", late=", ".join(late)),
                 WARNING,
             )
 
@@ -518,13 +658,20 @@ def check_unfenced_storage(top: ParsedSection, report: ProblemCollector) -> None
         if not unfenced:
             continue
         which = "nodes" if len(unfenced) == len(set(nodes)) else ", ".join(unfenced)
-        lacking = "a fence device" if is_required else "required fencing (recovery.fencing: tried)"
+        lacking = msg("a fence device") if is_required else msg("required fencing (recovery.fencing: tried)")
         report.say(
             place.mark,
-            f"{category} {place.word} of {place.group}.{place.resource} is on {which} without "
-            f"{lacking}: pausing a host can corrupt the {category}, because the host writes to it again after a "
-            "failover",
-            "only fencing before the failover prevents that; without it, never suspend or pause these hosts",
+            msg(
+                "{category} {word} of {group}.{resource} is on {which} without {lacking}: pausing a host can "
+                "corrupt the {category}, because the host writes to it again after a failover",
+                category=category,
+                word=place.word,
+                group=place.group,
+                resource=place.resource,
+                which=which,
+                lacking=lacking,
+            ),
+            msg("only fencing before the failover prevents that; without it, never suspend or pause these hosts"),
             RISK,
         )
 
@@ -537,10 +684,23 @@ def read_files(top: ParsedSection, fetch: Fetch, report: ProblemCollector) -> di
             try:
                 text = texts[str(place.word)] = fetch(str(place.word))
             except BadValue as error:
-                report.say(place.mark, f"{place.group}.{place.resource}: {error.what}", error.remedy)
+                report.say(
+                    place.mark,
+                    msg("{group}.{resource}: {what}", group=place.group, resource=place.resource, what=error.what),
+                    error.remedy,
+                )
                 continue
             for what, remedy in place.word.remarks(text):
-                report.say(place.mark, f"{place.group}.{place.resource}: {what}", remedy, WARNING)
+                report.say(
+                    place.mark,
+                    msg("{group}.{resource}: {what}", group=place.group, resource=place.resource, what=what),
+                    remedy,
+                    WARNING,
+                )
             for what, remedy in place.word.refusals(text):
-                report.refuse(place.mark, f"{place.group}.{place.resource}: {what}", remedy)
+                report.refuse(
+                    place.mark,
+                    msg("{group}.{resource}: {what}", group=place.group, resource=place.resource, what=what),
+                    remedy,
+                )
     return texts

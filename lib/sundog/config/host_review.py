@@ -12,6 +12,7 @@ from sundog.config.group_checks import values_of_resource
 from sundog.config.model import Cluster
 from sundog.config.schema_shapes import ParsedSection
 from sundog.config.validation_errors import ERROR, Problem
+from sundog.messages import msg
 
 
 class ReviewFinding(NamedTuple):
@@ -36,5 +37,5 @@ def review_resources(top: ParsedSection, cluster: Cluster, file: str) -> Iterato
             values = values_of_resource(group.name, resource.name, section)
             marks = {value.word.name: value.mark for value in values if isinstance(value.word, Assignment)}
             for finding in findings:
-                text = f"{group.name}.{resource.name}: {finding.what}"
+                text = msg("{group}.{resource}: {what}", group=group.name, resource=resource.name, what=finding.what)
                 yield Problem(finding.severity, file, marks.get(finding.name, section.mark), text, finding.remedy)

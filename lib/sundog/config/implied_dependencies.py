@@ -9,6 +9,7 @@ from typing import Iterator, Mapping, NamedTuple
 
 from sundog.config.fields import Command, Field, TablePath
 from sundog.config.zone_config_field import ZoneDescription
+from sundog.messages import msg
 
 Beneath = tuple[tuple[str, str], ...]
 
@@ -26,15 +27,22 @@ def implied_uses(word: Field, texts: Mapping[str, str]) -> Iterator[ImpliedUse]:
     yield ImpliedUse(word, word.beneath)
     if isinstance(word, ZoneDescription):
         text = texts.get(word, "")
-        yield from (ImpliedUse(f"{path} in {word}", under_path(path)) for path in word.paths(text))
-        yield from (ImpliedUse(f"{name} in {word}", under_dataset(name)) for name in word.datasets(text))
-        yield from (ImpliedUse(f"{link} in {word}", (("vnic", link),)) for link in word.links(text))
+        yield from (
+            ImpliedUse(msg("{path} in {word}", path=path, word=word), under_path(path)) for path in word.paths(text)
+        )
+        yield from (
+            ImpliedUse(msg("{name} in {word}", name=name, word=word), under_dataset(name))
+            for name in word.datasets(text)
+        )
+        yield from (
+            ImpliedUse(msg("{link} in {word}", link=link, word=word), (("vnic", link),)) for link in word.links(text)
+        )
     if isinstance(word, Command):
         program, *rest = (part for argument in shlex.split(word) for part in re.split("[;&|<>=]", argument))
         yield ImpliedUse(program, under_path(program))
         # An argument may be secret.
         yield from (
-            ImpliedUse(f"an argument of {program}", under_path(argument), False)
+            ImpliedUse(msg("an argument of {program}", program=program), under_path(argument), False)
             for argument in rest
             if argument.startswith("/")
         )

@@ -12,6 +12,7 @@ from sundog.config.fields import Field, Fmri, Name, quoted
 from sundog.config.group_checks import ResourceValue, all_dependencies, resource_values
 from sundog.config.schema_shapes import LocatedValue, ParsedSection, ProblemCollector
 from sundog.config.validation_errors import WARNING
+from sundog.messages import msg
 
 #: The values of `Field.exclusive` that denote storage.
 STORAGE = ("pool", "dataset", "mountpoint")
@@ -41,8 +42,13 @@ def add_implied_needs(top: ParsedSection, report: ProblemCollector) -> None:
             if base is None:
                 report.say(
                     zone.mark,
-                    f"{use.group}.{use.resource} runs in zone {quoted(zone.word)}, which is not in group {use.group}",
-                    "add a resource of type zone to the group, or correct the name",
+                    msg(
+                        "{group}.{resource} runs in zone {quoted}, which is not in group {group}",
+                        group=use.group,
+                        resource=use.resource,
+                        quoted=quoted(zone.word),
+                    ),
+                    msg("add a resource of type zone to the group, or correct the name"),
                 )
             else:
                 _add_need(resources, zone, base.resource)
@@ -81,9 +87,17 @@ def _check_unique(applications: list[ApplicationUse], report: ProblemCollector) 
             if first is not value:
                 report.say(
                     value.mark,
-                    f"{what} {quoted(value.word)} of {use.group}.{use.resource} is already used by "
-                    f"{first.group}.{first.resource} on line {first.mark.line}",
-                    f"give each resource its own {what}",
+                    msg(
+                        "{what} {quoted} of {group}.{resource} is already used by {group2}.{resource2} on line {line}",
+                        what=what,
+                        quoted=quoted(value.word),
+                        group=use.group,
+                        resource=use.resource,
+                        group2=first.group,
+                        resource2=first.resource,
+                        line=first.mark.line,
+                    ),
+                    msg("give each resource its own {what}", what=what),
                 )
 
 
@@ -102,9 +116,15 @@ def _add_storage(
         if foreign is not None and not matching:
             report.say(
                 path.mark,
-                f"{path.word} of {use.group}.{use.resource} is on {foreign.group}.{foreign.resource}, which may stop "
-                "or move without it",
-                "put both into one group",
+                msg(
+                    "{word} of {group}.{resource} is on {group2}.{resource2}, which may stop or move without it",
+                    word=path.word,
+                    group=use.group,
+                    resource=use.resource,
+                    group2=foreign.group,
+                    resource2=foreign.resource,
+                ),
+                msg("put both into one group"),
                 WARNING,
             )
     for base in own if needs_all else ():

@@ -14,6 +14,7 @@ from typing import Iterable, Mapping, Optional, Sequence
 
 from sundog.config.script_files import SCRIPTS_PREFIX, file_bytes
 from sundog.errors import ConfigProblem, SundogError
+from sundog.messages import msg
 
 DIRECTORY = "/etc/sundog"
 FILE = "cluster.yaml"
@@ -41,8 +42,8 @@ def install(source: str, files: Mapping[str, str], directory: str = DIRECTORY) -
             commit_temp_file(path)
     except OSError as error:
         discard_temp_files(texts)
-        remedy = f"run it as root, and {write_failure_hint(directory)}"
-        raise SundogError(f"{error.filename}: {error.strerror}", remedy) from error
+        remedy = msg("run it as root, and {write_failure_hint}", write_failure_hint=write_failure_hint(directory))
+        raise SundogError(msg("{filename}: {error}", filename=error.filename, error=error.strerror), remedy) from error
     return os.path.join(directory, FILE)
 
 
@@ -132,7 +133,10 @@ def path_inside(directory: str, name: str) -> str:
     """Return the path of a referenced file. Raises ConfigProblem if the name leads out of `directory`."""
     parts = [part for part in name.split("/") if part not in ("", ".")]
     if not parts or name.startswith("/") or ".." in parts:
-        raise ConfigProblem(f"file {name!r}: not a path inside {directory}", "use a path relative to cluster.yaml")
+        raise ConfigProblem(
+            msg("file {name!r}: not a path inside {directory}", name=name, directory=directory),
+            msg("use a path relative to cluster.yaml"),
+        )
     return os.path.join(directory, *parts)
 
 
@@ -171,7 +175,7 @@ def commit_temp_file(path: str) -> None:
 
 def write_failure_hint(directory: str) -> str:
     """Return a remedy with the commands that show why a directory is not writable."""
-    return f"check 'df -h {directory}' and 'ls -ld {directory}'"
+    return msg("check 'df -h {directory}' and 'ls -ld {directory}'", directory=directory)
 
 
 def sync_directory(path: str) -> None:

@@ -25,6 +25,7 @@ from sundog.config.schema_shapes import (
 from sundog.config.sections.single_mode import CLUSTER_ONLY_KEYS, SINGLE
 from sundog.json_types import Plain
 from sundog.kinds import usable
+from sundog.messages import join
 
 DRAFT = "http://json-schema.org/draft-07/schema#"
 #: YAML's spellings of booleans, as text and as bool, because editors differ in which ones they convert.
@@ -116,7 +117,7 @@ def property_schemas(keys: Mapping[str, Key]) -> Plain:
     for name, key in keys.items():
         schema = shape_schema(key.shape)
         texts: list[str] = [text for text in (key.what, schema.get("description", "")) if text]
-        schemas[name] = {**schema, "description": "; ".join(texts)} if texts else schema
+        schemas[name] = {**schema, "description": join("; ", texts)} if texts else schema
     return schemas
 
 

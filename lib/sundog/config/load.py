@@ -49,6 +49,7 @@ from sundog.config.size_limits import MAX_FILE_BYTES
 from sundog.config.topology_checks import Topology, check_votes
 from sundog.config.validation_errors import ERROR, WARNING, ConfigError, Problem, SourcePosition
 from sundog.config.yaml_parser import compose
+from sundog.messages import msg
 
 DEFAULT_KEY_FILE = "/etc/sundog/key"
 
@@ -73,7 +74,10 @@ def parse(text: str, *, name: str, types: Mapping[str, type], files: Mapping[str
 
     def fetch(file: str) -> str:
         if file not in files:
-            raise BadValue(f"file {quoted(file)} was not sent with the configuration", "apply both together")
+            raise BadValue(
+                msg("file {quoted} was not sent with the configuration", quoted=quoted(file)),
+                msg("apply both together"),
+            )
         return files[file]
 
     return require_valid(validate(text, name=name, types=types, fetch=fetch, in_force=True))
@@ -105,8 +109,12 @@ def validate_file(
                 WARNING,
                 path,
                 SourcePosition(1, 1),
-                f"{directory}/{name} is a local file and is ignored: the cluster uses {directory}/files/{name}",
-                "edit the cluster's file; remove the local one if it is a leftover",
+                msg(
+                    "{directory}/{name} is a local file and is ignored: the cluster uses {directory}/files/{name}",
+                    directory=directory,
+                    name=name,
+                ),
+                msg("edit the cluster's file; remove the local one if it is a leftover"),
             )
             for name in shadowed
         )
@@ -186,7 +194,9 @@ def with_size_limits(fetch: group_checks.Fetch, source: str, in_force: bool) -> 
         nonlocal total
         text = fetch(file)
         if size_limits.size_of(text) > MAX_FILE_BYTES:
-            raise BadValue(size_limits.larger_than_limit(f"file {quoted(file)}"), "is it the right file?")
+            raise BadValue(
+                size_limits.larger_than_limit(msg("file {quoted}", quoted=quoted(file))), msg("is it the right file?")
+            )
         total += size_limits.transfer_size(file, text)
         if total > size_limits.MAX_TOTAL_BYTES and not in_force:
             raise size_limits.TooLarge(size_limits.TOTAL_TOO_LARGE, size_limits.SHRINK_REMEDY)
@@ -219,9 +229,11 @@ def read_archive(path: Path) -> dict[str, bytes]:
 def _decode_member(members: Mapping[str, bytes], name: str) -> str:
     raw = members.get(Path(name).as_posix())
     if raw is None:
-        raise BadValue(f"file {quoted(name)} is not in the archive", "create the file, or correct its name")
+        raise BadValue(
+            msg("file {quoted} is not in the archive", quoted=quoted(name)), msg("create the file, or correct its name")
+        )
     if len(raw) > MAX_FILE_BYTES:
-        raise BadValue(size_limits.larger_than_limit(name), "is it the right file?")
+        raise BadValue(size_limits.larger_than_limit(name), msg("is it the right file?"))
     return decode_script(raw) if isinstance(name, ScriptFile) else _decode_text(Path(name), raw)
 
 
@@ -230,11 +242,16 @@ def _read_limited(path: Path, limit: int = MAX_FILE_BYTES) -> bytes:
         with open(path, "rb") as file:  # read up to the limit, because a pipe or a device reports no size
             raw = file.read(limit + 1)
     except PermissionError as error:
-        raise BadValue(f"{path}: {error.strerror}", "use an account that may read it, such as root") from error
+        raise BadValue(
+            msg("{path}: {error}", path=path, error=error.strerror),
+            msg("use an account that may read it, such as root"),
+        ) from error
     except OSError as error:
-        raise BadValue(f"{path}: {error.strerror}", "create the file, or correct its name") from error
+        raise BadValue(
+            msg("{path}: {error}", path=path, error=error.strerror), msg("create the file, or correct its name")
+        ) from error
     if len(raw) > limit:
-        raise BadValue(size_limits.larger_than_limit(str(path), limit), "is it the right file?")
+        raise BadValue(size_limits.larger_than_limit(str(path), limit), msg("is it the right file?"))
     return raw
 
 
@@ -249,7 +266,8 @@ def _decode_text(path: Path, raw: bytes) -> str:
     except UnicodeDecodeError as error:
         line = raw.count(b"\n", 0, error.start) + 1
         raise BadValue(
-            f"{path} is not UTF-8: byte 0x{raw[error.start]:02x} on line {line}", "save it as UTF-8, or use only ASCII"
+            msg("{path} is not UTF-8: byte 0x{raw:02x} on line {line}", path=path, raw=raw[error.start], line=line),
+            msg("save it as UTF-8, or use only ASCII"),
         ) from error
 
 

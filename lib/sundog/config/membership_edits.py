@@ -8,6 +8,7 @@ from typing import Any
 
 from sundog.config.yaml_editor import CannotEdit as CannotEdit
 from sundog.config.yaml_editor import Change, parse_root, value_of, with_new_entry, with_value, with_values
+from sundog.messages import msg
 
 _HOLDERS = ("quorum", "holders")
 
@@ -23,8 +24,8 @@ def without_quorum_device(text: str, name: str) -> str:
     """Return the text without the quorum device `name`. Raises CannotEdit if there is none."""
     if name not in _section(_values(text), *_HOLDERS):
         raise CannotEdit(
-            f"there is no quorum device {name} in the configuration",
-            "'sundog quorum status' lists the voters; to remove a node's vote, set 'votes: 0'",
+            msg("there is no quorum device {name} in the configuration", name=name),
+            msg("'sundog quorum status' lists the voters; to remove a node's vote, set 'votes: 0'"),
         )
     return with_value(text, (*_HOLDERS, name), None)
 
@@ -35,7 +36,7 @@ def with_node(text: str, name: str, spec: str, remark: str = "") -> str:
     `spec` is its value in YAML's flow style. `remark` becomes a comment if the node gets its own line.
     """
     if not _node_names(text):
-        raise CannotEdit("the configuration has no nodes", "add the section 'nodes' by hand")
+        raise CannotEdit(msg("the configuration has no nodes"), msg("add the section 'nodes' by hand"))
     return with_new_entry(text, ("nodes", name), spec, remark)
 
 
@@ -92,7 +93,7 @@ def _node_names(text: str) -> list[str]:
 
 def _require_node(values: dict[str, Any], name: str) -> None:
     if name not in _section(values, "nodes"):
-        raise CannotEdit(f"there is no node {name} in the configuration", "sundog node list")
+        raise CannotEdit(msg("there is no node {name} in the configuration", name=name), "sundog node list")
 
 
 def _node_list(section: dict[str, Any]) -> list[str]:

@@ -8,6 +8,7 @@ from typing import Callable, Iterable, Iterator, NamedTuple
 from sundog.config.fields import TablePath
 from sundog.config.schema_shapes import ParsedSection, ProblemCollector
 from sundog.config.validation_errors import WARNING, SourcePosition
+from sundog.messages import msg
 
 PROTOCOLS = {"nfs-share": "nfs", "smb-share": "smb"}
 
@@ -20,7 +21,7 @@ class SharedPath(NamedTuple):
     mark: SourcePosition
 
     def __str__(self) -> str:
-        return f"{self.path} of {self.group}.{self.resource}"
+        return msg("{path} of {group}.{resource}", path=self.path, group=self.group, resource=self.resource)
 
 
 def check_nesting(
@@ -40,26 +41,30 @@ def check_nesting(
             continue
         if not group_nodes(groups, outer.group) & group_nodes(groups, inner.group):
             continue
-        where = "" if outer.group == inner.group else " on a node that runs both groups"
-        what = f"{inner} is inside {outer}: if both are on one file system, "
+        where = "" if outer.group == inner.group else msg(" on a node that runs both groups")
+        what = msg("{inner} is inside {outer}: if both are on one file system, ", inner=inner, outer=outer)
         if outer.protocol == inner.protocol:
             report.say(
                 inner.mark,
-                f"{what}NFS refuses the one that starts second{where}",
-                f"share only {outer.path}, or make {inner.path} a separate file system",
+                msg("{what}NFS refuses the one that starts second{where}", what=what, where=where),
+                msg("share only {path}, or make {path2} a separate file system", path=outer.path, path2=inner.path),
                 WARNING,
             )
             continue
         nfs, smb = sorted(pair, key=lambda share: share.protocol)
         if nfs.group != smb.group:
-            remedy = f"make {inner.path} a separate file system"
+            remedy = msg("make {path} a separate file system", path=inner.path)
         elif nfs.resource not in needs(smb.resource, groups.record(smb.group).record("resources")):
-            remedy = f"add {nfs.resource} to the needs of {smb.resource}"
+            remedy = msg("add {resource} to the needs of {resource2}", resource=nfs.resource, resource2=smb.resource)
         else:
             continue
         report.say(
             smb.mark,
-            f"{what}the SMB share is unshared for a moment when the NFS share starts after it{where}",
+            msg(
+                "{what}the SMB share is unshared for a moment when the NFS share starts after it{where}",
+                what=what,
+                where=where,
+            ),
             remedy,
             WARNING,
         )

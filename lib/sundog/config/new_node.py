@@ -8,6 +8,7 @@ from sundog.config.membership_edits import with_node
 from sundog.config.model import Cluster, DiskHolder, LanLink
 from sundog.config.sections.heartbeat_links import is_in_subnets
 from sundog.config.yaml_editor import CannotEdit, Change, with_values
+from sundog.messages import msg
 
 DEFAULT_HOME_SITE = "main"
 
@@ -54,7 +55,8 @@ def _choose_routed_link(cluster: Cluster, address: str, wanted: str) -> str:
         likely = [link for link in lans if link.routed] or lans
     if len(likely) != 1:
         raise CannotEdit(
-            f"it is not clear which link is routed to {address}", "name a LAN link of that IP version with --link"
+            msg("it is not clear which link is routed to {address}", address=address),
+            msg("name a LAN link of that IP version with --link"),
         )
     return likely[0].name
 
@@ -70,7 +72,7 @@ def with_new_node(cluster: Cluster, node: NewNode, remark: str = "") -> str:
     if node.subnet:
         changes.append((("links", node.link, "network"), [*cluster.subnets[node.link], node.subnet]))
     quoted = ", ".join(f'"{address}"' if ":" in address else address for address in node.addresses)
-    text = with_node(cluster.source, node.name, f"{{addresses: [{quoted}]}}", remark)
+    text = with_node(cluster.source, node.name, msg("{{addresses: [{quoted}]}}", quoted=quoted), remark)
     if site:
         changes.append((("nodes", node.name, "site"), site))
     # A vote at a standby site would make the main site's quorum depend on the WAN.
@@ -88,7 +90,7 @@ def _infer_site(cluster: Cluster, node: NewNode) -> str:
         return ""
     sites = {site or node.home_site for address in node.addresses for site in sites_in_subnet(cluster, address)}
     if len(sites) != 1 or node.subnet:
-        raise CannotEdit(f"node {node.name} has no site", "name it with --site")
+        raise CannotEdit(msg("node {node} has no site", node=node.name), msg("name it with --site"))
     return sites.pop()
 
 

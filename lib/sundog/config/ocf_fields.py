@@ -4,25 +4,26 @@ import re
 
 from sundog.config.application_fields import ApplicationPath
 from sundog.config.fields import AbsPath, Assignment, Boolean, Field, Word, strangers
+from sundog.messages import msg
 
 OCF_ROOT = "/usr/lib/ocf"
 _AGENT_NAME = re.compile(r"(?:ocf::?)?(\w[\w.+-]*):(\w[\w.+-]*)", re.ASCII)
 #: Pacemaker's other classes of resources, and what replaces each.
 _OTHER_CLASSES = {
-    "lsb": "type: exec",
-    "nagios": "a monitor of type command",
-    "service": "type: service",
-    "stonith": "the section fence",
-    "systemd": "type: service",
-    "upstart": "type: service",
+    "lsb": msg("type: exec"),
+    "nagios": msg("a monitor of type command"),
+    "service": msg("type: service"),
+    "stonith": msg("the section fence"),
+    "systemd": msg("type: service"),
+    "upstart": msg("type: service"),
 }
 
 
 class OcfAgentName(ApplicationPath):
     """A resource agent. Its parameters may refer to any storage of the group."""
 
-    kind = "an OCF resource agent"
-    example = "heartbeat:symlink or /opt/ocf/shop"
+    kind = msg("an OCF resource agent")
+    example = msg("heartbeat:symlink or /opt/ocf/shop")
     is_incomplete = True
 
     @classmethod
@@ -31,9 +32,13 @@ class OcfAgentName(ApplicationPath):
             return super().objection(text)
         prefix = text.partition(":")[0]
         if prefix in _OTHER_CLASSES:
-            return f"{prefix} is another class of resource, for which Sundog has {_OTHER_CLASSES[prefix]}"
+            return msg(
+                "{prefix} is another class of resource, for which Sundog has {other_classes}",
+                prefix=prefix,
+                other_classes=_OTHER_CLASSES[prefix],
+            )
         name = _AGENT_NAME.fullmatch(text)
-        return "" if name and name[1] != "ocf" else "it is neither PROVIDER:NAME nor an absolute path"
+        return "" if name and name[1] != "ocf" else msg("it is neither PROVIDER:NAME nor an absolute path")
 
     @property
     def identity(self) -> str:
@@ -43,25 +48,25 @@ class OcfAgentName(ApplicationPath):
 
 
 class OcfParameterName(Field):
-    kind = "the name of an agent's parameter"
+    kind = msg("the name of an agent's parameter")
     example = "config_file"
 
     @classmethod
     def objection(cls, text: str) -> str:
         if text.startswith("CRM_meta_"):
-            return "Sundog sets the meta attributes itself"
-        return strangers(text, "_-") if text else "it is empty"
+            return msg("Sundog sets the meta attributes itself")
+        return strangers(text, "_-") if text else msg("it is empty")
 
 
 class OcfParameterValue(Field):
     """A value, which reaches the agent as it is written, even if YAML would read it as a boolean."""
 
-    example = "text, a number or true"
+    example = msg("text, a number or true")
     is_boolean = True
 
     @classmethod
     def objection(cls, text: str) -> str:
-        return "" if text.isprintable() else "it contains a line break or another unprintable character"
+        return "" if text.isprintable() else msg("it contains a line break or another unprintable character")
 
 
 class OcfParameter(Assignment):
@@ -79,12 +84,12 @@ class OcfSecret(Assignment):
 
 
 class OcfInstanceName(Field):
-    kind = "an instance name"
+    kind = msg("an instance name")
     example = "shop-db"
 
     @classmethod
     def objection(cls, text: str) -> str:
-        return strangers(text, "-_.") if text else "it is empty"
+        return strangers(text, "-_.") if text else msg("it is empty")
 
 
 class OcfShell(AbsPath):
@@ -100,7 +105,7 @@ class OcfValidation(Word):
 
 
 class OcfPromotable(Word):
-    kind = "a supported value"
+    kind = msg("a supported value")
     allowed = ("false",)
     is_boolean = True
 
@@ -110,4 +115,6 @@ class OcfPromotable(Word):
 
     @classmethod
     def objection(cls, text: str) -> str:
-        return "" if text == "false" else "a resource runs on one node at a time, so there are no promotable clones"
+        return (
+            "" if text == "false" else msg("a resource runs on one node at a time, so there are no promotable clones")
+        )

@@ -11,6 +11,7 @@ from yaml.nodes import MappingNode, Node, ScalarNode
 
 from sundog.config.yaml_parser import compose
 from sundog.errors import ConfigProblem
+from sundog.messages import msg
 
 KEYS = ("cluster", "names", "addresses")
 ADDRESS_PATTERN = (
@@ -38,9 +39,13 @@ class Overlay:
         self._networks: dict[Network, Network] = {}
         self._unused: dict[object, Node] = {}
         self._kept: set[str] = set()
-        for key, value in self._pairs(compose(text, name, f"its keys are {', '.join(KEYS)}")):
+        for key, value in self._pairs(compose(text, name, msg("its keys are {keys}", keys=", ".join(KEYS)))):
             if key.value not in KEYS:
-                raise self._error_at(key, f"unknown key {key.value!r}", f"an overlay has {', '.join(KEYS)}")
+                raise self._error_at(
+                    key,
+                    msg("unknown key {value!r}", value=key.value),
+                    msg("an overlay has {keys}", keys=", ".join(KEYS)),
+                )
             if key.value == "cluster":
                 self._cluster = self._word(value)
             else:
@@ -53,7 +58,9 @@ class Overlay:
         others = {self._replace_all(name): self._replace_all(content) for name, content in files.items()}
         for unused in self._unused.values():
             raise self._error_at(
-                unused, f"the configuration does not contain {unused.value}", "correct it, or remove the line"
+                unused,
+                msg("the configuration does not contain {value}", value=unused.value),
+                msg("correct it, or remove the line"),
             )
         for key, value in compose(text, "cluster.yaml").value:
             if key.value == "cluster" and self._cluster:
@@ -69,9 +76,15 @@ class Overlay:
         try:
             before, after = ip_network(old.value), ip_network(self._word(new))
         except ValueError as error:
-            raise self._error_at(old, str(error), "write 10.0.0.0/24 for a network, 10.0.0.9 for an address") from error
+            raise self._error_at(
+                old, str(error), msg("write 10.0.0.0/24 for a network, 10.0.0.9 for an address")
+            ) from error
         if (before.version, before.prefixlen) != (after.version, after.prefixlen):
-            raise self._error_at(old, f"{before} and {after} differ in size", "give both the same prefix length")
+            raise self._error_at(
+                old,
+                msg("{before} and {after} differ in size", before=before, after=after),
+                msg("give both the same prefix length"),
+            )
         self._networks[before] = after
         self._unused[before] = old
 
@@ -99,21 +112,23 @@ class Overlay:
 
     def _pairs(self, node: Node) -> list[tuple[Node, Node]]:
         if not isinstance(node, MappingNode):
-            raise self._error_at(node, "a mapping is expected", "write 'old: new' on each line")
+            raise self._error_at(node, msg("a mapping is expected"), msg("write 'old: new' on each line"))
         seen = set()
         for key, _ in node.value:
             if self._word(key) in seen:
-                raise self._error_at(key, f"{key.value} is given twice", "keep one")
+                raise self._error_at(key, msg("{value} is given twice", value=key.value), msg("keep one"))
             seen.add(key.value)
         return list(node.value)
 
     def _word(self, node: Node) -> str:
         if not isinstance(node, ScalarNode) or not re.fullmatch(r"[\w./:@+-]+", node.value):
-            raise self._error_at(node, "a single word is expected", "use letters, digits and . / : @ + - _")
+            raise self._error_at(node, msg("a single word is expected"), msg("use letters, digits and . / : @ + - _"))
         return str(node.value)
 
     def _error_at(self, node: Node, what: str, remedy: str) -> ConfigProblem:
-        return ConfigProblem(f"{self._name}:{node.start_mark.line + 1}: {what}", remedy)
+        return ConfigProblem(
+            msg("{name}:{line}: {what}", name=self._name, line=node.start_mark.line + 1, what=what), remedy
+        )
 
 
 def _parse_address(word: str) -> Optional[Union[IPv4Address, IPv6Address]]:

@@ -1,6 +1,7 @@
 """The value types of the resource type zfs-replica. Its SMF methods import this module, so it must stay small."""
 
 from sundog.config.fields import LETTERS, Duration, Field, Name, Size, strangers
+from sundog.messages import msg
 
 #: ZFS allows 255 characters. The rest is for descendants, and for the names of snapshots and kept datasets.
 MAX_DATASET_LENGTH = 150
@@ -9,7 +10,7 @@ MAX_DATASET_LENGTH = 150
 class ReplicatedDataset(Field):
     """The top of a replicated dataset tree. Each node of the group has a pool of its own under the same name."""
 
-    kind = "a dataset that can be replicated"
+    kind = msg("a dataset that can be replicated")
     example = "tank/shop"
     exclusive = "dataset"
 
@@ -17,17 +18,17 @@ class ReplicatedDataset(Field):
     def objection(cls, text: str) -> str:
         parts = text.split("/")
         if text.startswith("/"):
-            return "it is a path, and 'zfs list PATH' shows the name of its dataset"
+            return msg("it is a path, and 'zfs list PATH' shows the name of its dataset")
         if not all(parts) or parts[0][0] not in LETTERS or {".", ".."} & set(parts):
-            return "it is not POOL/NAME"
+            return msg("it is not POOL/NAME")
         if parts[0] == "rpool":
-            return "the host mounts its root pool at boot, so the dataset must be on another pool"
+            return msg("the host mounts its root pool at boot, so the dataset must be on another pool")
         if any(part.endswith(".sundog") for part in parts):
-            return "names that end with '.sundog' are those of Sundog's own datasets"
+            return msg("names that end with '.sundog' are those of Sundog's own datasets")
         if len(text) > MAX_DATASET_LENGTH:
-            return f"it is longer than {MAX_DATASET_LENGTH} characters"
+            return msg("it is longer than {max_dataset_length} characters", max_dataset_length=MAX_DATASET_LENGTH)
         return strangers(text, "/_-.:") or (
-            "it is a pool's root dataset, which cannot be renamed or received; use a dataset below it"
+            msg("it is a pool's root dataset, which cannot be renamed or received; use a dataset below it")
             if len(parts) == 1
             else ""
         )
@@ -42,8 +43,8 @@ class ReplicatedDataset(Field):
 
 
 class RoundInterval(Duration):
-    kind = "an interval between rounds"
-    example = "1s or 5m; from 200ms to 1d"
+    kind = msg("an interval between rounds")
+    example = msg("1s or 5m; from 200ms to 1d")
     least_s = 0.2
     most_s = 86400
 
@@ -51,21 +52,21 @@ class RoundInterval(Duration):
 class MaxLoss(Duration):
     """The bound on lost writes. Unlike other durations, it may be zero."""
 
-    kind = "a loss limit"
-    example = "10s or 5m; at most 7d, or 0s if only an operator may accept a loss"
+    kind = msg("a loss limit")
+    example = msg("10s or 5m; at most 7d, or 0s if only an operator may accept a loss")
     most_s = 7 * 86400
     may_be_zero = True
 
 
 class ReplicationLink(Name):
-    kind = "the name of a link or network"
+    kind = msg("the name of a link or network")
     example = "private"
 
 
 class TransferLimit(Size):
-    kind = "a number of bytes a second"
-    example = "500K or 200M"
+    kind = msg("a number of bytes a second")
+    example = msg("500K or 200M")
 
     @classmethod
     def objection(cls, text: str) -> str:
-        return super().objection(text) or ("it is less than 1K" if cls(text).bytes < 1024 else "")
+        return super().objection(text) or (msg("it is less than 1K") if cls(text).bytes < 1024 else "")

@@ -15,19 +15,20 @@ from sundog.config.model import ReplicaRoute, Timing
 from sundog.config.replica_fields import MaxLoss, ReplicationLink, RoundInterval, TransferLimit
 from sundog.config.schema_shapes import Key, LocatedValue, Named, ParsedSection, Scalar, Section
 from sundog.config.sections.sites import node_sites
+from sundog.messages import msg
 
 DEFAULT_EVERY_S = 1.0
-_INHERITED = "the resource's value"
+_INHERITED = msg("the resource's value")
 _ENTRY = Section(
     {
-        "every": Key(Scalar(RoundInterval), False, "the interval between rounds", _INHERITED),
-        "max_loss": Key(Scalar(MaxLoss), False, "the most that this standby may lack", _INHERITED),
-        "link": Key(Scalar(ReplicationLink), False, "the LAN link or network that carries the data", _INHERITED),
-        "limit": Key(Scalar(TransferLimit), False, "the most bytes sent in a second", _INHERITED),
+        "every": Key(Scalar(RoundInterval), False, msg("the interval between rounds"), _INHERITED),
+        "max_loss": Key(Scalar(MaxLoss), False, msg("the most that this standby may lack"), _INHERITED),
+        "link": Key(Scalar(ReplicationLink), False, msg("the LAN link or network that carries the data"), _INHERITED),
+        "limit": Key(Scalar(TransferLimit), False, msg("the most bytes sent in a second"), _INHERITED),
     }
 )
 STANDBYS = Key(
-    Named(_ENTRY, least=1), False, "`every`, `max_loss`, `link` and `limit` for single nodes or sites", "none"
+    Named(_ENTRY, least=1), False, msg("`every`, `max_loss`, `link` and `limit` for single nodes or sites"), "none"
 )
 
 

@@ -27,6 +27,7 @@ from sundog.config.schema_shapes import LocatedValue, ParsedSection, ProblemColl
 from sundog.config.sections import ping_tie_breaker, single_mode, sites
 from sundog.config.topology_checks import Topology
 from sundog.config.validation_errors import ERROR, WARNING, SourcePosition
+from sundog.messages import msg
 
 SETTINGS = ("every", "max_loss", "link", "limit", "standbys")
 
@@ -97,30 +98,38 @@ def check(top: ParsedSection, topology: Topology, timing: Timing, report: Proble
         if "drill" in spec and not any(replica.group == name for replica in replicas):
             report.say(
                 spec["drill"].key,
-                f"group {name} has no resource of type zfs-replica",
-                "remove 'drill', because a drill needs a standby's copy",
+                msg("group {name} has no resource of type zfs-replica", name=name),
+                msg("remove 'drill', because a drill needs a standby's copy"),
             )
     if single_mode.is_single_mode(top):
         for replica in replicas:
             report.say(
                 replica.mark,
-                f"{replica.name} has no standby to replicate to in single mode",
-                "use the resource type dataset, or remove 'mode: single'",
+                msg("{replica} has no standby to replicate to in single mode", replica=replica.name),
+                msg("use the resource type dataset, or remove 'mode: single'"),
             )
         return
     if len(replicas) > MAX_REPLICATED_GROUPS:
         report.say(
             replicas[MAX_REPLICATED_GROUPS].mark,
-            f"the cluster has {len(replicas)} replicated datasets; the limit is {MAX_REPLICATED_GROUPS}",
-            "put several services on one dataset",
+            msg(
+                "the cluster has {count} replicated datasets; the limit is {max_replicated_groups}",
+                count=len(replicas),
+                max_replicated_groups=MAX_REPLICATED_GROUPS,
+            ),
+            msg("put several services on one dataset"),
         )
         return
     most_groups = LEDGER_ROOM_GROUPS - (REPLICATED_GROUP_WEIGHT - 1) * len(replicas)
     if replicas and len(list(top.record("groups").records())) > most_groups:
         report.say(
             replicas[-1].mark,
-            f"a cluster with {len(replicas)} replicated datasets has room for at most {most_groups} groups",
-            "put several services into one group",
+            msg(
+                "a cluster with {count} replicated datasets has room for at most {most_groups} groups",
+                count=len(replicas),
+                most_groups=most_groups,
+            ),
+            msg("put several services into one group"),
         )
         return
     for position, replica in enumerate(replicas):
@@ -144,16 +153,28 @@ def _check_against_earlier(
         if other.dataset.contains(replica.dataset) or replica.dataset.contains(other.dataset):
             report.say(
                 replica.mark,
-                f"dataset {replica.dataset} of {replica.name} and {other.dataset} of {other.name} on line "
-                f"{other.mark.line} are nested, but a dataset is replicated with everything below it",
-                "keep only the upper one, or rename one of them with 'zfs rename'",
+                msg(
+                    "dataset {dataset} of {replica} and {dataset2} of {other} on line {line} are nested, but a "
+                    "dataset is replicated with everything below it",
+                    dataset=replica.dataset,
+                    replica=replica.name,
+                    dataset2=other.dataset,
+                    other=other.name,
+                    line=other.mark.line,
+                ),
+                msg("keep only the upper one, or rename one of them with 'zfs rename'"),
             )
         elif other.group == replica.group:
             report.say(
                 replica.mark,
-                f"group {replica.group} has two replicas, {other.resource} and {replica.resource}, whose data would "
-                "be from different instants after a failover",
-                "put both datasets below one parent, and replicate that",
+                msg(
+                    "group {group} has two replicas, {resource} and {resource2}, whose data would be from "
+                    "different instants after a failover",
+                    group=replica.group,
+                    resource=other.resource,
+                    resource2=replica.resource,
+                ),
+                msg("put both datasets below one parent, and replicate that"),
             )
 
 
@@ -170,9 +191,15 @@ def _check_other_storage(top: ParsedSection, replica: ConfiguredReplica, report:
             if dataset.startswith(f"{other}/") or (dataset.contains(other) and group != replica.group):
                 report.say(
                     keys["dataset"].mark,
-                    f"dataset {other} of {group}.{resource} overlaps the replicated dataset {dataset} of "
-                    f"{replica.name}",
-                    f"use a dataset below {dataset}, in group {replica.group}",
+                    msg(
+                        "dataset {other} of {group}.{resource} overlaps the replicated dataset {dataset} of {replica}",
+                        other=other,
+                        group=group,
+                        resource=resource,
+                        dataset=dataset,
+                        replica=replica.name,
+                    ),
+                    msg("use a dataset below {dataset}, in group {group}", dataset=dataset, group=replica.group),
                 )
 
 
@@ -186,8 +213,13 @@ def _check_nodes(top: ParsedSection, replica: ConfiguredReplica, report: Problem
     if count > MAX_REPLICA_NODES:
         report.say(
             replica.mark,
-            f"{replica.name} would be copied to {count} nodes; the limit is {MAX_REPLICA_NODES}",
-            f"list fewer nodes in groups.{replica.group}.nodes",
+            msg(
+                "{replica} would be copied to {count} nodes; the limit is {max_replica_nodes}",
+                replica=replica.name,
+                count=count,
+                max_replica_nodes=MAX_REPLICA_NODES,
+            ),
+            msg("list fewer nodes in groups.{group}.nodes", group=replica.group),
         )
 
 
@@ -199,8 +231,12 @@ def _check_standby_names(top: ParsedSection, replica: ConfiguredReplica, report:
         if name not in choices:
             report.say(
                 mark,
-                f"standbys of {replica.name} names {name}, which is neither a node nor a site of the group",
-                f"choose one of {', '.join(choices)}, or remove the key",
+                msg(
+                    "standbys of {replica} names {name}, which is neither a node nor a site of the group",
+                    replica=replica.name,
+                    name=name,
+                ),
+                msg("choose one of {choices}, or remove the key", choices=", ".join(choices)),
                 WARNING if name in (*top.record("nodes").names, *site_of.values()) else ERROR,
             )
 
@@ -236,25 +272,38 @@ def _check_link(
 ) -> None:
     link, mark, _ = found
     networks = list(dict.fromkeys(net.name for net in topology.nets))
-    choices = f"choose one of {', '.join(networks)}, or remove the key"
+    choices = msg("choose one of {networks}, or remove the key", networks=", ".join(networks))
     if link in networks:
         for node in nodes:
             if (node, link) not in topology.node_addresses:
                 report.say(
                     mark,
-                    f"node {node} has no address in network {link}, so {replica.name} cannot be copied to it",
-                    f"give {node} an address there, or choose another link"
+                    msg(
+                        "node {node} has no address in network {link}, so {replica} cannot be copied to it",
+                        node=node,
+                        link=link,
+                        replica=replica.name,
+                    ),
+                    msg("give {node} an address there, or choose another link", node=node)
                     if len(nodes) < 3
-                    else f"give {node} an address there, or a link of its own under 'standbys'",
+                    else msg("give {node} an address there, or a link of its own under 'standbys'", node=node),
                 )
     elif link in top.record("links").names:
-        report.say(mark, f"link {link} is not a network, so it cannot carry the data of {replica.name}", choices)
+        report.say(
+            mark,
+            msg(
+                "link {link} is not a network, so it cannot carry the data of {replica}",
+                link=link,
+                replica=replica.name,
+            ),
+            choices,
+        )
     else:
         near = closest_match(link, networks)
         report.say(
             mark,
-            f"{replica.name} names link {quoted(link)}, which does not exist",
-            (f"did you mean '{near}'? " if near else "") + choices,
+            msg("{replica} names link {quoted}, which does not exist", replica=replica.name, quoted=quoted(link)),
+            (msg("did you mean '{near}'? ", near=near) if near else "") + choices,
         )
 
 
@@ -269,24 +318,36 @@ def _check_max_loss(
         if max_loss is None or max_loss in reported or not 0 < route.max_loss_s < least_s:
             continue
         reported.append(max_loss)
-        remedy = (
-            f"write at least {least_s:g}s, or shorten every or timing.timeout; with 0s, only an operator may accept a "
-            "loss"
+        remedy = msg(
+            "write at least {least_s:g}s, or shorten every or timing.timeout; with 0s, only an operator "
+            "may accept a loss",
+            least_s=least_s,
         )
         if route.every_s > replica.every_s and max_loss is replica.keys.get("max_loss"):
-            remedy = f"add a max_loss of at least {least_s:g}s beside that 'every' under 'standbys'"
+            remedy = msg(
+                "add a max_loss of at least {least_s:g}s beside that 'every' under 'standbys'", least_s=least_s
+            )
         report.say(
             max_loss.mark,
-            f"{replica.name} cannot meet max_loss {max_loss.value}: a write waits up to {route.every_s:g} s for its "
-            f"round, and an owner that is cut off can write for {timing.timeout_s:g} s more (timing.timeout)",
+            msg(
+                "{replica} cannot meet max_loss {value}: a write waits up to {every_s:g} s for its round, and "
+                "an owner that is cut off can write for {timeout_s:g} s more (timing.timeout)",
+                replica=replica.name,
+                value=max_loss.value,
+                every_s=route.every_s,
+                timeout_s=timing.timeout_s,
+            ),
             remedy,
         )
     if any(route.max_loss_s for route in routes.values()) and ping_tie_breaker.is_configured(top.record("quorum")):
         report.say(
             replica.mark,
-            f"max_loss of {replica.name} is not guaranteed with 'arbiter: ping': in a split brain both nodes write to "
-            "their own copies",
-            "use a witness under quorum.holders",
+            msg(
+                "max_loss of {replica} is not guaranteed with 'arbiter: ping': in a split brain both nodes "
+                "write to their own copies",
+                replica=replica.name,
+            ),
+            msg("use a witness under quorum.holders"),
             WARNING,
         )
 
@@ -297,8 +358,12 @@ def _warn_of_nfs_shares(top: ParsedSection, replica: ConfiguredReplica, report: 
         if share.group == replica.group and share.protocol == "nfs":
             report.say(
                 share.mark,
-                f"if {share} is on the replica {replica.dataset}, NFS clients get stale file handles after each "
-                "switchover or failover, and must mount it again",
-                "use a pool on shared disks for clients that must continue",
+                msg(
+                    "if {share} is on the replica {dataset}, NFS clients get stale file handles after each "
+                    "switchover or failover, and must mount it again",
+                    share=share,
+                    dataset=replica.dataset,
+                ),
+                msg("use a pool on shared disks for clients that must continue"),
                 WARNING,
             )

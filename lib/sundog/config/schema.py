@@ -37,13 +37,14 @@ from sundog.config.sections import (
 )
 from sundog.config.sections.quorum_devices import QUORUM_DEVICE, ZOOKEEPER, LedgerBackend
 from sundog.kinds import ALERTS, FENCES, MONITORS, ByType, usable
+from sundog.messages import join, msg
 
 
 class Timeout(Duration):
     """The value of `timing.timeout` (docs/developer/timing.md)."""
 
-    kind = "a timeout"
-    example = "500ms, 1s or 2s; from 500ms to 60s"
+    kind = msg("a timeout")
+    example = msg("500ms, 1s or 2s; from 500ms to 60s")
     least_s = 0.5
     most_s = 60
 
@@ -58,7 +59,10 @@ NODE = Section(
         "votes": Key(Integer(0, 1)),
         "site": Key(Scalar(sites.SiteName)),
         "capacity": Key(
-            placement.AMOUNTS, False, "the total that groups may use on the node: memory, cpu, custom units", "no limit"
+            placement.AMOUNTS,
+            False,
+            msg("the total that groups may use on the node: memory, cpu, custom units"),
+            msg("no limit"),
         ),
     }
 )
@@ -133,7 +137,7 @@ def key_locations(top: Section) -> dict[str, str]:
     def visit(shape: Shape, path: str) -> None:
         if isinstance(shape, Section):
             for key, known in shape.keys.items():
-                places.setdefault(key, []).append(path or "the top of the file")
+                places.setdefault(key, []).append(path or msg("the top of the file"))
                 visit(known.shape, f"{path}.{key}" if path else key)
         elif isinstance(shape, Named):
             visit(shape.item, f"{path}.NAME")
@@ -142,13 +146,15 @@ def key_locations(top: Section) -> dict[str, str]:
             for kind, section in kinds.items():
                 for key, known in section.keys.items():
                     is_common = all(key in other.keys for other in kinds.values())
-                    visit(Section({key: known}), path if is_common else f"{path} of type {kind}")
+                    visit(
+                        Section({key: known}), path if is_common else msg("{path} of type {kind}", path=path, kind=kind)
+                    )
         elif isinstance(shape, Switch):
             visit(shape.section, path)
 
     visit(top, "")
     return {
-        key: " or ".join(list(dict.fromkeys(paths))[:MAX_SUGGESTED_SECTIONS])
+        key: join(msg(" or "), list(dict.fromkeys(paths))[:MAX_SUGGESTED_SECTIONS])
         for key, paths in places.items()
         if key not in COMMON_RESOURCE_KEYS
     }

@@ -13,11 +13,12 @@ from yaml.nodes import MappingNode, Node, ScalarNode, SequenceNode
 from sundog.config.fields import Assignment, BadValue, Field, Name, quoted
 from sundog.config.validation_errors import ERROR, WARNING, Problem, SourcePosition
 from sundog.errors import SundogError
+from sundog.messages import join, msg
 from sundog.records import dataclass
 
-TOP = "the file"
+TOP = msg("the file")
 OFF = "off"
-QUOTE_COMMAS = "a comma ends a value between braces: put a value with commas in quotes"
+QUOTE_COMMAS = msg("a comma ends a value between braces: put a value with commas in quotes")
 BOOL = "tag:yaml.org,2002:bool"
 NULL = "tag:yaml.org,2002:null"
 TEXT = "tag:yaml.org,2002:str"
@@ -60,9 +61,9 @@ def mark_of(node: Node) -> SourcePosition:
 def describe_node(node: Node, path: str = "") -> str:
     """Describe a YAML node for an error message."""
     if isinstance(node, MappingNode):
-        return "a mapping"
+        return msg("a mapping")
     if isinstance(node, SequenceNode):
-        return "a list"
+        return msg("a list")
     return "nothing" if is_plain(node, NULL) else quoted(_hide_secret(node.value, path))
 
 
@@ -124,21 +125,23 @@ class Scalar:
     def read(self, node: Node, report: ProblemCollector, path: str) -> Optional[Field]:
         if not isinstance(node, ScalarNode) or is_plain(node, NULL):
             report.say(
-                mark_of(node), f"{path} is {describe_node(node)}, not {self.kind.kind}", f"write {self.kind.hint()}"
+                mark_of(node),
+                msg("{path} is {node}, not {kind}", path=path, node=describe_node(node), kind=self.kind.kind),
+                msg("write {hint}", hint=self.kind.hint()),
             )
             return None
         if is_plain(node, BOOL) and not self.kind.is_boolean:
             report.say(
                 mark_of(node),
-                f"{path} is {describe_node(node)}, which YAML reads as a boolean",
-                "put it in quotes if it is meant as text",
+                msg("{path} is {node}, which YAML reads as a boolean", path=path, node=describe_node(node)),
+                msg("put it in quotes if it is meant as text"),
             )
             return None
         try:
             return self.kind.parse(node.value)
         except BadValue as error:
             what = error.what.replace(quoted(node.value), quoted(_hide_secret(node.value, path)))
-            report.say(mark_of(node), f"{path}: {what}", error.remedy)
+            report.say(mark_of(node), msg("{path}: {what}", path=path, what=what), error.remedy)
             return None
 
 
@@ -178,16 +181,24 @@ class Integer:
         text = node.value if isinstance(node, ScalarNode) and node.style is None else ""
         digits = text[1:] if text.startswith("-") else text
         if not digits.isdecimal() or not digits.isascii() or len(digits) > 12:
-            report.say(mark_of(node), f"{path} is {describe_node(node)}, not a whole number", f"write {self.bounds}")
+            report.say(
+                mark_of(node),
+                msg("{path} is {node}, not a whole number", path=path, node=describe_node(node)),
+                msg("write {bounds}", bounds=self.bounds),
+            )
             return None
         if not self.low <= int(text) <= self.high:
-            report.say(mark_of(node), f"{path} is {text}, which is out of range", f"write {self.bounds}")
+            report.say(
+                mark_of(node),
+                msg("{path} is {text}, which is out of range", path=path, text=text),
+                msg("write {bounds}", bounds=self.bounds),
+            )
             return None
         return int(text)
 
     @property
     def bounds(self) -> str:
-        return f"a whole number from {self.low} to {self.high}"
+        return msg("a whole number from {low} to {high}", low=self.low, high=self.high)
 
 
 @dataclass(frozen=True)
@@ -199,13 +210,17 @@ class ListOf:
 
     def read(self, node: Node, report: ProblemCollector, path: str) -> Optional[tuple[LocatedValue, ...]]:
         if not isinstance(node, SequenceNode):
-            remedy = f"write [{node.value}]" if isinstance(node, ScalarNode) and node.tag != NULL else "write [a, b]"
+            remedy = (
+                msg("write [{value}]", value=node.value)
+                if isinstance(node, ScalarNode) and node.tag != NULL
+                else msg("write [a, b]")
+            )
             if isinstance(node, MappingNode):
-                remedy = "put it in brackets, [{key: value}], or a '- ' before it"
-            report.say(mark_of(node), f"{path} is {describe_node(node)}, not a list", remedy)
+                remedy = msg("put it in brackets, [{key: value}], or a '- ' before it")
+            report.say(mark_of(node), msg("{path} is {node}, not a list", path=path, node=describe_node(node)), remedy)
             return None
         if len(node.value) < self.least:
-            report.say(mark_of(node), f"{path} is an empty list", "add at least one item")
+            report.say(mark_of(node), msg("{path} is an empty list", path=path), msg("add at least one item"))
             return None
         items = []
         for child in node.value:
@@ -273,7 +288,7 @@ class Section:
     one_of: tuple[str, ...] = ()
 
     def read(self, node: Node, report: ProblemCollector, path: str) -> Optional[ParsedSection]:
-        pairs = read_mapping(node, report, path, f"with {', '.join(self.keys)}")
+        pairs = read_mapping(node, report, path, msg("with {keys}", keys=", ".join(self.keys)))
         if pairs is None:
             return None
         record = ParsedSection(mark_of(node))
@@ -283,38 +298,60 @@ class Section:
             known = self.keys.get(key)
             if known is None:
                 remedy = QUOTE_COMMAS if child in rests else self.remedy(key, report, path)
-                report.say(key_mark, f"unknown key {quoted(key)} in {path}", remedy)
+                report.say(key_mark, msg("unknown key {quoted} in {path}", quoted=quoted(key), path=path), remedy)
                 continue
             value = known.shape.read(child, report, join_key_path(path, key))
             if value is not None:
                 record[key] = LocatedValue(value, mark_of(child), key_mark)
         for key, known in self.keys.items():
             if known.required and key not in record.names:
-                report.say(record.mark, f"{path} has no {quoted(key)}", f"add '{key}: …'")
+                report.say(
+                    record.mark,
+                    msg("{path} has no {quoted}", path=path, quoted=quoted(key)),
+                    msg("add '{key}: …'", key=key),
+                )
         chosen = [key for key in self.one_of if key in record.names]
         if self.one_of and not chosen:
-            report.say(record.mark, f"{path} has no {' or '.join(map(quoted, self.one_of))}", "add one of them")
+            report.say(
+                record.mark,
+                msg("{path} has no {one_of}", path=path, one_of=join(msg(" or "), map(quoted, self.one_of))),
+                msg("add one of them"),
+            )
         elif chosen[1:]:
             report.say(
-                record.names[chosen[1]], f"{path} has both '{chosen[0]}' and '{chosen[1]}'", "remove one of them"
+                record.names[chosen[1]],
+                msg("{path} has both '{chosen}' and '{chosen2}'", path=path, chosen=chosen[0], chosen2=chosen[1]),
+                msg("remove one of them"),
             )
         return record
 
     def remedy(self, key: str, report: ProblemCollector, path: str) -> str:
         """Return the remedy for an unknown key, with a suggestion if there is a likely one."""
         if key in self.meant:
-            return f"did you mean '{self.meant[key]}'? {allowed_keys_hint(self.keys)}"
+            return msg(
+                "did you mean '{meant}'? {allowed_keys_hint}",
+                meant=self.meant[key],
+                allowed_keys_hint=allowed_keys_hint(self.keys),
+            )
         synonym = _KEY_SYNONYMS.get(key, key)
         for likely in (synonym, f"{key}s", f"{synonym}s"):
             if likely in self.keys:
-                return f"did you mean '{likely}'? {allowed_keys_hint(self.keys)}"
+                return msg(
+                    "did you mean '{likely}'? {allowed_keys_hint}",
+                    likely=likely,
+                    allowed_keys_hint=allowed_keys_hint(self.keys),
+                )
         if key in report.elsewhere():
             places = report.elsewhere()[key]
             place = next((each for each in places.split(" or ") if path.endswith(f".{each}")), places)
-            whole = f"{place} of the whole cluster" if path.endswith(f".{place}") else place
-            return f"it belongs in {whole}; {allowed_keys_hint(self.keys)}"
+            whole = msg("{place} of the whole cluster", place=place) if path.endswith(f".{place}") else place
+            return msg(
+                "it belongs in {whole}; {allowed_keys_hint}",
+                whole=whole,
+                allowed_keys_hint=allowed_keys_hint(self.keys),
+            )
         near = closest_match(key, self.keys)
-        return (f"did you mean '{near}'? " if near else "") + allowed_keys_hint(self.keys)
+        return (msg("did you mean '{near}'? ", near=near) if near else "") + allowed_keys_hint(self.keys)
 
 
 @dataclass(frozen=True)
@@ -326,17 +363,17 @@ class Named:
     names: type[Field] = Name
 
     def read(self, node: Node, report: ProblemCollector, path: str) -> Optional[ParsedSection]:
-        pairs = read_mapping(node, report, path, "of names")
+        pairs = read_mapping(node, report, path, msg("of names"))
         if pairs is None:
             return None
         record = ParsedSection(mark_of(node))
         if len(pairs) < self.least:
-            report.say(record.mark, f"{path} is empty", "add at least one entry")
+            report.say(record.mark, msg("{path} is empty", path=path), msg("add at least one entry"))
         for key, key_mark, child in pairs:
             try:
                 self.names.parse(key)
             except BadValue as error:
-                report.say(key_mark, f"{path}: {error.what}", error.remedy)
+                report.say(key_mark, msg("{path}: {what}", path=path, what=error.what), error.remedy)
                 continue
             record.names[key] = key_mark
             value = self.item.read(child, report, join_key_path(path, key))
@@ -366,12 +403,16 @@ class Typed:
     kinds: Mapping[str, Section]
 
     def read(self, node: Node, report: ProblemCollector, path: str) -> Optional[ParsedSection]:
-        pairs = read_mapping(node, report, path, "with 'type'")
+        pairs = read_mapping(node, report, path, msg("with 'type'"))
         if pairs is None:
             return None
         kind = next((child for key, _, child in pairs if key == "type"), None)
         if kind is None:
-            report.say(mark_of(node), f"{path} has no 'type'", f"add 'type: …', one of {', '.join(self.kinds)}")
+            report.say(
+                mark_of(node),
+                msg("{path} has no 'type'", path=path),
+                msg("add 'type: …', one of {kinds}", kinds=", ".join(self.kinds)),
+            )
             return None
         if not isinstance(kind, ScalarNode) or kind.value not in self.kinds:
             self.refuse(kind, report, path)
@@ -379,7 +420,7 @@ class Typed:
         try:
             section = self.kinds[kind.value]
         except SundogError as error:
-            report.say(mark_of(kind), f"{path}: {error.what}", error.remedy)
+            report.say(mark_of(kind), msg("{path}: {what}", path=path, what=error.what), error.remedy)
             return None
         return section.read(node, report, path)
 
@@ -387,8 +428,9 @@ class Typed:
         near = closest_match(kind.value, self.kinds) if isinstance(kind, ScalarNode) else ""
         report.say(
             mark_of(kind),
-            f"{path}: unknown type {describe_node(kind)}",
-            (f"did you mean '{near}'? " if near else "") + f"known types are {', '.join(self.kinds)}",
+            msg("{path}: unknown type {node}", path=path, node=describe_node(kind)),
+            (msg("did you mean '{near}'? ", near=near) if near else "")
+            + msg("known types are {kinds}", kinds=", ".join(self.kinds)),
         )
 
 
@@ -406,8 +448,8 @@ class Switch:
                 return ParsedSection(mark_of(node))
             report.say(
                 mark_of(node),
-                f"{path} is {describe_node(node)}, neither off nor a mapping",
-                f"write off, or {{{', '.join(f'{key}: …' for key in self.section.keys)}}}",
+                msg("{path} is {node}, neither off nor a mapping", path=path, node=describe_node(node)),
+                msg("write off, or {{{keys}}}", keys=", ".join(f"{key}: …" for key in self.section.keys)),
             )
             return None
         return self.section.read(node, report, path)
@@ -421,7 +463,11 @@ class OnOff:
         word = node.value.lower() if isinstance(node, ScalarNode) else ""
         if word in ("off", "no", "false", "on", "yes", "true"):
             return OFF if word in ("off", "no", "false") else "on"
-        report.say(mark_of(node), f"{path} is {describe_node(node)}, neither on nor off", "write on or off")
+        report.say(
+            mark_of(node),
+            msg("{path} is {node}, neither on nor off", path=path, node=describe_node(node)),
+            msg("write on or off"),
+        )
         return None
 
 
@@ -435,8 +481,13 @@ def read_mapping(
     if not isinstance(node, MappingNode):
         report.say(
             mark_of(node),
-            f"{path} is {describe_node(node, path)}, not a mapping {expected}",
-            "write 'key: value' below it",
+            msg(
+                "{path} is {node}, not a mapping {expected}",
+                path=path,
+                node=describe_node(node, path),
+                expected=expected,
+            ),
+            msg("write 'key: value' below it"),
         )
         return None
     first: dict[str, SourcePosition] = {}
@@ -448,15 +499,28 @@ def read_mapping(
             name, _, rest = key.value.partition(":")
             shown = _hide_secret(rest, join_key_path(path, name))
             entry = f"{name}:{shown}"
-            report.say(mark, f"{path}: no space after the colon in {quoted(entry)}", f"write {name}: {shown}")
+            report.say(
+                mark,
+                msg("{path}: no space after the colon in {quoted}", path=path, quoted=quoted(entry)),
+                msg("write {name}: {shown}", name=name, shown=shown),
+            )
             key, value = (ScalarNode(TEXT, text, key.start_mark, key.end_mark) for text in (name, rest))
         if not isinstance(key, ScalarNode) or is_plain(key, BOOL, NULL):
             report.say(
-                mark, f"{path} has a key that is {describe_node(key)}", "put the key in quotes, if it is meant as text"
+                mark,
+                msg("{path} has a key that is {node}", path=path, node=describe_node(key)),
+                msg("put the key in quotes, if it is meant as text"),
             )
         elif key.value in first:
             report.say(
-                mark, f"{path} has {quoted(key.value)} twice, first on line {first[key.value].line}", "keep one of them"
+                mark,
+                msg(
+                    "{path} has {quoted} twice, first on line {line}",
+                    path=path,
+                    quoted=quoted(key.value),
+                    line=first[key.value].line,
+                ),
+                msg("keep one of them"),
             )
         else:
             first[key.value] = mark
@@ -469,7 +533,7 @@ def join_key_path(path: str, key: str) -> str:
 
 
 def allowed_keys_hint(keys: Mapping[str, Key]) -> str:
-    return f"allowed here: {', '.join(keys)}"
+    return msg("allowed here: {keys}", keys=", ".join(keys))
 
 
 def closest_match(word: str, known: Union[Sequence[str], Mapping[str, Any]]) -> str:

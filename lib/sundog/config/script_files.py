@@ -6,6 +6,7 @@ Unlike a lone surrogate, such a character passes through every JSON encoder and 
 """
 
 from sundog.config.fields import Command, FileName, Word
+from sundog.messages import msg
 
 #: Every distributed script is below this subdirectory.
 SCRIPTS_PREFIX = "scripts/"
@@ -18,18 +19,20 @@ _HIGH_BYTES = range(0x80, 0x100)
 class ScriptFile(FileName):
     """A script, or a file that a script reads. It is distributed byte for byte."""
 
-    kind = "the path of a distributed script"
+    kind = msg("the path of a distributed script")
     example = "scripts/db/start.sh"
 
     @classmethod
     def objection(cls, text: str) -> str:
-        return super().objection(text) or ("" if is_script(text) else f"it is not below {SCRIPTS_PREFIX}")
+        return super().objection(text) or (
+            "" if is_script(text) else msg("it is not below {scripts_prefix}", scripts_prefix=SCRIPTS_PREFIX)
+        )
 
 
 class ScriptCommand(Command):
     """A command line whose program is an absolute path or a distributed script."""
 
-    example = "/opt/app/bin/start --port 80 or scripts/db/start.sh"
+    example = msg("/opt/app/bin/start --port 80 or scripts/db/start.sh")
 
     @classmethod
     def objection(cls, text: str) -> str:
@@ -39,7 +42,7 @@ class ScriptCommand(Command):
 class ScriptEnvironment(Word):
     """The variables that a script gets. `clusterpro` adds the CLP_* variables to Sundog's own."""
 
-    example = "sundog or clusterpro"
+    example = msg("sundog or clusterpro")
     allowed = ("sundog", CLUSTERPRO)
 
 

@@ -12,6 +12,7 @@ from sundog.config.replica_fields import ReplicatedDataset
 from sundog.config.schema_shapes import ParsedSection, ProblemCollector
 from sundog.config.validation_errors import SourcePosition
 from sundog.errors import ConfigProblem
+from sundog.messages import msg
 
 
 def link_groups(groups: Mapping[str, Group]) -> dict[str, Group]:
@@ -43,8 +44,17 @@ def check_change(old: Cluster, new: Cluster) -> None:
         local = [node for node in sharing if node not in group.pool_nodes]
         if local and (group.pool_group or len(sharing) > 1):
             raise ConfigProblem(
-                f"{local[-1]} would import the shared pool {pool} as its own, for the replica of group {group.name}",
-                f"remove {local[-1]} from groups.{group.name}.nodes until it has a local pool instead",
+                msg(
+                    "{local} would import the shared pool {pool} as its own, for the replica of group {group}",
+                    local=local[-1],
+                    pool=pool,
+                    group=group.name,
+                ),
+                msg(
+                    "remove {local} from groups.{group}.nodes until it has a local pool instead",
+                    local=local[-1],
+                    group=group.name,
+                ),
             )
 
 
@@ -58,30 +68,51 @@ def check(
     if any(isinstance(keys.value("dataset"), ReplicatedDataset) for _, keys in resources):
         report.say(
             mark,
-            f"pool {pool} must stay imported to receive the replica while group {owner} runs on another copy",
-            f"move the zpool resource to a group of its own, on the nodes that share its disks: "
-            f"{_write_example(nodes[:2], pool)}",
+            msg(
+                "pool {pool} must stay imported to receive the replica while group {owner} runs on another copy",
+                pool=pool,
+                owner=owner,
+            ),
+            msg(
+                "move the zpool resource to a group of its own, on the nodes that share its disks: {write_example}",
+                write_example=_write_example(nodes[:2], pool),
+            ),
         )
     elif not set(pool_nodes) <= set(nodes):
         missing = ", ".join(node for node in pool_nodes if node not in nodes)
         report.say(
             mark,
-            f"group {owner} can move pool {pool} to {missing}, where group {user} cannot follow",
-            f"add {missing} to groups.{user}.nodes",
+            msg(
+                "group {owner} can move pool {pool} to {missing}, where group {user} cannot follow",
+                owner=owner,
+                pool=pool,
+                missing=missing,
+                user=user,
+            ),
+            msg("add {missing} to groups.{user}.nodes", missing=missing, user=user),
         )
     elif set(pool_nodes) == set(nodes):
         report.say(
             mark,
-            f"all nodes of group {user} share pool {pool}, so its replica has no standby",
-            f"in groups.{owner}.nodes, list only the nodes that share the disks; a standby needs a local pool {pool}",
+            msg("all nodes of group {user} share pool {pool}, so its replica has no standby", user=user, pool=pool),
+            msg(
+                "in groups.{owner}.nodes, list only the nodes that share the disks; a standby needs a local "
+                "pool {pool}",
+                owner=owner,
+                pool=pool,
+            ),
         )
     elif groups.record(user).value("failback", "manual") != "manual" and (
         [node for node in nodes if node in pool_nodes] != pool_nodes
     ):
         report.say(
             mark,
-            f"group {user} fails back, and prefers other nodes than group {owner}, which has its pool",
-            "list their common nodes in the same order",
+            msg(
+                "group {user} fails back, and prefers other nodes than group {owner}, which has its pool",
+                user=user,
+                owner=owner,
+            ),
+            msg("list their common nodes in the same order"),
         )
     else:
         _check_relations(groups, user, owner, report)
@@ -94,8 +125,17 @@ def _check_relations(groups: ParsedSection, user: str, owner: str, report: Probl
                 if {name, other} == {user, owner} or (key == "together" and owner in (name, other)):
                     report.say(
                         mark,
-                        f"group {owner} has the pool of group {user}, so this '{key}' rule cannot hold",
-                        f"remove it: on the pool's nodes, {user} starts after {owner} and moves with it",
+                        msg(
+                            "group {owner} has the pool of group {user}, so this '{key}' rule cannot hold",
+                            owner=owner,
+                            user=user,
+                            key=key,
+                        ),
+                        msg(
+                            "remove it: on the pool's nodes, {user} starts after {owner} and moves with it",
+                            user=user,
+                            owner=owner,
+                        ),
                     )
 
 

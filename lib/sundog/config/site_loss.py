@@ -7,8 +7,9 @@ from typing import Any, Collection, NamedTuple, Optional
 
 from sundog.config.model import Cluster, DiskHolder, ZooKeeperHolder
 from sundog.config.sections import ping_tie_breaker
+from sundog.messages import join, msg
 
-_PING_TARGETS = "ping targets"  # the place of the ping tie-breaker, which is not a valid name of a site
+_PING_TARGETS = msg("ping targets")  # the place of the ping tie-breaker, which is not a valid name of a site
 
 
 class SiteLoss(NamedTuple):
@@ -79,26 +80,38 @@ def _forecast_loss(cluster: Cluster, site: str, remaining: set[str]) -> SiteLoss
     affected = [group for group in cluster.groups.values() if set(group.nodes) & set(nodes)]
     stranded = [group.name for group in affected if set(group.nodes) <= set(nodes)]
     has_automatic_standby = any(set(group.nodes) - {*nodes, *group.manual_nodes} for group in affected)
-    clauses = [f"loss of site {site}: votes left: {votes} of {len(_vote_places(cluster))}"]
+    clauses = [
+        msg(
+            "loss of site {site}: votes left: {votes} of {count}",
+            site=site,
+            votes=votes,
+            count=len(_vote_places(cluster)),
+        )
+    ]
     if has_quorum:
-        clauses.append("the other sites keep quorum")
+        clauses.append(msg("the other sites keep quorum"))
     else:
-        clauses.append("quorum is lost, and every node that runs groups resets itself")
+        clauses.append(msg("quorum is lost, and every node that runs groups resets itself"))
     if len(stranded) == len(affected):
         failover = "none"
     elif has_quorum and cluster.site_failover == "automatic" and has_automatic_standby:
         failover = "automatic"
-        clauses.append("its groups fail over to a ready standby at another site")
+        clauses.append(msg("its groups fail over to a ready standby at another site"))
     else:
         failover = "manual"
-        clauses.append("its groups wait for 'sundog site takeover'")
+        clauses.append(msg("its groups wait for 'sundog site takeover'"))
     is_proof_needed = failover != "none" and has_quorum and cluster.recovery.fencing == "required"
     unproven = [node for node in nodes if node in cluster.fence and is_proof_needed]
     if unproven:
-        clauses.append(f"if the fence devices are lost too, 'sundog fence confirm' is needed for {', '.join(unproven)}")
+        clauses.append(
+            msg(
+                "if the fence devices are lost too, 'sundog fence confirm' is needed for {unproven}",
+                unproven=", ".join(unproven),
+            )
+        )
     if stranded:
-        clauses.append(f"no other site can run {', '.join(stranded)}")
-    return SiteLoss(votes, has_quorum, failover, stranded, unproven, "; ".join(clauses))
+        clauses.append(msg("no other site can run {stranded}", stranded=", ".join(stranded)))
+    return SiteLoss(votes, has_quorum, failover, stranded, unproven, join("; ", clauses))
 
 
 def _forecast_wan_loss(cluster: Cluster, third_places: set[str]) -> WanLoss:
@@ -106,18 +119,21 @@ def _forecast_wan_loss(cluster: Cluster, third_places: set[str]) -> WanLoss:
     able = alone or [site for site in cluster.sites if _has_quorum(cluster, {site, *third_places})]
     resets = [node.name for node in cluster.nodes.values() if node.site not in able]
     if cluster.arbiter is not None:
-        clauses = ["loss of the WAN: each site that reaches the ping targets continues, which risks a split brain"]
+        clauses = [msg("loss of the WAN: each site that reaches the ping targets continues, which risks a split brain")]
     elif alone:
-        clauses = [f"loss of the WAN: site {alone[0]} keeps quorum"]
+        clauses = [msg("loss of the WAN: site {alone} keeps quorum", alone=alone[0])]
     elif able:
         clauses = [
-            f"loss of the WAN: one site keeps quorum if it still reaches the third place (possible: {', '.join(able)})",
-            "every other node that runs groups resets itself",
+            msg(
+                "loss of the WAN: one site keeps quorum if it still reaches the third place (possible: {able})",
+                able=", ".join(able),
+            ),
+            msg("every other node that runs groups resets itself"),
         ]
     else:
-        clauses = ["loss of the WAN: no site keeps quorum alone"]
+        clauses = [msg("loss of the WAN: no site keeps quorum alone")]
     if resets:
-        clauses.append(f"these nodes reset themselves if they run groups: {', '.join(resets)}")
+        clauses.append(msg("these nodes reset themselves if they run groups: {resets}", resets=", ".join(resets)))
     if any(group.replica for group in cluster.groups.values()):
-        clauses.append("remote copies fall behind")
-    return WanLoss(able, bool(able) and not alone, resets, "; ".join(clauses))
+        clauses.append(msg("remote copies fall behind"))
+    return WanLoss(able, bool(able) and not alone, resets, join("; ", clauses))

@@ -16,6 +16,7 @@ from sundog.config.rename_overlay import ADDRESS_PATTERN
 from sundog.config.schema_shapes import ParsedSection, ProblemCollector, SiteValues
 from sundog.config.sections.sites import node_sites
 from sundog.config.validation_errors import WARNING
+from sundog.messages import msg
 
 SiteAddresses = Mapping[str, Mapping[str, str]]  # resource -> site -> its floating address there
 
@@ -31,8 +32,8 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
             if len(_followed_resources(resource, spec, addresses)) > 1:
                 report.say(
                     params.mark,
-                    f"{group}.{resource} could follow several floating addresses",
-                    "set its address to one of them",
+                    msg("{group}.{resource} could follow several floating addresses", group=group, resource=resource),
+                    msg("set its address to one of them"),
                 )
         if addresses:
             _check_commands(group, spec, addresses, report)
@@ -41,17 +42,28 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
 def _check_values(path: str, values: SiteValues, known: set[str], needed: set[str], report: ProblemCollector) -> None:
     section = values.section
     if not known:
-        report.say(section.mark, f"{path} has a value for each site, but no node has a site", "write a single value")
+        report.say(
+            section.mark,
+            msg("{path} has a value for each site, but no node has a site", path=path),
+            msg("write a single value"),
+        )
         return
     for site, mark in section.names.items():
         if site not in known:  # no error, so that the last node of a site can be removed
             report.say(
-                mark, f"{path}: no node is at site {quoted(site)}", f"sites are {', '.join(sorted(known))}", WARNING
+                mark,
+                msg("{path}: no node is at site {quoted}", path=path, quoted=quoted(site)),
+                msg("sites are {known}", known=", ".join(sorted(known))),
+                WARNING,
             )
     for site in sorted(needed - section.names.keys()):
-        report.say(section.mark, f"{path} has no value for site {site}, where the group may run", f"add '{site}: …'")
+        report.say(
+            section.mark,
+            msg("{path} has no value for site {site}, where the group may run", path=path, site=site),
+            msg("add '{site}: …'", site=site),
+        )
     if len({":" in found.value for found in values}) > 1:
-        report.say(section.mark, f"{path} mixes IPv4 and IPv6", "use the same family at every site")
+        report.say(section.mark, msg("{path} mixes IPv4 and IPv6", path=path), msg("use the same family at every site"))
 
 
 def _check_commands(group: str, spec: ParsedSection, addresses: SiteAddresses, report: ProblemCollector) -> None:
@@ -65,8 +77,16 @@ def _check_commands(group: str, spec: ParsedSection, addresses: SiteAddresses, r
                 if named & set(by_site.values()) and not named >= set(by_site.values()):
                     report.say(
                         place.mark,
-                        f"{group}.{name} names an address that {resource} does not have at every site",
-                        f"listen on all addresses, or use ${address_variable(resource)} in a command",
+                        msg(
+                            "{group}.{name} names an address that {resource} does not have at every site",
+                            group=group,
+                            name=name,
+                            resource=resource,
+                        ),
+                        msg(
+                            "listen on all addresses, or use ${address_variable} in a command",
+                            address_variable=address_variable(resource),
+                        ),
                         WARNING,
                     )
 

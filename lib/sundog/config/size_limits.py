@@ -6,6 +6,7 @@ from typing import Any, Callable, Mapping, Optional
 from sundog.config.install import FILE
 from sundog.config.script_files import file_bytes
 from sundog.errors import ConfigProblem
+from sundog.messages import msg
 
 #: The limit for cluster.yaml, and for each file that it references.
 MAX_FILE_BYTES = 4 << 20
@@ -15,8 +16,12 @@ EARLIER_FILE_BYTES = 256 << 10
 MAX_TOTAL_BYTES = 16 << 20
 #: The limit for a message that can contain configurations. A merge in the console contains three, and a diff two.
 MAX_MESSAGE_BYTES = 4 * MAX_TOTAL_BYTES
-SHRINK_REMEDY = "remove comments or groups; see 'Size limits' in docs/reference/configuration.md"
-TOTAL_TOO_LARGE = f"{FILE} and the files that it names are larger than {MAX_TOTAL_BYTES >> 20} MiB together"
+SHRINK_REMEDY = msg("remove comments or groups; see 'Size limits' in docs/reference/configuration.md")
+TOTAL_TOO_LARGE = msg(
+    "{file} and the files that it names are larger than {max_total_bytes} MiB together",
+    file=FILE,
+    max_total_bytes=MAX_TOTAL_BYTES >> 20,
+)
 
 
 class TooLarge(ConfigProblem):
@@ -37,7 +42,7 @@ def transfer_size(name: str, text: str) -> int:
 
 
 def larger_than_limit(name: str, limit: int = MAX_FILE_BYTES) -> str:
-    return f"{name} is larger than {limit >> 20} MiB"
+    return msg("{name} is larger than {limit} MiB", name=name, limit=limit >> 20)
 
 
 def all_texts(source: str, files: Mapping[str, str]) -> Mapping[str, str]:
@@ -57,9 +62,13 @@ def refusal_for_old_versions(new: Mapping[str, str], old: Mapping[str, str] = {}
     for name, text in new.items():
         if size_of(text) > EARLIER_FILE_BYTES >= size_of(old.get(name, "")):
             return TooLarge(
-                f"{name} would be larger than {EARLIER_FILE_BYTES >> 10} KiB, and a node may run an "
-                "earlier version of Sundog, which does not start with such a file",
-                "upgrade and start every node first, or make the file smaller",
+                msg(
+                    "{name} would be larger than {earlier_file_bytes} KiB, and a node may run an earlier "
+                    "version of Sundog, which does not start with such a file",
+                    name=name,
+                    earlier_file_bytes=EARLIER_FILE_BYTES >> 10,
+                ),
+                msg("upgrade and start every node first, or make the file smaller"),
             )
     return None
 

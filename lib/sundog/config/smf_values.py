@@ -4,6 +4,7 @@ from typing import Any, Optional
 
 from sundog.config.fields import FileName
 from sundog.kinds import CARRIED
+from sundog.messages import msg
 from sundog.method_args import EXPANDED_BY_SHELL, encode_value, format_param
 
 #: svccfg's lexer reads at most 1024 bytes in one token, and two of them are the quotes. The limit holds on Linux too,
@@ -29,11 +30,20 @@ def length_problem(key: str, value: Any) -> Optional[tuple[str, str]]:
     if size <= MAX_VALUE_BYTES:
         return None
     remedy = (
-        "split the list over several resources"
+        msg("split the list over several resources")
         if isinstance(value, tuple)
-        else "shorten it; a long command belongs in a script"
+        else msg("shorten it; a long command belongs in a script")
     )
     return (
-        f"{key} is too long: {size} bytes as written, and the limit for one value is {MAX_VALUE_BYTES}",
-        f"{remedy} (each of {EXPANDED_BY_SHELL} counts 3 bytes, a double quote or backslash 2)",
+        msg(
+            "{key} is too long: {size} bytes as written, and the limit for one value is {max_value_bytes}",
+            key=key,
+            size=size,
+            max_value_bytes=MAX_VALUE_BYTES,
+        ),
+        msg(
+            "{remedy} (each of {expanded_by_shell} counts 3 bytes, a double quote or backslash 2)",
+            remedy=remedy,
+            expanded_by_shell=EXPANDED_BY_SHELL,
+        ),
     )

@@ -5,6 +5,7 @@ from pathlib import PurePosixPath
 
 from sundog.config.fields import BadValue, quoted
 from sundog.config.install import FILE
+from sundog.messages import msg
 
 
 def is_archive(name: str) -> bool:
@@ -24,10 +25,14 @@ def read_members(name: str, raw: bytes) -> dict[str, bytes]:
                 if member.isfile() and not member.issparse():
                     members[PurePosixPath(member.name)] = raw[member.offset_data : member.offset_data + member.size]
     except (tarfile.TarError, ValueError, OverflowError, IndexError, RecursionError) as error:
-        raise BadValue(f"{quoted(name)} is not a tar archive", "create it with 'tar cf', uncompressed") from error
+        raise BadValue(
+            msg("{quoted} is not a tar archive", quoted=quoted(name)), msg("create it with 'tar cf', uncompressed")
+        ) from error
     roots = sorted((path.parent for path in members if path.name == FILE), key=lambda path: len(path.parts))
     if not roots:
-        raise BadValue(f"{quoted(name)} has no cluster.yaml", "check that you chose the right file")
+        raise BadValue(
+            msg("{quoted} has no cluster.yaml", quoted=quoted(name)), msg("check that you chose the right file")
+        )
     # macOS adds a ._NAME with the attributes of each file.
     return {
         str(path.relative_to(roots[0])): content

@@ -11,6 +11,7 @@ from sundog.config.schema_shapes import ParsedSection, ProblemCollector
 from sundog.config.sections import heartbeat_links, ping_tie_breaker
 from sundog.config.sections.quorum_devices import check_quorum_devices, count_votes, uses_zookeeper
 from sundog.config.validation_errors import WARNING, SourcePosition
+from sundog.messages import msg
 
 Net = Union[ipaddress.IPv4Network, ipaddress.IPv6Network]
 
@@ -48,7 +49,7 @@ class Topology:
         return next((net for net in self.nets if ip in net.net), None)
 
     def describe_networks(self) -> str:
-        return ", ".join(f"{net.name} {net.net}" for net in self.nets) or "there is none"
+        return ", ".join(f"{net.name} {net.net}" for net in self.nets) or msg("there is none")
 
     def check(self, report: ProblemCollector) -> None:
         self.check_networks(report)
@@ -61,16 +62,29 @@ class Topology:
         for name, mark in networks.names.items():
             if name in links.names:
                 report.say(
-                    mark, f"networks.{name} has the same name as a link", "remove it: a link already defines a network"
+                    mark,
+                    msg("networks.{name} has the same name as a link", name=name),
+                    msg("remove it: a link already defines a network"),
                 )
         for one, other in combinations(self.nets, 2):
             if one.name == other.name and one.net.version != other.net.version:
-                report.say(other.mark, f"{one.name} mixes IPv4 and IPv6", "give each its own link or network")
+                report.say(
+                    other.mark,
+                    msg("{name} mixes IPv4 and IPv6", name=one.name),
+                    msg("give each its own link or network"),
+                )
             elif one.net.overlaps(other.net):
                 report.say(
                     other.mark,
-                    f"network {other.net} of {other.name} overlaps {one.net} of {one.name}, line {one.mark.line}",
-                    "give every link and network its own addresses",
+                    msg(
+                        "network {net} of {other} overlaps {net2} of {name}, line {line}",
+                        net=other.net,
+                        other=other.name,
+                        net2=one.net,
+                        name=one.name,
+                        line=one.mark.line,
+                    ),
+                    msg("give every link and network its own addresses"),
                 )
 
     def check_addresses(self, report: ProblemCollector) -> None:
@@ -84,8 +98,14 @@ class Topology:
                     other, where = owners[address.identity]
                     report.say(
                         mark,
-                        f"address {address} of node {node} is already used by node {other} on line {where.line}",
-                        "give every node its own addresses",
+                        msg(
+                            "address {address} of node {node} is already used by node {other} on line {line}",
+                            address=address,
+                            node=node,
+                            other=other,
+                            line=where.line,
+                        ),
+                        msg("give every node its own addresses"),
                     )
                 owners[address.identity] = (node, mark)
                 self.assign_address(node, address, mark, report)
@@ -96,16 +116,27 @@ class Topology:
             if self.is_complete:
                 report.say(
                     mark,
-                    f"address {address} of node {node} is in no link's network ({self.describe_networks()})",
-                    "correct it, or add its network under links or networks",
+                    msg(
+                        "address {address} of node {node} is in no link's network ({networks})",
+                        address=address,
+                        node=node,
+                        networks=self.describe_networks(),
+                    ),
+                    msg("correct it, or add its network under links or networks"),
                 )
             return
         addresses = self.node_addresses.setdefault((node, net.name), [])
         if addresses:
             report.say(
                 mark,
-                f"node {node} has two addresses in network {net.name}, {addresses[0]} and {address}",
-                "keep only the address at which the node should be reached",
+                msg(
+                    "node {node} has two addresses in network {net}, {addresses} and {address}",
+                    node=node,
+                    net=net.name,
+                    addresses=addresses[0],
+                    address=address,
+                ),
+                msg("keep only the address at which the node should be reached"),
             )
         addresses.append(address)
 
@@ -118,9 +149,11 @@ class Topology:
             if links and self.is_complete and not node_links[one] & node_links[other]:
                 report.say(
                     nodes[other]["addresses"].mark,
-                    f"nodes {one} and {other} have no link in common",
-                    "give both an address in one link's network; "
-                    "a link may list routed subnets, as in 'network: [A, B]'",
+                    msg("nodes {one} and {other} have no link in common", one=one, other=other),
+                    msg(
+                        "give both an address in one link's network; a link may list routed subnets, as in "
+                        "'network: [A, B]'"
+                    ),
                 )
         if "links" in self.top:
             heartbeat_links.check_redundancy(self.top, report, len(links))
@@ -134,29 +167,39 @@ def check_votes(top: ParsedSection, report: ProblemCollector) -> None:
     if not nodes or len(nodes) < len(nodes.names) or uses_zookeeper(top):
         return
     if votes == 0:
-        report.say(top["nodes"].key, "the cluster has no votes", "give a node a vote, or add a quorum disk or witness")
+        report.say(
+            top["nodes"].key,
+            msg("the cluster has no votes"),
+            msg("give a node a vote, or add a quorum disk or witness"),
+        )
     elif votes == 1 and len(nodes) > 1:
         voter_names = [name for name, spec in nodes.records() if spec.value("votes", 1)]
         voter_names += top.record("quorum").record("holders").names
         report.say(
             top["nodes"].key,
-            f"{voter_names[0]} has the only vote: when it fails, every group stops on every node",
-            "use three voting nodes, or two and a quorum disk or witness under quorum.holders",
+            msg(
+                "{voter_names} has the only vote: when it fails, every group stops on every node",
+                voter_names=voter_names[0],
+            ),
+            msg("use three voting nodes, or two and a quorum disk or witness under quorum.holders"),
             WARNING,
         )
     elif votes == 2:
         report.say(
             top["nodes"].key,
-            "2 votes: when either fails, the other has no quorum and resets itself",
-            "add a second node"
+            msg("2 votes: when either fails, the other has no quorum and resets itself"),
+            msg("add a second node")
             if len(nodes) == 1
-            else "add a quorum disk or witness under quorum.holders, or a third node",
+            else msg("add a quorum disk or witness under quorum.holders, or a third node"),
             WARNING,
         )
     elif votes % 2 == 0:
         report.say(
             top["nodes"].key,
-            f"the number of votes is even ({votes}): if the cluster splits in half, neither half has quorum",
-            "add a quorum disk or witness under quorum.holders, or set 'votes: 0' on one node",
+            msg(
+                "the number of votes is even ({votes}): if the cluster splits in half, neither half has quorum",
+                votes=votes,
+            ),
+            msg("add a quorum disk or witness under quorum.holders, or set 'votes: 0' on one node"),
             WARNING,
         )

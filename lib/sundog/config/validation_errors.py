@@ -3,6 +3,7 @@
 from typing import Any, NamedTuple, Optional
 
 from sundog.errors import ConfigProblem
+from sundog.messages import msg
 
 ERROR = "error"
 WARNING = "warning"
@@ -26,8 +27,15 @@ class Problem(NamedTuple):
     remedy: str = ""
 
     def __str__(self) -> str:
-        line = f"{self.file}:{self.mark.line}:{self.mark.column}: {self.severity}: {self.text}"
-        return f"{line}; {self.remedy}" if self.remedy else line
+        line = msg(
+            "{file}:{line}:{column}: {severity}: {text}",
+            file=self.file,
+            line=self.mark.line,
+            column=self.mark.column,
+            severity=self.severity,
+            text=self.text,
+        )
+        return msg("{line}; {remedy}", line=line, remedy=self.remedy) if self.remedy else line
 
     def plain(self) -> dict[str, Any]:
         """Return the problem as a dictionary for JSON output."""
@@ -46,7 +54,7 @@ class ConfigError(ConfigProblem):
 
     def __init__(self, problems: tuple[Problem, ...], said: Optional[str] = None) -> None:
         errors = [problem for problem in problems if problem.severity == ERROR]
-        super().__init__(str(errors[0]) if errors else "the configuration cannot be used", said=said)
+        super().__init__(str(errors[0]) if errors else msg("the configuration cannot be used"), said=said)
         self.problems = problems
 
     def __str__(self) -> str:

@@ -18,13 +18,14 @@ from sundog.config.schema_shapes import TOP, Key, Named, ParsedSection, ProblemC
 from sundog.config.sections.quorum_devices import Server
 from sundog.config.validation_errors import ERROR, ConfigError, Problem, SourcePosition
 from sundog.config.yaml_parser import compose
+from sundog.messages import msg
 from sundog.records import dataclass
 
 DIRECTORY = "/var/sundog/witness"
 #: The account of a witness on Linux.
 WITNESS_USER = "sundog-witness"
 MAX_CLUSTERS = 256
-EMPTY_FILE_REMEDY = "begin with 'listen: ADDRESS:PORT'; see docs/reference/witness.md"
+EMPTY_FILE_REMEDY = msg("begin with 'listen: ADDRESS:PORT'; see docs/reference/witness.md")
 SHAPE = Section(
     {
         "listen": Key(Scalar(Server), required=True),
@@ -58,7 +59,11 @@ def validate(text: str, name: str) -> tuple[Optional[WitnessConfig], tuple[Probl
     except ConfigError as error:
         return None, error.problems
     if top is not None and len(top.record("clusters").names) > MAX_CLUSTERS:
-        report.say(top["clusters"].mark, f"more than {MAX_CLUSTERS} clusters", "run a second witness")
+        report.say(
+            top["clusters"].mark,
+            msg("more than {max_clusters} clusters", max_clusters=MAX_CLUSTERS),
+            msg("run a second witness"),
+        )
     if top is None or report.failed:
         return None, tuple(sorted(report.problems, key=lambda problem: problem.mark))
     return build_config(top), ()

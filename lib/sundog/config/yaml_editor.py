@@ -19,6 +19,7 @@ from yaml.nodes import CollectionNode, MappingNode, Node, ScalarNode, SequenceNo
 from sundog.config.validation_errors import ConfigError
 from sundog.config.yaml_parser import compose
 from sundog.errors import ConfigProblem
+from sundog.messages import msg
 from sundog.records import dataclass
 
 Step = Union[str, int]
@@ -140,7 +141,7 @@ def with_renames(text: str, keys: Sequence[Change], values: Sequence[Change]) ->
         if entry is None or depth + 1 < len(path) or not isinstance(parent, MappingNode):
             raise _refusal(path)
         if name != path[-1] and _entry(parent, name):
-            raise CannotEdit(f"the name {name} is taken", "choose another")
+            raise CannotEdit(msg("the name {name} is taken", name=name), msg("choose another"))
         container = _at(wanted, path[:-1])
         container[name] = container.pop(path[-1])
         replaced.append((entry[0], name))
@@ -435,6 +436,6 @@ def _verified(text: str, wanted: Any, path: Sequence[Step]) -> str:
 
 def _refusal(path: Sequence[Step]) -> CannotEdit:
     return CannotEdit(
-        f"{'.'.join(map(str, path))} is written in a way that cannot be edited automatically",
-        "edit the YAML text by hand",
+        msg("{path} is written in a way that cannot be edited automatically", path=".".join(map(str, path))),
+        msg("edit the YAML text by hand"),
     )

@@ -12,9 +12,10 @@ from yaml.nodes import Node
 
 from sundog.config import size_limits
 from sundog.config.validation_errors import ERROR, ConfigError, Problem, SourcePosition
+from sundog.messages import msg
 
 MAX_DEPTH = 20
-EMPTY_FILE_REMEDY = "begin with 'cluster: NAME'; see docs/reference/configuration.md"
+EMPTY_FILE_REMEDY = msg("begin with 'cluster: NAME'; see docs/reference/configuration.md")
 
 
 class UnsupportedYaml(yaml.MarkedYAMLError):
@@ -32,12 +33,17 @@ class RestrictedComposer(yaml.SafeLoader):
         event = self.peek_event()  # type: ignore[no-untyped-call]
         if isinstance(event, yaml.AliasEvent) or getattr(event, "anchor", None):
             raise UnsupportedYaml(
-                None, None, "anchors and aliases are not supported; write the value out", event.start_mark
+                None, None, msg("anchors and aliases are not supported; write the value out"), event.start_mark
             )
         if getattr(event, "tag", None):
-            raise UnsupportedYaml(None, None, "tags are not supported; remove the tag", event.start_mark)
+            raise UnsupportedYaml(None, None, msg("tags are not supported; remove the tag"), event.start_mark)
         if self.depth >= MAX_DEPTH:
-            raise UnsupportedYaml(None, None, f"the file is nested more than {MAX_DEPTH} levels deep", event.start_mark)
+            raise UnsupportedYaml(
+                None,
+                None,
+                msg("the file is nested more than {max_depth} levels deep", max_depth=MAX_DEPTH),
+                event.start_mark,
+            )
         self.depth += 1
         node = super().compose_node(parent, index)
         self.depth -= 1
@@ -54,14 +60,14 @@ def compose(text: str, name: str, begin: str = EMPTY_FILE_REMEDY) -> Node:
         return ConfigError((Problem(ERROR, name, mark, what, remedy),))
 
     if size_limits.size_of(text) > size_limits.MAX_FILE_BYTES:
-        raise fail(SourcePosition(1, 1), size_limits.larger_than_limit("the file"), size_limits.SHRINK_REMEDY)
+        raise fail(SourcePosition(1, 1), size_limits.larger_than_limit(msg("the file")), size_limits.SHRINK_REMEDY)
     try:
         root = RestrictedComposer(text).get_single_node()
     except yaml.reader.ReaderError as error:
         raise fail(
             position_of_index(text, error.position),
-            f"character {ascii(text[error.position])[1:-1]} is not allowed in YAML",
-            "remove it",
+            msg("character {ascii} is not allowed in YAML", ascii=ascii(text[error.position])[1:-1]),
+            msg("remove it"),
         ) from error
     except yaml.MarkedYAMLError as error:
         found = None if isinstance(error, UnsupportedYaml) else find_paste_artifact(text)
@@ -70,10 +76,12 @@ def compose(text: str, name: str, begin: str = EMPTY_FILE_REMEDY) -> Node:
     except (ValueError, OverflowError) as error:
         # The scanner passes \U escapes and version numbers to chr() and int() without checking them.
         raise fail(
-            SourcePosition(1, 1), f"the file is not YAML ({error})", "look for a '\\U' or '%YAML' in it"
+            SourcePosition(1, 1),
+            msg("the file is not YAML ({error})", error=error),
+            "look for a '\\U' or '%YAML' in it",
         ) from error
     if root is None:
-        raise fail(SourcePosition(1, 1), "the file is empty", begin)
+        raise fail(SourcePosition(1, 1), msg("the file is empty"), begin)
     return root
 
 
@@ -91,13 +99,13 @@ def position_of_error(error: yaml.MarkedYAMLError) -> SourcePosition:
 PASTE_ARTIFACTS = (
     (
         re.compile(r"^(?:<{7}|={7}|>{7})(?= |$)", re.MULTILINE),
-        "unresolved git merge conflict",
-        "keep one side, and remove the lines of <, = and >",
+        msg("unresolved git merge conflict"),
+        msg("keep one side, and remove the lines of <, = and >"),
     ),
     (
         re.compile("^[^#\n]*?([\u00a0\u2000-\u200d\u202f\u2060\u3000])", re.MULTILINE),
-        "an invisible character, or one that only looks like a space",
-        "retype the line, which was probably pasted",
+        msg("an invisible character, or one that only looks like a space"),
+        msg("retype the line, which was probably pasted"),
     ),
 )
 
@@ -113,21 +121,24 @@ def find_paste_artifact(text: str) -> Optional[tuple[SourcePosition, str, str]]:
 
 #: A fragment of PyYAML's error message -> a plainer message and its remedy.
 YAML_ERROR_MESSAGES: dict[str, tuple[str, str]] = {
-    "'\\t' that cannot start any token": ("a tab where YAML requires spaces", "indent with spaces only"),
-    "expected <block end>": ("the indentation does not match the lines above", "indent all keys of a section equally"),
+    "'\\t' that cannot start any token": (msg("a tab where YAML requires spaces"), msg("indent with spaces only")),
+    "expected <block end>": (
+        msg("the indentation does not match the lines above"),
+        msg("indent all keys of a section equally"),
+    ),
     "expected '<document start>'": (
-        "the indentation does not match the lines above",
-        "start every top-level key in the first column",
+        msg("the indentation does not match the lines above"),
+        msg("start every top-level key in the first column"),
     ),
-    "could not find expected ':'": ("a key without ':'", "write 'key: value', with a space after the colon"),
+    "could not find expected ':'": (msg("a key without ':'"), msg("write 'key: value', with a space after the colon")),
     "mapping values are not allowed": (
-        "a second ':' in one line, or a key indented too far",
-        "put a value that has ': ' in it in quotes",
+        msg("a second ':' in one line, or a key indented too far"),
+        msg("put a value that has ': ' in it in quotes"),
     ),
-    "expected ',' or '}'": ("'{' is not closed, or a comma is missing", "write {key: value, key: value}"),
-    "expected ',' or ']'": ("'[' is not closed, or a comma is missing", "write [value, value]"),
-    "unexpected end of stream": ("a quote is not closed", "close it"),
-    "but found another document": ("a second document begins here", "remove '---'"),
+    "expected ',' or '}'": (msg("'{' is not closed, or a comma is missing"), msg("write {key: value, key: value}")),
+    "expected ',' or ']'": (msg("'[' is not closed, or a comma is missing"), msg("write [value, value]")),
+    "unexpected end of stream": (msg("a quote is not closed"), msg("close it")),
+    "but found another document": (msg("a second document begins here"), msg("remove '---'")),
 }
 
 
@@ -140,6 +151,6 @@ def explain_yaml_error(error: yaml.MarkedYAMLError) -> tuple[str, str]:
     for fragment, explanation in YAML_ERROR_MESSAGES.items():
         if fragment in message:
             return explanation
-    return f"this is not YAML: {message}" + (
-        f" {error.context}" if error.context else ""
-    ), "see docs/reference/configuration.md"
+    return msg("this is not YAML: {message}", message=message) + (
+        msg(" {context}", context=error.context) if error.context else ""
+    ), msg("see docs/reference/configuration.md")

@@ -7,6 +7,7 @@ from sundog.config.group_checks import resource_values, zone_files
 from sundog.config.schema_shapes import ParsedSection, ProblemCollector
 from sundog.config.script_files import is_script, script_of
 from sundog.config.validation_errors import WARNING
+from sundog.messages import msg
 
 _COMMAND_KEYS = ("start", "stop", "probe", "drill")
 #: The keys with which an operator names the command or service that a resource runs.
@@ -36,15 +37,15 @@ def _check_zlogin(name: str, params: ParsedSection, files: Mapping[str, str], re
         if params.value("zone"):
             report.say(
                 params[key].mark,
-                f"{name} calls zlogin, although its commands already run in the zone",
-                "write the command without zlogin",
+                msg("{name} calls zlogin, although its commands already run in the zone", name=name),
+                msg("write the command without zlogin"),
                 WARNING,
             )
         else:
             report.say(
                 params[key].mark,
-                f"{name} calls zlogin, but SMF does not watch the processes that zlogin starts",
-                "set the key zone, and write the commands as they run in that zone",
+                msg("{name} calls zlogin, but SMF does not watch the processes that zlogin starts", name=name),
+                msg("set the key zone, and write the commands as they run in that zone"),
                 WARNING,
             )
         return
@@ -55,19 +56,21 @@ def _check_in_zone(name: str, params: ParsedSection, foreign: set[str], report: 
     if zone in foreign:
         report.say(
             params["zone"].mark,
-            f"{name} cannot run in zone {zone}, whose brand has no SMF that the host can reach",
-            "let the zone start the application, and check it with a monitor",
+            msg(
+                "{name} cannot run in zone {zone}, whose brand has no SMF that the host can reach", name=name, zone=zone
+            ),
+            msg("let the zone start the application, and check it with a monitor"),
         )
     if params.value("unit"):
         report.say(
             params["unit"].mark,
-            f"{name} runs in a zone, which has no systemd",
-            "name the SMF instance with the key fmri",
+            msg("{name} runs in a zone, which has no systemd", name=name),
+            msg("name the SMF instance with the key fmri"),
         )
     for key in _COMMAND_KEYS:
         if is_script(params.value(key, "")):
             report.say(
                 params[key].mark,
-                f"{name} runs in zone {zone}, which cannot see the distributed scripts",
-                "install the script in the zone, and write its path there",
+                msg("{name} runs in zone {zone}, which cannot see the distributed scripts", name=name, zone=zone),
+                msg("install the script in the zone, and write its path there"),
             )

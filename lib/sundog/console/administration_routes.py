@@ -31,6 +31,7 @@ from sundog.console.settings import CONSOLE, METRICS, HttpsUrl, is_token
 from sundog.control.operation_table import CONFIGURE, MANAGE, READ
 from sundog.errors import SundogError
 from sundog.json_types import Answer
+from sundog.messages import msg
 from sundog.text import clean
 
 MIN_LIFETIME_S = 60
@@ -58,11 +59,11 @@ def _route(method: str, path: str, handler: Handler, action: str = "") -> Route:
         request.state.subject = ""
         try:
             if request.state.token is not None:
-                raise HttpRefusal(403, "a token may not manage tokens or clusters", "log in")
+                raise HttpRefusal(403, msg("a token may not manage tokens or clusters"), msg("log in"))
             answer = await handler(request)
         except SundogError as error:
             if action:
-                _audit(request, action, f"refused: {error.what}", is_refused=True)
+                _audit(request, action, msg("refused: {what}", what=error.what), is_refused=True)
             raise _as_refusal(error) from None
         if action:
             _audit(request, action, "accepted", is_refused=False)
@@ -76,7 +77,7 @@ def _audit(request: Request, action: str, outcome: str, is_refused: bool) -> Non
     get_console(request).tell(
         "CONSOLE-ACTION",
         "notice",
-        clean(f"{text}: {outcome}", 600),
+        clean(msg("{text}: {outcome}", text=text, outcome=outcome), 600),
         request.state.session.name,
         describe_origin(request),
         {"op": action, "refused": is_refused},
@@ -95,13 +96,21 @@ def _as_refusal(error: SundogError) -> HttpRefusal:
 async def _read_fields(request: Request, **kinds: type) -> Mapping[str, Any]:
     """Return the request's fields, which must be exactly these."""
     fields = await read_json_body(request)
-    usage = f"this request takes {', '.join(kinds)}"
+    usage = msg("this request takes {kinds}", kinds=", ".join(kinds))
     for key in fields:
         if key not in kinds:
-            raise HttpRefusal(400, f"unknown field {key[:80]!r}", usage)
+            raise HttpRefusal(400, msg("unknown field {key!r}", key=key[:80]), usage)
     for key, kind in kinds.items():
         if type(fields.get(key)) is not kind:
-            raise HttpRefusal(400, f"{key} is missing or is not {'a string' if kind is str else 'an integer'}", usage)
+            raise HttpRefusal(
+                400,
+                msg(
+                    "{key} is missing or is not {value}",
+                    key=key,
+                    value=msg("a string") if kind is str else msg("an integer"),
+                ),
+                usage,
+            )
     return fields
 
 
@@ -158,17 +167,27 @@ async def create_token(request: Request) -> Answer:
     name = _parse(Name, fields["name"])
     access = fields["access"]
     if access not in issued_tokens.ACCESS_LEVELS:
-        raise HttpRefusal(400, f"access must be one of {', '.join(issued_tokens.ACCESS_LEVELS)}")
+        raise HttpRefusal(
+            400, msg("access must be one of {access_levels}", access_levels=", ".join(issued_tokens.ACCESS_LEVELS))
+        )
     longest_s = _longest_lifetime_s(session)
     if not MIN_LIFETIME_S <= fields["lifetime_s"] <= longest_s:
         raise HttpRefusal(
             400,
-            f"your tokens last from a minute to {longest_s // issued_tokens.DAY_S} days",
-            f"give lifetime_s from {MIN_LIFETIME_S} to {longest_s}",
+            msg("your tokens last from a minute to {longest_s} days", longest_s=longest_s // issued_tokens.DAY_S),
+            msg(
+                "give lifetime_s from {min_lifetime_s} to {longest_s}",
+                min_lifetime_s=MIN_LIFETIME_S,
+                longest_s=longest_s,
+            ),
         )
     request.state.subject = f"name={name} access={access} lifetime_s={fields['lifetime_s']}"
     if access not in await _offered_access(console, session):
-        raise HttpRefusal(403, f"access '{access}' needs more rights than {session.name} has", "choose less access")
+        raise HttpRefusal(
+            403,
+            msg("access '{access}' needs more rights than {session} has", access=access, session=session.name),
+            msg("choose less access"),
+        )
     token, secret = console.issued_tokens.create(session, name, access, fields["lifetime_s"])
     return {"token": token.plain(), "secret": secret}
 
@@ -178,13 +197,13 @@ async def revoke_token(request: Request) -> Answer:
     tokens = await _visible_tokens(console, request.state.session)
     token = next((token for token in tokens if token.id == request.path_params["id"]), None)
     if token is None:
-        raise HttpRefusal(404, "you have no such token", "GET /api/v1/tokens lists your tokens")
+        raise HttpRefusal(404, msg("you have no such token"), msg("GET /api/v1/tokens lists your tokens"))
     request.state.subject = f"name={token.name} owner={token.owner}"
     try:
         console.issued_tokens.revoke(token)
     finally:
         console.wake()
-    return {"text": f"token {token.name} is revoked"}
+    return {"text": msg("token {token} is revoked", token=token.name)}
 
 
 # ---- clusters
@@ -195,8 +214,8 @@ async def _require_administrator(request: Request) -> None:
     if not await get_console(request).is_administrator(session):
         raise HttpRefusal(
             403,
-            f"{session.name} is not an administrator of this console",
-            "an administrator has the right to configure on the console's own host",
+            msg("{session} is not an administrator of this console", session=session.name),
+            msg("an administrator has the right to configure on the console's own host"),
         )
 
 
@@ -204,7 +223,11 @@ def _parse_url(text: str) -> str:
     """Return the address as https://HOST:PORT. The scheme and the port may be left out."""
     parts = urlsplit(_parse(HttpsUrl, text if "://" in text else f"https://{text}"))
     if parts.path.strip("/") or len(text) > 300:
-        raise HttpRefusal(400, "a console's address has only a host and a port", f"write it like {HttpsUrl.example}")
+        raise HttpRefusal(
+            400,
+            msg("a console's address has only a host and a port"),
+            msg("write it like {example}", example=HttpsUrl.example),
+        )
     host = str(parts.hostname)
     return f"https://{f'[{host}]' if ':' in host else host}:{parts.port or PORT}"
 
@@ -252,27 +275,34 @@ async def add_connection(request: Request) -> Answer:
     url = _parse_url(fields["url"])
     request.state.subject = f"cluster={name} url={url}"
     if not is_token(fields["token"]):
-        raise HttpRefusal(400, "a token has 32 to 512 ASCII characters and no space", "copy the whole token")
+        raise HttpRefusal(400, msg("a token has 32 to 512 ASCII characters and no space"), msg("copy the whole token"))
     if name in console.settings.clusters:
         raise _configured_by_root(name)
     if len(clusters.consoles()) >= MAX_ADDED_CONSOLES:
-        raise SundogError(f"{MAX_ADDED_CONSOLES} consoles have been added, which is the limit", "remove one of them")
+        raise SundogError(
+            msg(
+                "{max_added_consoles} consoles have been added, which is the limit",
+                max_added_consoles=MAX_ADDED_CONSOLES,
+            ),
+            msg("remove one of them"),
+        )
     certificate = await clusters.fetch_certificate(url)
     if tls.fingerprint_of(certificate).replace(":", "") != fields["fingerprint"].replace(":", "").upper():
         raise SundogError(
-            f"the certificate of {url} has another fingerprint, so the token was not sent",
-            "compare the fingerprint with the log of the console on that host",
+            msg("the certificate of {url} has another fingerprint, so the token was not sent", url=url),
+            msg("compare the fingerprint with the log of the console on that host"),
         )
     added = AddedConsole(name, url, fields["token"], certificate, request.state.session.name)
     try:
         extract_status(await clusters.endpoint(added).ask({"op": "status"}, 2 * PROBE_TIMEOUT_S))
     except EndpointUnreachable as error:
         raise EndpointUnreachable(
-            error.what, "check the cluster's name, and that the token was created on that console with access 'console'"
+            error.what,
+            msg("check the cluster's name, and that the token was created on that console with access 'console'"),
         ) from None
     clusters.add(added)
     console.reconnect(name)
-    return {"text": f"cluster {name} is connected through {url}"}
+    return {"text": msg("cluster {name} is connected through {url}", name=name, url=url)}
 
 
 async def remove_connection(request: Request) -> Answer:
@@ -281,20 +311,21 @@ async def remove_connection(request: Request) -> Answer:
     console = get_console(request)
     name = _parse(Name, request.path_params["cluster"])
     if set(request.query_params) - {"url"}:
-        raise HttpRefusal(400, "the only query parameter is url")
+        raise HttpRefusal(400, msg("the only query parameter is url"))
     url = _parse_url(request.query_params["url"]) if "url" in request.query_params else ""
     request.state.subject = f"cluster={name} url={url or 'all'}"
     removed = [item for item in console.added_clusters.consoles() if item.cluster == name and url in ("", item.url)]
     if not removed and name in console.settings.clusters:
         raise _configured_by_root(name)
     if not removed:
-        raise HttpRefusal(404, "there is no such connection", "GET /api/v1/connections lists them")
+        raise HttpRefusal(404, msg("there is no such connection"), msg("GET /api/v1/connections lists them"))
     console.added_clusters.remove(removed)
     console.reconnect(name)
-    return {"text": "the connection is removed"}
+    return {"text": msg("the connection is removed")}
 
 
 def _configured_by_root(name: str) -> SundogError:
     return SundogError(
-        f"cluster {name} is this host's own, or is listed in console.yaml", "ask root to change console.yaml"
+        msg("cluster {name} is this host's own, or is listed in console.yaml", name=name),
+        msg("ask root to change console.yaml"),
     )

@@ -33,6 +33,7 @@ from sundog.console.request_context import (
 from sundog.control.operation_table import OPERATIONS, READ, UNSUPPORTED, BadRequest, parse_request, required_right
 from sundog.control.rights import LEVELS
 from sundog.json_types import Answer
+from sundog.messages import msg
 from sundog.text import clean
 from sundog.version import VERSION
 
@@ -43,7 +44,7 @@ MAX_STREAMS_PER_USER = 32
 _KEEP_ALIVE_S = 5.0
 #: The request fields that are written to the journal. Other fields may hold a configuration.
 _JOURNALLED_FIELDS = ("request", "group", "groups", "node", "name", "monitor", "user", "rights", "remove", "reason")
-_SINGLE_SIGN_ON_REMEDY = (
+_SINGLE_SIGN_ON_REMEDY = msg(
     "your rights come from oidc.rights in console.yaml, which a node with an earlier version of Sundog ignores"
 )
 
@@ -98,9 +99,13 @@ async def forward_request(request: Request, cluster: str, asked: Mapping[str, An
     if name in ("diff", "apply") and asked.get("source"):
         problem = await run_in_threadpool(find_tolerated_error, {**(asked.get("files") or {}), FILE: asked["source"]})
         if problem:
-            raise HttpRefusal(409, f"{problem['file']}:{problem['line']}: {problem['text']}", problem["remedy"])
+            raise HttpRefusal(
+                409,
+                msg("{file}:{line}: {text}", file=problem["file"], line=problem["line"], text=problem["text"]),
+                problem["remedy"],
+            )
     is_action = OPERATIONS[name].right != READ
-    outcome = "no reply"
+    outcome = msg("no reply")
     is_refused = False
     try:
         too_large = (
@@ -108,7 +113,7 @@ async def forward_request(request: Request, cluster: str, asked: Mapping[str, An
         )
         # Only a coordinator that checks sizes itself reports the format.
         if too_large and "format" not in (await feed.ask({"op": "quorum"}, READ_TIMEOUT_S)).get("quorum", ()):
-            outcome = f"refused: {too_large.what}"
+            outcome = msg("refused: {what}", what=too_large.what)
             is_refused = True
             raise HttpRefusal(409, too_large.what, too_large.remedy)
         reply = await feed.ask(
@@ -118,21 +123,31 @@ async def forward_request(request: Request, cluster: str, asked: Mapping[str, An
         if session.memberships and reply.get("denied"):
             reply["remedy"] = _SINGLE_SIGN_ON_REMEDY
         is_refused = not reply["ok"]
-        outcome = "accepted" if reply["ok"] else f"refused: {reply.get('error')}"
+        outcome = "accepted" if reply["ok"] else msg("refused: {error}", error=reply.get("error"))
         return reply
     except EndpointUnreachable as error:
         is_refused = isinstance(error, RequestNotSent)
         caveat = (
-            "; the request may have been carried out" if is_action and not isinstance(error, RequestNotSent) else ""
+            msg("; the request may have been carried out")
+            if is_action and not isinstance(error, RequestNotSent)
+            else ""
         )
-        raise HttpRefusal(502, f"cluster {cluster}: {error.what}{caveat}", error.remedy) from None
+        raise HttpRefusal(
+            502, msg("cluster {cluster}: {what}{caveat}", cluster=cluster, what=error.what, caveat=caveat), error.remedy
+        ) from None
     finally:
         if is_action:
             details = "".join(f" {key}={clean(str(asked[key]), 100)}" for key in _JOURNALLED_FIELDS if asked.get(key))
             console.tell(
                 "CONSOLE-ACTION",
                 "notice",
-                f"{cluster}: {name}{details}: {outcome}",
+                msg(
+                    "{cluster}: {name}{details}: {outcome}",
+                    cluster=cluster,
+                    name=name,
+                    details=details,
+                    outcome=outcome,
+                ),
                 session.name,
                 origin,
                 {"op": name, "refused": is_refused},
@@ -144,10 +159,15 @@ def _check_token_limit(request: Request, name: str, asked: Mapping[str, Any]) ->
     session = request.state.session
     right = required_right(*parse_request(dict(asked)))
     if LEVELS.index(right) > LEVELS.index(session.limit):
-        what = f"token {request.state.token.name} has access '{session.limit}', which does not allow '{name}'"
+        what = msg(
+            "token {token} has access '{limit}', which does not allow '{name}'",
+            token=request.state.token.name,
+            limit=session.limit,
+            name=name,
+        )
         fields = {"op": name, "refused": True}
         get_console(request).tell("CONSOLE-ACTION", "notice", what, session.name, describe_origin(request), fields)
-        raise HttpRefusal(403, what, f"create a token with access '{right}'")
+        raise HttpRefusal(403, what, msg("create a token with access '{right}'", right=right))
 
 
 def _validate_request(payload: Mapping[str, Any]) -> str:
@@ -158,11 +178,15 @@ def _validate_request(payload: Mapping[str, Any]) -> str:
     name = str(payload["op"])
     operations = api_operations()
     if name not in operations:
-        raise HttpRefusal(404, f"there is no operation {name[:80]}", f"one of {', '.join(sorted(operations))}")
-    usage = f"{name} takes {', '.join(operations[name].words) or 'no fields'}"
+        raise HttpRefusal(
+            404,
+            msg("there is no operation {name}", name=name[:80]),
+            msg("one of {operations}", operations=", ".join(sorted(operations))),
+        )
+    usage = msg("{name} takes {words}", name=name, words=", ".join(operations[name].words) or msg("no fields"))
     for key in payload:
         if key not in ("op", "by", *operations[name].words) and (key, payload[key]) != ("follow", False):
-            raise HttpRefusal(400, f"unknown field {key[:80]!r}", usage)
+            raise HttpRefusal(400, msg("unknown field {key!r}", key=key[:80]), usage)
     try:
         parse_request(dict(payload))
     except BadRequest as error:
@@ -174,7 +198,15 @@ async def stream_events(request: Request) -> Response:
     console = get_console(request)
     session = request.state.session
     if len(console.streams.get(session.name, ())) >= MAX_STREAMS_PER_USER:
-        raise HttpRefusal(429, f"{session.name} has {MAX_STREAMS_PER_USER} pages open", "close some of them")
+        raise HttpRefusal(
+            429,
+            msg(
+                "{session} has {max_streams_per_user} pages open",
+                session=session.name,
+                max_streams_per_user=MAX_STREAMS_PER_USER,
+            ),
+            msg("close some of them"),
+        )
     return StreamingResponse(
         _generate_events(console, session), media_type="text/event-stream", headers={"X-Accel-Buffering": "no"}
     )
@@ -221,10 +253,12 @@ async def _check_relay_token(request: Request, maker: Session) -> None:
     feed = console.feed(request.path_params["cluster"])
     rights = await console.rights_in(maker, feed)
     if rights is None:
-        raise HttpRefusal(502, feed.error or "the coordinator does not report rights", feed.endpoints[0].remedy)
+        raise HttpRefusal(502, feed.error or msg("the coordinator does not report rights"), feed.endpoints[0].remedy)
     if not rights.configure:
         raise HttpRefusal(
-            403, f"{maker.name}, who created the token, may no longer configure the cluster", "create another token"
+            403,
+            msg("{maker}, who created the token, may no longer configure the cluster", maker=maker.name),
+            msg("create another token"),
         )
 
 
@@ -237,16 +271,19 @@ async def relay_request(request: Request) -> Response:
     if not isinstance(endpoint, LocalEndpoint):
         raise HttpRefusal(
             404,
-            "this console's host is not in that cluster",
-            "list the consoles on the cluster's own nodes in console.yaml",
+            msg("this console's host is not in that cluster"),
+            msg("list the consoles on the cluster's own nodes in console.yaml"),
         )
     if name not in (*api_operations(), "watch") or "as_user" not in payload and OPERATIONS[name].right != READ:
-        raise HttpRefusal(403, f"a console may not relay {name[:80]}")
+        raise HttpRefusal(403, msg("a console may not relay {name}", name=name[:80]))
     maker = request.state.session
     if maker is not None:
         await _check_relay_token(request, maker)
-    payload["origin"] = (
-        f"{payload.get('origin', '')!s:.80} by way of {request.state.token.name} at {client_address(request)}"
+    payload["origin"] = msg(
+        "{origin!s:.80} by way of {token} at {client_address}",
+        origin=payload.get("origin", ""),
+        token=request.state.token.name,
+        client_address=client_address(request),
     )
     stack = AsyncExitStack()
     try:

@@ -21,6 +21,7 @@ from sundog.console.builder import routes as builder
 from sundog.console.middleware import SECURITY_HEADERS, SecurityMiddleware
 from sundog.console.request_context import ConsoleState, HttpRefusal
 from sundog.console.service_remedies import log_command
+from sundog.messages import msg
 
 MAX_CONNECTIONS = 512
 MAX_CONNECTIONS_PER_ADDRESS = 128
@@ -47,13 +48,17 @@ def create_application(console: ConsoleState) -> Starlette:
 
 
 async def _handle_http_error(request: Request, error: Any) -> Response:
-    response = HttpRefusal(error.status_code, error.detail, "GET /api/v1/openapi.json describes the API").response()
+    response = HttpRefusal(
+        error.status_code, error.detail, msg("GET /api/v1/openapi.json describes the API")
+    ).response()
     response.headers.update(error.headers or {})
     return response
 
 
 async def _handle_internal_error(request: Request, error: Exception) -> Response:
-    response = HttpRefusal(500, "internal error in the console", f"see '{log_command('console')}'").response()
+    response = HttpRefusal(
+        500, msg("internal error in the console"), msg("see '{log_command}'", log_command=log_command("console"))
+    ).response()
     # Starlette sends this response from outside all middleware.
     response.headers.update(SECURITY_HEADERS)
     return response

@@ -7,9 +7,10 @@ from asn1crypto import pem, x509
 
 from sundog.config.validation_errors import ERROR, WARNING
 from sundog.errors import ConfigProblem
+from sundog.messages import msg
 
 WARN_BEFORE_S = 30 * 86400
-_CHECK_CLOCK = "check the clock of this host; if it is right, "
+_CHECK_CLOCK = msg("check the clock of this host; if it is right, ")
 
 
 class Validity(NamedTuple):
@@ -46,13 +47,15 @@ def read_validities(path: str) -> list[Validity]:
             for certificate in certificates
         ]
     except OSError as error:
-        raise ConfigProblem(f"{path}: {error.strerror}", "check the file's name and mode") from None
+        raise ConfigProblem(
+            msg("{path}: {error}", path=path, error=error.strerror), msg("check the file's name and mode")
+        ) from None
     except (ValueError, TypeError, KeyError, AttributeError):
         validities = []
     if not validities:
         raise ConfigProblem(
-            f"the dates of the certificate in {path} cannot be read",
-            f"check it with: openssl x509 -noout -dates -in {path}",
+            msg("the dates of the certificate in {path} cannot be read", path=path),
+            msg("check it with: openssl x509 -noout -dates -in {path}", path=path),
         )
     return validities
 
@@ -63,9 +66,13 @@ def check_server_chain(path: str, now: float, renewal: str) -> list[CertificateI
     Only the first certificate can cause an error, because a client may find a valid path that avoids the others.
     """
     own, *chain = read_validities(path)
-    findings = [_check_dates(f"the certificate in {path}", own, now, renewal, ERROR)]
+    findings = [_check_dates(msg("the certificate in {path}", path=path), own, now, renewal, ERROR)]
     for number, validity in enumerate(chain, 2):
-        findings.append(_check_dates(f"certificate {number} in {path}", validity, now, renewal, WARNING))
+        findings.append(
+            _check_dates(
+                msg("certificate {number} in {path}", number=number, path=path), validity, now, renewal, WARNING
+            )
+        )
     return [finding for finding in findings if finding is not None]
 
 
@@ -76,10 +83,10 @@ def check_trusted(path: str, now: float) -> list[CertificateIssue]:
     has_lasting = any(item.is_valid(now) and not item.needs_renewal(now) for item in validities)
     findings = [
         _check_dates(
-            f"certificate {number} in {path}",
+            msg("certificate {number} in {path}", number=number, path=path),
             validity,
             now,
-            "replace it by the current certificate of that server or authority",
+            msg("replace it by the current certificate of that server or authority"),
             WARNING if has_valid else ERROR,
         )
         for number, validity in enumerate(validities, 1)
@@ -92,12 +99,18 @@ def _check_dates(name: str, validity: Validity, now: float, renewal: str, severi
     """Check one certificate's dates. `severity` applies if it is invalid; one that expires soon is always a warning."""
     if now < validity.not_before:
         return CertificateIssue(
-            f"{name} is not valid before {_format_utc(validity.not_before)}", _CHECK_CLOCK + renewal, severity
+            msg("{name} is not valid before {utc}", name=name, utc=_format_utc(validity.not_before)),
+            _CHECK_CLOCK + renewal,
+            severity,
         )
     if now > validity.not_after:
-        return CertificateIssue(f"{name} expired on {_format_utc(validity.not_after)}", renewal, severity)
+        return CertificateIssue(
+            msg("{name} expired on {utc}", name=name, utc=_format_utc(validity.not_after)), renewal, severity
+        )
     if validity.needs_renewal(now):
-        return CertificateIssue(f"{name} expires on {_format_utc(validity.not_after)}", renewal, WARNING)
+        return CertificateIssue(
+            msg("{name} expires on {utc}", name=name, utc=_format_utc(validity.not_after)), renewal, WARNING
+        )
     return None
 
 

@@ -20,6 +20,7 @@ from sundog.console.legacy_replies import add_missing_fields
 from sundog.control.operation_table import UNKNOWN_OP, UNSUPPORTED
 from sundog.control.rights import Rights, filter_status
 from sundog.json_types import Answer
+from sundog.messages import join, msg
 
 PROBE_INTERVAL_S = 0.4
 PROBE_TIMEOUT_S = 5.0
@@ -48,7 +49,7 @@ class ClusterFeed:
         self.endpoints = endpoints
         self._changed = changed
         self.status: Optional[Answer] = None  # the last status, kept while the cluster is unreachable
-        self.error: Optional[str] = "the console has just started, and has no reply from the cluster yet"
+        self.error: Optional[str] = msg("the console has just started, and has no reply from the cluster yet")
         self.serial = 0  # grows with each change
         self._current = endpoints[0]
         self._full_json: Optional[bytes] = None
@@ -66,9 +67,9 @@ class ClusterFeed:
     def to_json(self, rights: Optional[Rights]) -> bytes:
         """Return the cluster's state as JSON, filtered for these rights. `rights` is None if they are unknown."""
         if rights is None:
-            return self._json(None, self.error or "the cluster has not reported your rights yet")
+            return self._json(None, self.error or msg("the cluster has not reported your rights yet"))
         if not rights.has_any:
-            return self._json(None, "you have no rights in this cluster")
+            return self._json(None, msg("you have no rights in this cluster"))
         if not rights.read:
             status = filter_status(rights, self.status) if self.status else None
             return self._json(status, self.error, self._silent_nodes(rights))
@@ -238,7 +239,7 @@ class ClusterFeed:
         finally:
             cancel_tasks(tasks)
         if best is None:
-            raise EndpointUnreachable("; ".join(sorted({item.what for item in errors})[:3]), errors[0].remedy)
+            raise EndpointUnreachable(join("; ", sorted({item.what for item in errors})[:3]), errors[0].remedy)
         return best
 
     def _has_leader(self) -> bool:

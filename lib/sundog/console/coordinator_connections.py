@@ -17,6 +17,7 @@ from sundog.config.size_limits import MAX_MESSAGE_BYTES
 from sundog.console.service_remedies import explain_command
 from sundog.errors import SundogError
 from sundog.json_types import Answer
+from sundog.messages import msg
 
 PORT = 3123
 MAX_LINE_BYTES = MAX_MESSAGE_BYTES
@@ -74,7 +75,9 @@ class Endpoint:
         try:
             reader, writer = await wait_with_timeout(self.connect(), CONNECT_TIMEOUT_S)
         except (OSError, asyncio.TimeoutError) as error:
-            raise RequestNotSent(f"{self.name} does not respond: {describe_error(error)}", self.remedy) from None
+            raise RequestNotSent(
+                msg("{name} does not respond: {error}", name=self.name, error=describe_error(error)), self.remedy
+            ) from None
         try:
             await self.send(json.dumps(request).encode() + b"\n", reader, writer)
             yield reader
@@ -88,7 +91,7 @@ class Endpoint:
         except (OSError, ValueError):
             answer = None
         if not isinstance(answer, dict):
-            raise EndpointUnreachable(f"{self.name} has closed the connection", self.remedy)
+            raise EndpointUnreachable(msg("{name} has closed the connection", name=self.name), self.remedy)
         return answer
 
     async def ask(self, request: Mapping[str, Any], within_s: float) -> Answer:
@@ -99,7 +102,9 @@ class Endpoint:
         try:
             return await wait_with_timeout(self._collect_reply(request), within_s)
         except asyncio.TimeoutError:
-            raise EndpointUnreachable(f"{self.name} did not reply within {within_s:g} s", self.remedy) from None
+            raise EndpointUnreachable(
+                msg("{name} did not reply within {within_s:g} s", name=self.name, within_s=within_s), self.remedy
+            ) from None
 
     async def _collect_reply(self, request: Mapping[str, Any]) -> Answer:
         before: Answer = {"entries": []} if request["op"] == "log" else {}
@@ -110,18 +115,21 @@ class Endpoint:
 
 
 class LocalEndpoint(Endpoint):
-    name = "the coordinator"
+    name = msg("the coordinator")
 
     def __init__(self, path: str) -> None:
         self.path = path
-        self.remedy = f"see '{explain_command(platforms.current().commands.control_daemon())}' on its host"
+        self.remedy = msg(
+            "see '{explain_command}' on its host",
+            explain_command=explain_command(platforms.current().commands.control_daemon()),
+        )
 
     async def connect(self) -> Streams:
         return await asyncio.open_unix_connection(self.path, limit=MAX_LINE_BYTES)
 
 
 class RemoteEndpoint(Endpoint):
-    remedy = "check the console's service on that host, and console.yaml on both hosts"
+    remedy = msg("check the console's service on that host, and console.yaml on both hosts")
 
     def __init__(self, url: str, cluster: str, token: str, trust: ssl.SSLContext) -> None:
         self.name = str(url)
@@ -147,18 +155,22 @@ class RemoteEndpoint(Endpoint):
             head = await wait_with_timeout(reader.readuntil(b"\r\n\r\n"), 10 * CONNECT_TIMEOUT_S)
             if head.split()[1:2] != [b"200"]:
                 refusal = await wait_with_timeout(self.next(reader), CONNECT_TIMEOUT_S)
-                raise RequestNotSent(f"{self.name}: {refusal.get('error')}", str(refusal.get("remedy", "")))
+                raise RequestNotSent(
+                    msg("{name}: {error}", name=self.name, error=refusal.get("error")), str(refusal.get("remedy", ""))
+                )
         except (OSError, EOFError, asyncio.LimitOverrunError, asyncio.TimeoutError) as error:
-            raise EndpointUnreachable(f"{self.name} does not respond: {describe_error(error)}", self.remedy) from None
+            raise EndpointUnreachable(
+                msg("{name} does not respond: {error}", name=self.name, error=describe_error(error)), self.remedy
+            ) from None
 
 
 def describe_error(error: Exception) -> str:
     if isinstance(error, ssl.SSLCertVerificationError):
-        return f"its certificate is not trusted ({error.verify_message})"
+        return msg("its certificate is not trusted ({verify_message})", verify_message=error.verify_message)
     if isinstance(error, socket.gaierror):
-        return "its name cannot be resolved"
+        return msg("its name cannot be resolved")
     if isinstance(error, (FileNotFoundError, ConnectionRefusedError)):
-        return "it is not running, or listens on another address"
+        return msg("it is not running, or listens on another address")
     if isinstance(error, OSError) and not isinstance(error, ssl.SSLError) and (error.errno or 0) > 0:
         return os.strerror(error.errno or 0)
-    return str(error) or "timed out"
+    return str(error) or msg("timed out")

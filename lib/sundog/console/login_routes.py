@@ -27,6 +27,7 @@ from sundog.console.settings import PASSWORD
 from sundog.control.rights import LEVELS, Rights
 from sundog.errors import SundogError
 from sundog.json_types import Answer
+from sundog.messages import msg
 from sundog.solaris.rbac import is_user_name
 
 MAX_PASSWORD_BYTES = 511  # bytes: PAM_MAX_RESP_SIZE
@@ -67,16 +68,18 @@ async def log_in(request: Request) -> Response:
     console = get_console(request)
     address = client_address(request)
     if PASSWORD not in console.settings.logins:
-        raise console.login_needed("password login is disabled on this console", "see 'logins' in console.yaml")
+        raise console.login_needed(
+            msg("password login is disabled on this console"), msg("see 'logins' in console.yaml")
+        )
     # A form on another site cannot send this content type.
     if request.headers.get("content-type", "").partition(";")[0].strip().lower() != "application/json":
-        raise HttpRefusal(415, "a login requires Content-Type: application/json")
+        raise HttpRefusal(415, msg("a login requires Content-Type: application/json"))
     fields = await read_json_body(request)
     user = fields.get("user")
     password = fields.get("password")
     if not isinstance(user, str) or not isinstance(password, str):
-        raise HttpRefusal(400, "a login requires a user and a password")
-    user = user.strip() if is_user_name(user.strip()) else "(no name)"
+        raise HttpRefusal(400, msg("a login requires a user and a password"))
+    user = user.strip() if is_user_name(user.strip()) else msg("(no name)")
     _register_attempt(request, user)
     encoded = password.encode(errors="ignore")
     is_well_formed = (
@@ -87,16 +90,18 @@ async def log_in(request: Request) -> Response:
     )
     try:
         reason = (
-            await console.passwords(user, password, address) if is_well_formed else "malformed user name or password"
+            await console.passwords(user, password, address)
+            if is_well_formed
+            else msg("malformed user name or password")
         )
     except SundogError as error:
         console.tell("LOGIN-FAILED", "warning", error.what, user, address)
         raise HttpRefusal(503, error.what, error.remedy) from None
     if reason:
         console.tell("LOGIN-FAILED", "warning", reason, user, address)
-        raise console.login_needed("wrong user name or password, or the account is locked", "try again")
+        raise console.login_needed(msg("wrong user name or password, or the account is locked"), msg("try again"))
     console.attempts.succeeded(user, address)
-    await _begin_session(request, Session(user), "by password")
+    await _begin_session(request, Session(user), msg("by password"))
     return _with_cookie(request, await show_session(request))
 
 
@@ -105,7 +110,7 @@ async def log_out(request: Request) -> Response:
     response = json_response({"ok": True})
     console.sessions.end(request.state.session)
     console.wake()
-    console.tell("LOGOUT", "notice", "logged out", request.state.session.name, client_address(request))
+    console.tell("LOGOUT", "notice", msg("logged out"), request.state.session.name, client_address(request))
     response.delete_cookie(request.state.cookie, secure=True, httponly=True, samesite="strict")
     return response
 
@@ -121,7 +126,7 @@ async def redirect_to_provider(request: Request) -> Response:
     try:
         response = RedirectResponse(await asyncio.to_thread(client.login_url, seed), 303)
     except SundogError as error:
-        return PlainTextResponse(f"The login has failed: {error}\n", 502)
+        return PlainTextResponse(msg("The login has failed: {error}\n", error=error), 502)
     # SameSite must be Lax, because the browser returns from another site.
     response.set_cookie(_SEED_COOKIE, seed, max_age=_SEED_LIFETIME_S, secure=True, httponly=True, samesite="lax")
     return response
@@ -133,19 +138,25 @@ async def handle_provider_callback(request: Request) -> Response:
     address = client_address(request)
     seed = request.cookies.get(_SEED_COOKIE, "")
     query = request.query_params
-    _register_attempt(request, f"(oidc {address})")
+    _register_attempt(request, msg("(oidc {address})", address=address))
     try:
         if not seed or not secrets_match(query.get("state", ""), oidc.derive_state(seed)):
             raise SundogError(
-                "the login was not started in this browser in the last ten minutes", "open the console and log in"
+                msg("the login was not started in this browser in the last ten minutes"),
+                msg("open the console and log in"),
             )
         if "code" not in query:
-            raise SundogError(f"the provider returned no code: {oidc.error_text(query) or 'no reason given'}")
+            raise SundogError(
+                msg(
+                    "the provider returned no code: {error_text}",
+                    error_text=oidc.error_text(query) or msg("no reason given"),
+                )
+            )
         login = await asyncio.to_thread(client.user, seed, query["code"])
-        console.attempts.succeeded(f"(oidc {address})", address)
+        console.attempts.succeeded(msg("(oidc {address})", address=address), address)
         console.issued_tokens.follow_login(login)
         candidate = Session(login.account, person=login.person, memberships=login.memberships)
-        await _begin_session(request, candidate, f"by OpenID Connect as {login.person}")
+        await _begin_session(request, candidate, msg("by OpenID Connect as {person}", person=login.person))
         response = _with_cookie(request, RedirectResponse("/", 303))
     except SundogError as error:
         if isinstance(error, PersonNotMapped):
@@ -160,14 +171,18 @@ async def handle_provider_callback(request: Request) -> Response:
 def _require_oidc_client(request: Request) -> oidc.OidcClient:
     client = get_console(request).oidc
     if client is None:
-        raise HttpRefusal(404, "OpenID Connect is not configured on this console", "see 'oidc' in console.yaml")
+        raise HttpRefusal(
+            404, msg("OpenID Connect is not configured on this console"), msg("see 'oidc' in console.yaml")
+        )
     return client
 
 
 def _register_attempt(request: Request, user: str) -> None:
     wait_s = math.ceil(get_console(request).attempts.begin(user, client_address(request)))
     if wait_s:
-        raise HttpRefusal(429, "too many logins have failed", f"try again in {wait_s} s", wait_s=wait_s)
+        raise HttpRefusal(
+            429, msg("too many logins have failed"), msg("try again in {wait_s} s", wait_s=wait_s), wait_s=wait_s
+        )
 
 
 async def _begin_session(request: Request, candidate: Session, method: str) -> None:
@@ -175,13 +190,15 @@ async def _begin_session(request: Request, candidate: Session, method: str) -> N
     name = candidate.name
     has_rights = await _has_rights(console, candidate)
     if not has_rights:
-        reason = "no rights in any cluster" if has_rights is False else "no cluster that responds gives rights"
+        reason = (
+            msg("no rights in any cluster") if has_rights is False else msg("no cluster that responds gives rights")
+        )
         console.tell("LOGIN-FAILED", "warning", reason, name, client_address(request))
         raise _refuse_login(candidate, is_certain=has_rights is False)
     if request.state.session is not None:
         console.sessions.end(request.state.session)
     request.state.session = console.sessions.begin(candidate.user, candidate.person, candidate.memberships)
-    console.tell("LOGIN", "notice", f"logged in {method}", name, client_address(request))
+    console.tell("LOGIN", "notice", msg("logged in {method}", method=method), name, client_address(request))
 
 
 async def _has_rights(console: ConsoleState, candidate: Session) -> Optional[bool]:
@@ -215,14 +232,14 @@ def _refuse_login(candidate: Session, is_certain: bool) -> HttpRefusal:
     if not is_certain:
         return HttpRefusal(
             403,
-            f"{name} has no rights in any cluster that responds",
-            "if you have rights in a cluster that is down, try again when it is back",
+            msg("{name} has no rights in any cluster that responds", name=name),
+            msg("if you have rights in a cluster that is down, try again when it is back"),
         )
-    remedy = f"to grant the right, run as root: sundog allow {name} --read"
+    remedy = msg("to grant the right, run as root: sundog allow {name} --read", name=name)
     return HttpRefusal(
         403,
-        f"{name} has no rights in any cluster",
-        "see oidc.rights in console.yaml" if candidate.memberships else remedy,
+        msg("{name} has no rights in any cluster", name=name),
+        msg("see oidc.rights in console.yaml") if candidate.memberships else remedy,
     )
 
 

@@ -25,6 +25,7 @@ from sundog.control.rights import CONSOLE_USER
 from sundog.directories import make_directory, make_run_directory
 from sundog.errors import ConfigProblem, SundogError
 from sundog.journal.audit_journal import AuditedJournal
+from sundog.messages import msg
 from sundog.net.tcp.connection_limits import raise_descriptor_limit
 from sundog.system import spawner
 from sundog.system.log import log
@@ -47,27 +48,33 @@ def log_line(text: str) -> None:
 def build_parser() -> argparse.ArgumentParser:
     result = argparse.ArgumentParser(
         prog="sundog-console",
-        description="The web console and API of Sundog. SMF runs it: svcadm enable "
-        "sundog/console (on Linux: systemctl enable --now sundog-console), then open https://localhost:3123/.",
-        epilog="Example: sundog-console --check. Exit status: 0 success; 1 failure; 2 usage error; 96 invalid "
-        "configuration.",
+        description=msg(
+            "The web console and API of Sundog. SMF runs it: svcadm enable sundog/console (on Linux: systemctl "
+            "enable --now sundog-console), then open https://localhost:3123/."
+        ),
+        epilog=msg(
+            "Example: sundog-console --check. Exit status: 0 success; 1 failure; 2 usage error; 96 invalid "
+            "configuration."
+        ),
     )
     result.add_argument(
         "--config",
         default=settings.FILE,
         metavar="FILE",
-        help="the console's configuration file (default: %(default)s)",
+        help=msg("the console's configuration file (default: %(default)s)"),
     )
-    result.add_argument("--background", action="store_true", help="continue in the background once the port is open")
+    result.add_argument(
+        "--background", action="store_true", help=msg("continue in the background once the port is open")
+    )
     result.add_argument(
         "--check",
         action="store_true",
-        help="check the configuration, the files that it names and the dates of certificates, then exit",
+        help=msg("check the configuration, the files that it names and the dates of certificates, then exit"),
     )
-    result.add_argument("--json", action="store_true", help="with --check: print JSON")
-    result.add_argument("--openapi", action="store_true", help="print the OpenAPI description and exit")
-    result.add_argument("--dashboard", action="store_true", help="print the Grafana dashboard and exit")
-    result.add_argument("--alert-rules", action="store_true", help="print the Prometheus alert rules and exit")
+    result.add_argument("--json", action="store_true", help=msg("with --check: print JSON"))
+    result.add_argument("--openapi", action="store_true", help=msg("print the OpenAPI description and exit"))
+    result.add_argument("--dashboard", action="store_true", help=msg("print the Grafana dashboard and exit"))
+    result.add_argument("--alert-rules", action="store_true", help=msg("print the Prometheus alert rules and exit"))
     result.add_argument("--version", action="version", version=f"sundog-console {VERSION}")
     return result
 
@@ -81,7 +88,7 @@ def check_settings(path: str, as_json: bool) -> int:
     if as_json:
         lines = [json.dumps({"ok": is_good, "problems": [problem.plain() for problem in problems]})]
     else:
-        lines = [*map(str, problems), *([f"{path}: good"] if is_good else [])]
+        lines = [*map(str, problems), *([msg("{path}: good", path=path)] if is_good else [])]
     sys.stdout.write("\n".join(lines) + "\n")
     return OK if is_good else MISCONFIGURED
 
@@ -96,7 +103,11 @@ def check_self_signed() -> list[Problem]:
     path = os.path.join(tls.DIRECTORY, tls.CERTIFICATE)
     if not os.path.exists(path):
         return []
-    renewal = f"remove {path} and run '{restart_command('console')}'; clients that trust it need the new one"
+    renewal = msg(
+        "remove {path} and run '{restart_command}'; clients that trust it need the new one",
+        path=path,
+        restart_command=restart_command("console"),
+    )
     try:
         findings = certificate_dates.check_server_chain(path, time.time(), renewal)
     except ConfigProblem as error:
@@ -127,10 +138,15 @@ def listen(address: str, port: int) -> socket.socket:
         )
     except OSError as error:
         raise ConfigProblem(
-            f"cannot listen on {address} port {port}: {os.strerror(error.errno or 0)}",
-            "stop the program that uses the port, or change 'listen'"
+            msg(
+                "cannot listen on {address} port {port}: {error}",
+                address=address,
+                port=port,
+                error=os.strerror(error.errno or 0),
+            ),
+            msg("stop the program that uses the port, or change 'listen'")
             if error.errno == errno.EADDRINUSE
-            else "name an address of this host in 'listen'",
+            else msg("name an address of this host in 'listen'"),
         ) from None
     # Connections inherit this option. asyncio sets it only on sockets that it creates itself.
     listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -140,14 +156,14 @@ def listen(address: str, port: int) -> socket.socket:
 def find_console_account() -> pwd.struct_passwd:
     """Return the account that the console runs as. Raise `ConfigProblem` if it is missing or the caller is not root."""
     if os.geteuid() != 0:
-        raise ConfigProblem("only root can start the console", enable_command("console"))
+        raise ConfigProblem(msg("only root can start the console"), enable_command("console"))
     prepare_own_account()
     try:
         return pwd.getpwnam(CONSOLE_USER)
     except KeyError:
         raise ConfigProblem(
-            f"the console's user {CONSOLE_USER} does not exist",
-            f"useradd -d / -s /usr/bin/false {CONSOLE_USER}",
+            msg("the console's user {console_user} does not exist", console_user=CONSOLE_USER),
+            msg("useradd -d / -s /usr/bin/false {console_user}", console_user=CONSOLE_USER),
         ) from None
 
 

@@ -22,6 +22,7 @@ from starlette.responses import Response
 from starlette.routing import Route
 
 from sundog.console.request_context import HttpRefusal
+from sundog.messages import msg
 from sundog.version import VERSION
 
 HERE = Path(__file__).parent
@@ -144,6 +145,8 @@ def routes() -> list[Route]:
         try:
             return Response(manual.read(name), media_type=_MEDIA_TYPES[posixpath.splitext(name)[1]])
         except (KeyError, OSError):
-            raise HttpRefusal(404, "the manual has no such page", "manual/index.html lists the pages") from None
+            raise HttpRefusal(
+                404, msg("the manual has no such page"), msg("manual/index.html lists the pages")
+            ) from None
 
     return [Route("/manual/{name:path}", show_page)]

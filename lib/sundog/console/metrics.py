@@ -17,74 +17,95 @@ from sundog.console.coordinator_connections import EndpointUnreachable, wait_wit
 from sundog.console.request_context import HttpRefusal, get_console
 from sundog.control.operation_table import UNSUPPORTED
 from sundog.json_types import Answer
+from sundog.messages import msg
 
 #: Prometheus's default scrape timeout is 10 s.
 SCRAPE_TIMEOUT_S = 8.0
-_PROBLEM_LABELS = "code severity kind subject node planned"
+_PROBLEM_LABELS = msg("code severity kind subject node planned")
 #: For each metric name after `sundog_`: its labels after `cluster`, and its help text.
 METRICS = {
-    "cluster_reachable": ("", "1 if a coordinator of the cluster responds"),
-    "cluster_info": ("manager mode", "Always 1, with the cluster manager (sundog or pacemaker) and the mode as labels"),
-    "cluster_health": ("state", "1 for the current health, else 0: ok, degraded, critical, stopped or unknown"),
-    "cluster_problems": ("severity", "Number of problems with this severity: critical, warning or unknown"),
-    "problem": (_PROBLEM_LABELS, "1 for each current problem"),
-    "problem_age_seconds": (_PROBLEM_LABELS, "Time since the problem began"),
-    "cluster_has_leader": ("", "1 if the cluster has a leader"),
-    "cluster_config_version": ("", "Version of the active configuration"),
-    "cluster_maintenance": ("", "Number of active suspensions, drains and timeout multipliers"),
-    "scrape_success": ("part", "1 if the cluster reported this part of the metrics in time"),
-    "node_up": ("node", "1 if the node is up and a member of the cluster"),
-    "node_leader": ("node", "1 if the node is the leader"),
-    "node_groups": ("node", "Number of groups online on the node"),
-    "report_age_seconds": ("node", "Age of the node's health report; +Inf if none was received"),
+    "cluster_reachable": ("", msg("1 if a coordinator of the cluster responds")),
+    "cluster_info": (
+        msg("manager mode"),
+        msg("Always 1, with the cluster manager (sundog or pacemaker) and the mode as labels"),
+    ),
+    "cluster_health": ("state", msg("1 for the current health, else 0: ok, degraded, critical, stopped or unknown")),
+    "cluster_problems": ("severity", msg("Number of problems with this severity: critical, warning or unknown")),
+    "problem": (_PROBLEM_LABELS, msg("1 for each current problem")),
+    "problem_age_seconds": (_PROBLEM_LABELS, msg("Time since the problem began")),
+    "cluster_has_leader": ("", msg("1 if the cluster has a leader")),
+    "cluster_config_version": ("", msg("Version of the active configuration")),
+    "cluster_maintenance": ("", msg("Number of active suspensions, drains and timeout multipliers")),
+    "scrape_success": ("part", msg("1 if the cluster reported this part of the metrics in time")),
+    "node_up": ("node", msg("1 if the node is up and a member of the cluster")),
+    "node_leader": ("node", msg("1 if the node is the leader")),
+    "node_groups": ("node", msg("Number of groups online on the node")),
+    "report_age_seconds": ("node", msg("Age of the node's health report; +Inf if none was received")),
     "daemon_age_seconds": (
-        "node daemon",
-        "Time since the last keepalive of failfast, monitord or alertd; +Inf if never",
+        msg("node daemon"),
+        msg("Time since the last keepalive of failfast, monitord or alertd; +Inf if never"),
     ),
-    "group_online": ("group", "1 if the group is online, its owner is up, and the cluster has quorum"),
-    "group_serving": ("group", "1 if the group is known to provide its service, 0 if it does not or this is unknown"),
-    "group_ill": ("group", "1 if the group is online but unhealthy"),
-    "group_wanted": ("group", "1 if the group's desired state is online"),
-    "group_state": ("group state node", "Always 1, with the group's current state and node as labels"),
-    "group_failures": ("group", "Number of recorded failures that have not been cleared"),
-    "group_failovers": ("group window", "Number of failovers within the window"),
-    "group_away_seconds": ("group window cause", "Downtime within the window, planned or unplanned"),
-    "group_away_is_lower_bound": ("group window", "1 if no node saw the beginning of an outage within the window"),
+    "group_online": ("group", msg("1 if the group is online, its owner is up, and the cluster has quorum")),
+    "group_serving": (
+        "group",
+        msg("1 if the group is known to provide its service, 0 if it does not or this is unknown"),
+    ),
+    "group_ill": ("group", msg("1 if the group is online but unhealthy")),
+    "group_wanted": ("group", msg("1 if the group's desired state is online")),
+    "group_state": (msg("group state node"), msg("Always 1, with the group's current state and node as labels")),
+    "group_failures": ("group", msg("Number of recorded failures that have not been cleared")),
+    "group_failovers": (msg("group window"), msg("Number of failovers within the window")),
+    "group_away_seconds": (msg("group window cause"), msg("Downtime within the window, planned or unplanned")),
+    "group_away_is_lower_bound": (
+        msg("group window"),
+        msg("1 if no node saw the beginning of an outage within the window"),
+    ),
     "replica_state": (
-        "group node state",
-        "1 for the copy's current state, else 0: source, in-step, following, behind, copying, no-copy, failing "
-        "or unknown",
+        msg("group node state"),
+        msg(
+            "1 for the copy's current state, else 0: source, in-step, following, behind, copying, no-copy, "
+            "failing or unknown"
+        ),
     ),
-    "replica_in_step": ("group node", "1 if the group can fail over to this standby without an operator's consent"),
-    "replica_lag_seconds": ("group node", "Age of the standby's newest data; +Inf if unknown"),
-    "replica_lag_bytes": ("group node", "Amount of data that the standby lacks, if known"),
-    "replica_max_loss_seconds": ("group", "The most that an automatic failover may lose"),
-    "replica_standby_max_loss_seconds": ("group node", "The most that this standby may lack while it is in step"),
-    "replica_paused": ("group", "1 if an operator has paused replication"),
-    "replica_full_copy_sent_bytes": ("group node", "Amount sent so far, during a full copy"),
-    "replica_full_copy_size_bytes": ("group node", "Estimated size of the full copy in progress"),
-    "replica_kept_datasets": ("group node", "Number of datasets that are kept until an operator discards them"),
-    "replica_kept_bytes": ("group node", "Size of the kept datasets"),
-    "drill_running": ("group node", "1 while a drill of the group runs on this node"),
-    "drill_passed": ("group node", "1 if the last drill has passed, 0 if it has failed"),
-    "drill_end_timestamp_seconds": ("group node", "Time at which the last drill ended"),
-    "drill_duration_seconds": ("group node", "Duration of the last drill"),
-    "drill_skipped_steps": ("group node", "Number of steps that the last drill did not try"),
-    "link_up": ("link from to", "1 if the heartbeat link works between the two nodes"),
-    "votes": ("", "Total number of votes"),
-    "votes_needed": ("", "Number of votes needed for quorum"),
-    "vote_answering": ("holder kind", "1 if the voter (a node or quorum device) responds to the leader"),
+    "replica_in_step": (
+        msg("group node"),
+        msg("1 if the group can fail over to this standby without an operator's consent"),
+    ),
+    "replica_lag_seconds": (msg("group node"), msg("Age of the standby's newest data; +Inf if unknown")),
+    "replica_lag_bytes": (msg("group node"), msg("Amount of data that the standby lacks, if known")),
+    "replica_max_loss_seconds": ("group", msg("The most that an automatic failover may lose")),
+    "replica_standby_max_loss_seconds": (
+        msg("group node"),
+        msg("The most that this standby may lack while it is in step"),
+    ),
+    "replica_paused": ("group", msg("1 if an operator has paused replication")),
+    "replica_full_copy_sent_bytes": (msg("group node"), msg("Amount sent so far, during a full copy")),
+    "replica_full_copy_size_bytes": (msg("group node"), msg("Estimated size of the full copy in progress")),
+    "replica_kept_datasets": (
+        msg("group node"),
+        msg("Number of datasets that are kept until an operator discards them"),
+    ),
+    "replica_kept_bytes": (msg("group node"), msg("Size of the kept datasets")),
+    "drill_running": (msg("group node"), msg("1 while a drill of the group runs on this node")),
+    "drill_passed": (msg("group node"), msg("1 if the last drill has passed, 0 if it has failed")),
+    "drill_end_timestamp_seconds": (msg("group node"), msg("Time at which the last drill ended")),
+    "drill_duration_seconds": (msg("group node"), msg("Duration of the last drill")),
+    "drill_skipped_steps": (msg("group node"), msg("Number of steps that the last drill did not try")),
+    "link_up": (msg("link from to"), msg("1 if the heartbeat link works between the two nodes")),
+    "votes": ("", msg("Total number of votes")),
+    "votes_needed": ("", msg("Number of votes needed for quorum")),
+    "vote_answering": (msg("holder kind"), msg("1 if the voter (a node or quorum device) responds to the leader")),
     "monitor_state": (
-        "group monitor node state",
-        "1 for the current state, else 0: good, bad, unknown, waiting or off",
+        msg("group monitor node state"),
+        msg("1 for the current state, else 0: good, bad, unknown, waiting or off"),
     ),
-    "monitor_age_seconds": ("group monitor node", "Age of the monitor's last check result"),
-    "monitor_good": ("group monitor node", "1 if the monitor's health state is good, 0 if it is bad"),
-    "monitor_duration_seconds": ("group monitor node", "Duration of the monitor's last check"),
-    "monitor_limit_seconds": ("group monitor node", "Timeout of one check of the monitor"),
-    "alert_waiting": ("alert", "Number of undelivered alerts, on all nodes"),
-    "alert_held": ("alert", "Number of undelivered alerts that wait only for a rate limit"),
-    "alert_failing": ("alert", "1 if delivery of the last alert failed"),
+    "monitor_age_seconds": (msg("group monitor node"), msg("Age of the monitor's last check result")),
+    "monitor_good": (msg("group monitor node"), msg("1 if the monitor's health state is good, 0 if it is bad")),
+    "monitor_duration_seconds": (msg("group monitor node"), msg("Duration of the monitor's last check")),
+    "monitor_limit_seconds": (msg("group monitor node"), msg("Timeout of one check of the monitor")),
+    "alert_waiting": ("alert", msg("Number of undelivered alerts, on all nodes")),
+    "alert_held": ("alert", msg("Number of undelivered alerts that wait only for a rate limit")),
+    "alert_failing": ("alert", msg("1 if delivery of the last alert failed")),
 }
 
 HEALTH_STATES = ("ok", "degraded", "critical", "stopped", UNKNOWN)
@@ -109,7 +130,7 @@ async def get_metrics(request: Request) -> Response:
     )
     if not names:
         raise HttpRefusal(
-            403, "metrics require the right to read a whole cluster", "or use a token with access 'metrics'"
+            403, msg("metrics require the right to read a whole cluster"), msg("or use a token with access 'metrics'")
         )
     parts = await asyncio.gather(*(_fetch_parts(console.feeds[name]) for name in names))
     scrape: Any = ScrapeCollector(dict(zip(names, parts)))

@@ -11,12 +11,15 @@ from sundog.console.login.oidc_account_mapping import is_mapped
 from sundog.console.login.sessions import Session, cookie_name
 from sundog.console.request_context import HttpRefusal, client_address, get_console, secrets_match
 from sundog.console.settings import CONSOLE, METRICS, USER, ApiToken
+from sundog.messages import msg
 
 MAX_BODY_BYTES = 8 << 20
 MAX_ANONYMOUS_BODY_BYTES = 8 << 10
 SECURITY_HEADERS = {
-    "Content-Security-Policy": "default-src 'self'; img-src 'self' data:; object-src 'none'; base-uri 'none'; "
-    "form-action 'self'; frame-ancestors 'none'",
+    "Content-Security-Policy": msg(
+        "default-src 'self'; img-src 'self' data:; object-src 'none'; base-uri 'none'; form-action 'self'; "
+        "frame-ancestors 'none'"
+    ),
     "X-Content-Type-Options": "nosniff",
     "Referrer-Policy": "no-referrer",
     "Cross-Origin-Opener-Policy": "same-origin",
@@ -67,32 +70,39 @@ def _check_request(request: Request) -> None:
     request.state.token = token
     request.state.session = session
     if not reads and request.headers.get("sec-fetch-site", "none") not in ("same-origin", "none"):
-        raise HttpRefusal(403, "the request comes from a page on another site")
+        raise HttpRefusal(403, msg("the request comes from a page on another site"))
     if token is not None:
         if token.access not in _allowed_access(path):
-            raise HttpRefusal(403, f"token {token.name} has access '{token.access}', which does not allow this request")
+            raise HttpRefusal(
+                403,
+                msg(
+                    "token {token} has access '{access}', which does not allow this request",
+                    token=token.name,
+                    access=token.access,
+                ),
+            )
     elif guarded:
         if session is None:
             raise console.login_needed(
-                "the session has ended" if cookie in request.cookies else "you are not logged in"
+                msg("the session has ended") if cookie in request.cookies else msg("you are not logged in")
             )
         if path.startswith(_RELAY_PREFIX):
-            raise HttpRefusal(403, "this route requires a token with access 'console'")
+            raise HttpRefusal(403, msg("this route requires a token with access 'console'"))
         if not reads and not secrets_match(request.headers.get("x-csrf-token", ""), session.csrf):
             raise HttpRefusal(
                 403,
-                "the header X-CSRF-Token is missing, or belongs to another session",
-                "GET /api/v1/session returns the token",
+                msg("the header X-CSRF-Token is missing, or belongs to another session"),
+                msg("GET /api/v1/session returns the token"),
                 code="csrf-token",
             )
         # Background requests of a page do not count as user activity.
         if path != "/api/v1/events" and "x-background" not in request.headers:
             console.sessions.touch(session)
     if "transfer-encoding" in request.headers:
-        raise HttpRefusal(411, "the request has no Content-Length")
+        raise HttpRefusal(411, msg("the request has no Content-Length"))
     max_bytes = _max_body_bytes(path) if guarded else MAX_ANONYMOUS_BODY_BYTES
     if int(request.headers.get("content-length", 0)) > max_bytes:
-        raise HttpRefusal(413, f"the request is larger than {max_bytes} bytes")
+        raise HttpRefusal(413, msg("the request is larger than {max_bytes} bytes", max_bytes=max_bytes))
 
 
 def _allowed_access(path: str) -> tuple[str, ...]:
@@ -119,12 +129,18 @@ def _authenticate_token(request: Request) -> tuple[Optional[ApiToken], Optional[
             return token, Session(token.user) if token.access == USER else None
     issued = console.issued_tokens.find(given.strip())
     if issued is None:
-        raise _refuse_token(request, "the token is not known", "see 'tokens' in console.yaml, or create a new token")
+        raise _refuse_token(
+            request, msg("the token is not known"), msg("see 'tokens' in console.yaml, or create a new token")
+        )
     if issued.has_expired():
-        raise _refuse_token(request, f"token {issued.name} has expired", "create a new token", issued.owner)
+        raise _refuse_token(
+            request, msg("token {issued} has expired", issued=issued.name), msg("create a new token"), issued.owner
+        )
     provider = console.settings.provider
     if issued.person and not (provider and is_mapped(provider, issued.login())):
-        raise _refuse_token(request, f"{issued.person} may no longer log in", "create a new token", issued.owner)
+        raise _refuse_token(
+            request, msg("{person} may no longer log in", person=issued.person), msg("create a new token"), issued.owner
+        )
     console.issued_tokens.note_use(issued)
     access = issued.access if issued.access in (METRICS, CONSOLE) else USER
     return ApiToken(issued.name, "", access, issued.user), issued.session()
@@ -134,5 +150,5 @@ def _refuse_token(request: Request, what: str, remedy: str, user: str = "") -> H
     console = get_console(request)
     # A token is too long to guess. The rate limit only protects the journal from flooding.
     if not console.attempts.begin("(token)", client_address(request)):
-        console.tell("LOGIN-FAILED", "warning", what if user else "unknown token", user, client_address(request))
+        console.tell("LOGIN-FAILED", "warning", what if user else msg("unknown token"), user, client_address(request))
     return console.login_needed(what, remedy)

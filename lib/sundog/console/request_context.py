@@ -24,6 +24,7 @@ from sundog.console.settings import ConsoleSettings
 from sundog.control.rights import CONSOLE_USER, Rights
 from sundog.errors import SundogError
 from sundog.journal.writer import JournalWriter
+from sundog.messages import msg
 from sundog.text import clean
 
 DISCOVERY_INTERVAL_S = 5.0
@@ -138,7 +139,9 @@ class ConsoleState:
 
     def feed(self, name: str) -> ClusterFeed:
         if name not in self.feeds:
-            raise HttpRefusal(404, f"there is no cluster {name[:80]}", "GET /api/v1/clusters lists them")
+            raise HttpRefusal(
+                404, msg("there is no cluster {name}", name=name[:80]), msg("GET /api/v1/clusters lists them")
+            )
         return self.feeds[name]
 
     def granted_rights(self, session: Session, cluster: Optional[str]) -> Rights:
@@ -198,7 +201,7 @@ class ConsoleState:
             code, severity, clean(text), more={"user": clean(user, 80), "from": clean(origin, 200)}, fields=fields
         )
 
-    def login_needed(self, what: str, remedy: str = "log in") -> HttpRefusal:
+    def login_needed(self, what: str, remedy: str = msg("log in")) -> HttpRefusal:
         return HttpRefusal(401, what, remedy, logins=self.settings.logins, oidc="/login/oidc" if self.oidc else None)
 
 
@@ -221,7 +224,7 @@ def describe_origin(request: Request) -> str:
     """Return the client's address, with the token or the person behind the request, for the journals."""
     token = request.state.token
     person = request.state.session.person
-    channel = f"token {token.name}" if token else "console"
+    channel = msg("token {token}", token=token.name) if token else "console"
     return f"{client_address(request)} ({channel}, {person})" if person else f"{client_address(request)} ({channel})"
 
 
@@ -246,7 +249,9 @@ async def read_json_body(request: Request) -> dict[str, Any]:
     try:
         fields = json.loads(await request.body() or b"{}")
     except (ValueError, RecursionError) as error:
-        raise HttpRefusal(400, f"the body is not JSON: {error}", 'send an object like {"group": "web"}') from None
+        raise HttpRefusal(
+            400, msg("the body is not JSON: {error}", error=error), msg('send an object like {"group": "web"}')
+        ) from None
     if not isinstance(fields, dict):
-        raise HttpRefusal(400, "the body is not a JSON object", 'send an object like {"group": "web"}')
+        raise HttpRefusal(400, msg("the body is not a JSON object"), msg('send an object like {"group": "web"}'))
     return fields

@@ -35,6 +35,7 @@ from sundog.console.service_remedies import restart_command
 from sundog.control.client import CLUSTER_FILE, CONTROL
 from sundog.control.rights import LEVELS
 from sundog.errors import ConfigProblem
+from sundog.messages import msg
 from sundog.net.key_files import read_password
 from sundog.solaris.rbac import is_user_name
 
@@ -49,7 +50,7 @@ OIDC = "oidc"
 
 
 class HttpsUrl(Field):
-    kind = "an HTTPS address"
+    kind = msg("an HTTPS address")
     example = "https://n1.example.com:3123"
 
     @classmethod
@@ -58,42 +59,42 @@ class HttpsUrl(Field):
             parts = urlsplit(text)
             good = parts.scheme == "https" and parts.port != 0 and (parts.hostname or "").encode("idna")
         except ValueError:
-            return "its host or port is invalid"
+            return msg("its host or port is invalid")
         if not good:
-            return "it does not begin with https://HOST"
+            return msg("it does not begin with https://HOST")
         return (
-            "it contains a user name, a query, a space or a non-ASCII character"
+            msg("it contains a user name, a query, a space or a non-ASCII character")
             if re.search("[^!-~]|[@?#]", text)
             else ""
         )
 
 
 class AccountName(Field):
-    kind = "a user name"
+    kind = msg("a user name")
     example = "ann"
 
     @classmethod
     def objection(cls, text: str) -> str:
-        return "" if is_user_name(text) else "a name has up to 64 letters, digits, '_', '.', '@' and '-'"
+        return "" if is_user_name(text) else msg("a name has up to 64 letters, digits, '_', '.', '@' and '-'")
 
 
 class OauthScope(Field):
-    kind = "an OAuth scope"
+    kind = msg("an OAuth scope")
     example = "groups"
 
     @classmethod
     def objection(cls, text: str) -> str:
-        return "" if re.fullmatch(r"[!#-\[\]-~]+", text) else "it must be one ASCII word without quotes"
+        return "" if re.fullmatch(r"[!#-\[\]-~]+", text) else msg("it must be one ASCII word without quotes")
 
 
 class Lifetime(Duration):
-    example = "30m or 12h, from 1m to 30d"
+    example = msg("30m or 12h, from 1m to 30d")
     least_s = 60.0
     most_s = 30 * 86400.0
 
 
 class Network(Field):
-    kind = "a network"
+    kind = msg("a network")
     example = "10.1.0.0/16"
 
     @classmethod
@@ -101,7 +102,7 @@ class Network(Field):
         try:
             ip_network(text)
         except ValueError:
-            return "it is not a network's address with a prefix length"
+            return msg("it is not a network's address with a prefix length")
         return ""
 
 
@@ -267,7 +268,7 @@ def _check_certificates(top: ParsedSection, path: str) -> tuple[Problem, ...]:
         except ConfigProblem as error:
             report.say(section.names[key], error.what, error.remedy, WARNING)
 
-    renewal = f"install a new certificate and run '{restart_command('console')}'"
+    renewal = msg("install a new certificate and run '{restart_command}'", restart_command=restart_command("console"))
     check(top.record("tls"), "certificate_file", lambda file: certificate_dates.check_server_chain(file, now, renewal))
     for section in (top.record("oidc"), *(cluster for _, cluster in top.record("clusters").records())):
         check(section, "ca_file", lambda file: certificate_dates.check_trusted(file, now))
@@ -299,8 +300,8 @@ def _read_token(path: str) -> str:
     secret = read_password(path).strip()
     if not is_token(secret):
         raise ConfigProblem(
-            f"{path}: a token has 32 to 512 ASCII characters and no space",
-            f"(umask 077; openssl rand -hex 32 > {path})",
+            msg("{path}: a token has 32 to 512 ASCII characters and no space", path=path),
+            msg("(umask 077; openssl rand -hex 32 > {path})", path=path),
         )
     return secret
 
@@ -313,7 +314,7 @@ def _read_grants(section: ParsedSection, report: ProblemCollector) -> dict[str, 
     grants = {}
     for name, item in section.records():
         if "right" not in item and "groups" not in item:
-            report.say(item.mark, f"oidc.rights.{name} grants nothing", "add 'right' or 'groups'")
+            report.say(item.mark, msg("oidc.rights.{name} grants nothing", name=name), msg("add 'right' or 'groups'"))
         groups = tuple(str(one.value) for one in item.value("groups", ()))
         clusters = tuple(str(one.value) for one in item.value("clusters", ()))
         grants[name] = Grant(str(item.value("right", "")), groups, clusters)
@@ -338,11 +339,17 @@ def _build_settings(
     tokens: list[ApiToken] = []
     for name, item in top.record("tokens").records():
         if ("user" in item) != (item.value("access") == USER):
-            report.say(item.mark, f"tokens.{name}: 'user' and 'access: user' go together", "write both or neither")
+            report.say(
+                item.mark,
+                msg("tokens.{name}: 'user' and 'access: user' go together", name=name),
+                msg("write both or neither"),
+            )
         token = ApiToken(name, read(item, "file", _read_token), item.value("access"), item.value("user", ""))
         if token.secret and any(token.secret == other.secret for other in tokens):
             report.say(
-                item.mark, f"tokens.{name} has the same secret as another token", "give each token its own secret"
+                item.mark,
+                msg("tokens.{name} has the same secret as another token", name=name),
+                msg("give each token its own secret"),
             )
         tokens.append(token)
     oidc = top.record("oidc")
@@ -368,13 +375,17 @@ def _build_settings(
     )
     if provider and not (provider.users or provider.groups or provider.rights):
         report.say(
-            oidc.mark, "oidc has neither 'users' nor 'groups' nor 'rights', so no user could log in", "add one of them"
+            oidc.mark,
+            msg("oidc has neither 'users' nor 'groups' nor 'rights', so no user could log in"),
+            msg("add one of them"),
         )
     logins: tuple[str, ...] = (PASSWORD, OIDC) if oidc else (PASSWORD,)
     if "logins" in top:
         logins = tuple(str(method.value) for method in top.value("logins"))
     if OIDC in logins and not oidc:
-        report.say(top["logins"].mark, "logins includes oidc, but the section 'oidc' is missing", "add 'oidc:'")
+        report.say(
+            top["logins"].mark, msg("logins includes oidc, but the section 'oidc' is missing"), msg("add 'oidc:'")
+        )
     listen = top.value("listen", Server(f"{ConsoleSettings.address}:{PORT}"))
     networks = tuple(str(item.value) for item in top.value("cluster_networks", ()))
     return ConsoleSettings(

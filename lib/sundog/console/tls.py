@@ -13,6 +13,7 @@ from typing import Sequence
 from sundog import platforms
 from sundog.console.certificate_dates import read_validities
 from sundog.errors import ConfigProblem, SundogError
+from sundog.messages import msg
 from sundog.net.key_files import require_private_file
 from sundog.net.tcp.certificate import write_certificate
 from sundog.system.run import Run, run
@@ -48,8 +49,13 @@ def server_context(certificate: str, key: str) -> ssl.SSLContext:
         context.load_cert_chain(certificate, key, password="")
     except OSError as error:
         raise ConfigProblem(
-            f"{certificate} and {key} are not a certificate and its key: {error.strerror}",
-            "both must be PEM files, and the key must have no passphrase",
+            msg(
+                "{certificate} and {key} are not a certificate and its key: {error}",
+                certificate=certificate,
+                key=key,
+                error=error.strerror,
+            ),
+            msg("both must be PEM files, and the key must have no passphrase"),
         ) from None
     return context
 
@@ -62,7 +68,10 @@ def client_context(ca_file: str, by_name: bool = False) -> ssl.SSLContext:
     try:
         context = ssl.create_default_context(cafile=ca_file or None)
     except OSError as error:
-        raise ConfigProblem(f"{ca_file}: {error.strerror}", "the file must contain PEM certificates") from None
+        raise ConfigProblem(
+            msg("{ca_file}: {error}", ca_file=ca_file, error=error.strerror),
+            msg("the file must contain PEM certificates"),
+        ) from None
     context.minimum_version = ssl.TLSVersion.TLSv1_2
     # Python 3.13 is strict by default, and refuses an authority created with a plain 'openssl req -x509'.
     context.verify_flags = (context.verify_flags | _PARTIAL_CHAIN) & ~ssl.VERIFY_X509_STRICT

@@ -12,6 +12,7 @@ from sundog.control.audit_user_name import current_user_label
 from sundog.control.connection import CONTROL as CONTROL
 from sundog.control.connection import Connection, ConnectionClosed, MalformedReply
 from sundog.errors import SundogError
+from sundog.messages import msg
 
 FENCE_TEST_TIMEOUT_S = 660.0  # the longest timeout of a fence device, plus a margin
 APPLY_TIMEOUT_S = 600.0  # time for every node to read a large configuration and set up its SMF instances
@@ -71,12 +72,12 @@ class ReplyStream:
             pass  # the coordinator refused and closed before all was sent; `next` reads the reason
         except (FileNotFoundError, ConnectionRefusedError) as error:
             remedy = platforms.current().commands.describe_start(path != CONTROL or os.path.exists(CLUSTER_FILE))
-            raise NoDaemon(f"no coordinator runs on this host ({path})", remedy, absent=True) from error
+            raise NoDaemon(msg("no coordinator runs on this host ({path})", path=path), remedy, absent=True) from error
         except PermissionError as error:
-            raise NoDaemon(f"{path}: permission denied", "run it as root") from error
+            raise NoDaemon(msg("{path}: permission denied", path=path), msg("run it as root")) from error
         except OSError as error:
             self.close()
-            raise NoDaemon(f"{path}: {error.strerror or 'no answer'}") from error
+            raise NoDaemon(msg("{path}: {error}", path=path, error=error.strerror or msg("no answer"))) from error
 
     def next(self, within_s: Optional[float]) -> Optional[dict[str, Any]]:
         """Return the next reply, or None after `within_s` seconds. If `within_s` is None, wait without a limit.
@@ -89,11 +90,13 @@ class ReplyStream:
         except timeout:
             return None
         except MalformedReply as error:
-            raise NoDaemon(f"{self.path}: {error}", "check that this is Sundog's control socket") from error
+            raise NoDaemon(
+                msg("{path}: {error}", path=self.path, error=error), msg("check that this is Sundog's control socket")
+            ) from error
         except ConnectionClosed as error:
-            raise NoDaemon("the coordinator on this host closed the connection during the request") from error
+            raise NoDaemon(msg("the coordinator on this host closed the connection during the request")) from error
         except OSError as error:
-            raise NoDaemon(f"{self.path}: {error.strerror}") from error
+            raise NoDaemon(msg("{path}: {error}", path=self.path, error=error.strerror)) from error
         if answer.get("ok") is False:
             raise Refused.from_answer(answer)
         return answer
@@ -133,7 +136,9 @@ class Control:
                 self.waits()
                 reply = lines.next(min(PROGRESS_INTERVAL_S, max(deadline - runtime.current().monotonic(), 0.001)))
         if reply is None:
-            raise NoDaemon(f"the coordinator on this host did not answer within {self.answer_s:g} s")
+            raise NoDaemon(
+                msg("the coordinator on this host did not answer within {answer_s:g} s", answer_s=self.answer_s)
+            )
         return reply
 
     def status(self) -> dict[str, Any]:
@@ -215,7 +220,9 @@ class Control:
             while True:
                 answer = open_lines.next(None if follow else self.answer_s)
                 if answer is None:
-                    raise NoDaemon(f"the coordinator on this host did not answer within {self.answer_s:g} s")
+                    raise NoDaemon(
+                        msg("the coordinator on this host did not answer within {answer_s:g} s", answer_s=self.answer_s)
+                    )
                 if "entry" in answer:
                     yield answer["entry"]
                 elif answer.get("ok"):

@@ -7,6 +7,7 @@ twice as long.
 from __future__ import annotations
 
 from sundog import runtime
+from sundog.messages import msg
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -63,7 +64,7 @@ def decode_line(line: bytes) -> dict[str, Any]:
     except (ValueError, StopIteration, SystemError):
         reply = None
     if not isinstance(reply, dict) or end != len(text):
-        raise MalformedReply(f"malformed reply: {line[:60]!r}")
+        raise MalformedReply(msg("malformed reply: {line!r}", line=line[:60]))
     return reply
 
 
@@ -97,7 +98,7 @@ class Connection:
                 self._rest = b"".join(parts)
                 raise
             if not parts[-1]:
-                raise ConnectionClosed("the connection was closed")
+                raise ConnectionClosed(msg("the connection was closed"))
         line, _, self._rest = b"".join(parts).partition(b"\n")
         return decode_line(line)
 

@@ -8,6 +8,7 @@ a later version.
 from typing import Any, Callable, Mapping, NamedTuple
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.text import shorten
 
 #: The rights that an operation may require. All operations of methods and of monitord require root.
@@ -92,20 +93,22 @@ OPERATIONS: dict[str, Operation] = {
         METHOD,
         ROOT,
         {"group": TEXT, "resource": OPTIONAL_TEXT},
-        "Requests a permit to start a resource or a group. After a refusal with `withheld`, the instance must stay "
-        "disabled",
+        msg(
+            "Requests a permit to start a resource or a group. After a refusal with `withheld`, the instance "
+            "must stay disabled"
+        ),
     ),
     "stop-variables": Operation(
         METHOD,
         ROOT,
         {"group": TEXT, "resource": TEXT},
-        "Returns the environment variables of a resource's stop command",
+        msg("Returns the environment variables of a resource's stop command"),
     ),
     "dependents": Operation(
         METHOD,
         ROOT,
         {"fmri": TEXT, "group": TEXT},
-        "Lists the running resources that need this storage and have to stop first",
+        msg("Lists the running resources that need this storage and have to stop first"),
     ),
     "outcome": Operation(
         METHOD,
@@ -120,14 +123,16 @@ OPERATIONS: dict[str, Operation] = {
             "refused": RequestField("flag", False),
             "known": TEXT_MAPPING,
         },
-        "Reports the result of an SMF method. `refused`: the start had no permit and changed nothing; `known`: the "
-        'identities of the started resources, such as `"pool tank"` and its GUID',
+        msg(
+            "Reports the result of an SMF method. `refused`: the start had no permit and changed nothing; "
+            '`known`: the identities of the started resources, such as `"pool tank"` and its GUID'
+        ),
     ),
     "rights": Operation(
         COMMAND,
         READ,
         {},
-        "Shows the caller's rights; open to every user",
+        msg("Shows the caller's rights; open to every user"),
     ),
     "allow": Operation(
         COMMAND,
@@ -140,19 +145,19 @@ OPERATIONS: dict[str, Operation] = {
             "here": RequestField("flag", False),
             "by": OPTIONAL_TEXT,
         },
-        "Grants or revokes a user's rights. `rights`: read, manage, configure",
+        msg("Grants or revokes a user's rights. `rights`: read, manage, configure"),
     ),
     "secrets": Operation(
         COMMAND,
         READ,
         {},
-        "Lists the secrets",
+        msg("Lists the secrets"),
     ),
     "secret-set": Operation(
         COMMAND,
         CONFIGURE,
         {"name": TEXT, "value": TEXT, "dry_run": RequestField("flag", False), "by": OPTIONAL_TEXT},
-        "Stores a secret on all nodes",
+        msg("Stores a secret on all nodes"),
     ),
     "secret-remove": Operation(
         COMMAND,
@@ -163,72 +168,74 @@ OPERATIONS: dict[str, Operation] = {
             "dry_run": RequestField("flag", False),
             "by": OPTIONAL_TEXT,
         },
-        "Removes a secret from all nodes",
+        msg("Removes a secret from all nodes"),
     ),
     "secret-offer": Operation(
         COMMAND,
         ROOT,
         {"versions": TEXT},
-        "Between nodes: offers the sender's versions of the secrets",
+        msg("Between nodes: offers the sender's versions of the secrets"),
     ),
     "secret-store": Operation(
-        COMMAND, ROOT, {"updates": TEXT, "node": TEXT}, "Between nodes: delivers the secrets that this node needs"
+        COMMAND, ROOT, {"updates": TEXT, "node": TEXT}, msg("Between nodes: delivers the secrets that this node needs")
     ),
-    "backup-written": Operation(COMMAND, ROOT, {"file": TEXT, "by": OPTIONAL_TEXT}, "Records a backup in the journal"),
+    "backup-written": Operation(
+        COMMAND, ROOT, {"file": TEXT, "by": OPTIONAL_TEXT}, msg("Records a backup in the journal")
+    ),
     "accept-restored": Operation(
-        COMMAND, ROOT, {"group": TEXT}, "Between nodes: forwards `accept` for the pools of a restored group"
+        COMMAND, ROOT, {"group": TEXT}, msg("Between nodes: forwards `accept` for the pools of a restored group")
     ),
     "availability": Operation(
         COMMAND,
         READ,
         {},
-        "Shows each group's downtime and failovers over 30 days, and the readiness of its standbys",
+        msg("Shows each group's downtime and failovers over 30 days, and the readiness of its standbys"),
     ),
     "standby-readiness": Operation(
         COMMAND,
         ROOT,
         {},
-        "Between nodes: asks the leader which standbys could take over each group",
+        msg("Between nodes: asks the leader which standbys could take over each group"),
     ),
     "outages": Operation(
         COMMAND,
         READ,
         {"here": RequestField("flag", False)},
-        "Totals failovers and downtime by group",
+        msg("Totals failovers and downtime by group"),
     ),
     "status": Operation(
         COMMAND,
         READ,
         {},
-        "Shows the cluster's status and [health](health.md#json)",
+        msg("Shows the cluster's status and [health](health.md#json)"),
     ),
-    "watch": Operation(COMMAND, READ, {}, "Sends the status now and at every change", follows=True),
+    "watch": Operation(COMMAND, READ, {}, msg("Sends the status now and at every change"), follows=True),
     "explain": Operation(
         COMMAND,
         READ,
         {"group": TEXT},
-        "Explains a group's placement, as the leader sees it",
+        msg("Explains a group's placement, as the leader sees it"),
         by_group=True,
     ),
     "instances": Operation(
         COMMAND,
         READ,
         {"group": TEXT, "here": RequestField("flag", False)},
-        "Shows a group's SMF instances on each node",
+        msg("Shows a group's SMF instances on each node"),
         by_group=True,
     ),
     "method-logs": Operation(
         COMMAND,
         READ,
         {"group": TEXT, "here": RequestField("flag", False)},
-        "Returns the last log lines of a group's failed methods, from its owner and the nodes where it has failed",
+        msg("Returns the last log lines of a group's failed methods, from its owner and the nodes where it has failed"),
         by_group=True,
     ),
     "resources": Operation(
         COMMAND,
         READ,
         {"group": OPTIONAL_TEXT},
-        "Lists the resources, as the owner of each group sees them",
+        msg("Lists the resources, as the owner of each group sees them"),
         by_group=True,
     ),
     "resource-restart": Operation(
@@ -241,7 +248,7 @@ OPERATIONS: dict[str, Operation] = {
             "here": RequestField("flag", False),
             "by": OPTIONAL_TEXT,
         },
-        "Restarts a resource and its dependents on the owner, and waits up to `wait_s` (a day at most)",
+        msg("Restarts a resource and its dependents on the owner, and waits up to `wait_s` (a day at most)"),
         by_group=True,
     ),
     "resource-switch": Operation(
@@ -255,12 +262,12 @@ OPERATIONS: dict[str, Operation] = {
             "here": RequestField("flag", False),
             "by": OPTIONAL_TEXT,
         },
-        "Stops a suspended resource with its dependents, or starts it again, while its group stays online",
+        msg("Stops a suspended resource with its dependents, or starts it again, while its group stays online"),
         by_group=True,
     ),
-    "clusterpro-names": Operation(COMMAND, READ, {}, "Lists the cluster's objects under their CLUSTERPRO names"),
+    "clusterpro-names": Operation(COMMAND, READ, {}, msg("Lists the cluster's objects under their CLUSTERPRO names")),
     "node-statuses": Operation(
-        COMMAND, READ, {"nodes": RequestField("list", ())}, "Shows the status as this node and these nodes know it"
+        COMMAND, READ, {"nodes": RequestField("list", ())}, msg("Shows the status as this node and these nodes know it")
     ),
     "host-shutdown": Operation(
         COMMAND,
@@ -271,66 +278,68 @@ OPERATIONS: dict[str, Operation] = {
             "step": RequestField(default="now", allowed=("now", "announce", "cancel", "last")),
             "by": OPTIONAL_TEXT,
         },
-        "Begins the shutdown of a host. Only coordinators use `step`, for `cluster-shutdown`",
+        msg("Begins the shutdown of a host. Only coordinators use `step`, for `cluster-shutdown`"),
     ),
     "cluster-shutdown": Operation(
         COMMAND,
         ROOT,
         {"reboot": RequestField("flag", False), "by": OPTIONAL_TEXT},
-        "Stops all groups, and then shuts all hosts down. The groups start again after the boot",
+        msg("Stops all groups, and then shuts all hosts down. The groups start again after the boot"),
     ),
     "quorum": Operation(
         COMMAND,
         READ,
         {},
-        "Shows the voters, and when each last replied to the leader",
+        msg("Shows the voters, and when each last replied to the leader"),
     ),
     "quorum-force": Operation(
         COMMAND,
         CONFIGURE,
         {"dry_run": RequestField("flag", False), "lost": RequestField("list", None), "by": OPTIONAL_TEXT},
-        "Forces quorum. If `lost` is given, the request is refused unless exactly these nodes are lost",
+        msg("Forces quorum. If `lost` is given, the request is refused unless exactly these nodes are lost"),
     ),
     "quorum-survivor": Operation(
-        COMMAND, ROOT, {}, "Between nodes: returns this node's state to the node that forces quorum"
+        COMMAND, ROOT, {}, msg("Between nodes: returns this node's state to the node that forces quorum")
     ),
     "links": Operation(
         COMMAND,
         READ,
         {},
-        "Shows the state of each heartbeat link between each pair of nodes",
+        msg("Shows the state of each heartbeat link between each pair of nodes"),
     ),
     "silent-nodes": Operation(
         COMMAND,
         READ,
         {"digest": OPTIONAL_TEXT, "wait_s": RequestField("number", 0), "here": RequestField("flag", False)},
-        "Lists the nodes whose heartbeats are missing, as the leader sees them. With the `digest` of the last reply, "
-        "it waits up to `wait_s` (a minute at most) for a change",
+        msg(
+            "Lists the nodes whose heartbeats are missing, as the leader sees them. With the `digest` of the "
+            "last reply, it waits up to `wait_s` (a minute at most) for a change"
+        ),
     ),
-    "node-addresses": Operation(COMMAND, READ, {}, "Lists the configured addresses of the nodes"),
+    "node-addresses": Operation(COMMAND, READ, {}, msg("Lists the configured addresses of the nodes")),
     "standbys": Operation(
         COMMAND,
         READ,
         {},
-        "Lists the running groups that none of their other nodes could take over",
+        msg("Lists the running groups that none of their other nodes could take over"),
     ),
     "simulate": Operation(
         COMMAND,
         READ,
         {"fail": OPTIONAL_TEXT},
-        "Forecasts where groups would go. `fail`: nodes, links, quorum devices or HOST:LINK, separated by commas",
+        msg("Forecasts where groups would go. `fail`: nodes, links, quorum devices or HOST:LINK, separated by commas"),
     ),
     "balance": Operation(
         COMMAND,
         READ,
         {},
-        "Proposes switchovers that would balance the load, without performing them",
+        msg("Proposes switchovers that would balance the load, without performing them"),
     ),
     "log": Operation(
         COMMAND,
         READ,
         {"lines": RequestField("number", 100), "follow": RequestField("flag", False)},
-        "Sends this node's journal, one [LogLine](replies.md#logline) for each entry, before the reply",
+        msg("Sends this node's journal, one [LogLine](replies.md#logline) for each entry, before the reply"),
     ),
     "journal": Operation(
         COMMAND,
@@ -352,9 +361,11 @@ OPERATIONS: dict[str, Operation] = {
             "advice": RequestField("flag", False),
             "here": RequestField("flag", False),
         },
-        "Searches the journals of all nodes. Names are separated by commas. To follow the journals, send back the "
-        "`cursors` of the last reply and receive the new entries; `after` is a `since` for each node without a cursor. "
-        "Only coordinators use `clock`",
+        msg(
+            "Searches the journals of all nodes. Names are separated by commas. To follow the journals, send "
+            "back the `cursors` of the last reply and receive the new entries; `after` is a `since` for each "
+            "node without a cursor. Only coordinators use `clock`"
+        ),
         by_group=True,
     ),
     "incidents": Operation(
@@ -366,57 +377,60 @@ OPERATIONS: dict[str, Operation] = {
             "group": OPTIONAL_TEXT,
             "planned": RequestField("flag", False),
         },
-        "Lists incidents; with `planned` also planned work",
+        msg("Lists incidents; with `planned` also planned work"),
     ),
     "history-records": Operation(
         COMMAND,
         ROOT,
         {"buckets": RequestField("list", ()), "start": RequestField("number", 0), "digest": OPTIONAL_TEXT},
-        "Between nodes: compares the sender's cluster history with this node's",
+        msg("Between nodes: compares the sender's cluster history with this node's"),
     ),
     "history-fetch": Operation(
         COMMAND,
         ROOT,
         {"node": OPTIONAL_TEXT},
-        "Replies when this node has fetched the history of `node`, or of the leader",
+        msg("Replies when this node has fetched the history of `node`, or of the leader"),
     ),
     "timeline": Operation(
         COMMAND,
         READ,
         {"group": TEXT, "moves": RequestField("number", 10), "here": RequestField("flag", False)},
-        "Shows the phases of a group's last failovers and switchovers",
+        msg("Shows the phases of a group's last failovers and switchovers"),
         by_group=True,
     ),
     "alerts": Operation(
         COMMAND,
         READ,
         {"here": RequestField("flag", False), "fresh": RequestField("flag", False)},
-        "Lists the alerts, with the queues of all nodes. `fresh` waits up to 15 s for the next report of each alertd",
+        msg(
+            "Lists the alerts, with the queues of all nodes. `fresh` waits up to 15 s for the next report of "
+            "each alertd"
+        ),
     ),
     "alert-test": Operation(
         COMMAND,
         MANAGE,
         {"alert": OPTIONAL_TEXT, "by": OPTIONAL_TEXT},
-        "Sends test alerts, and replies within two minutes",
+        msg("Sends test alerts, and replies within two minutes"),
     ),
     "alert-receipts": Operation(
         COMMAND,
         ROOT,
         {"nodes": RequestField("list", ()), "keys": RequestField("list", ())},
-        "Shows the alerts that the given nodes, or this node, have sent, and the state of their alertd",
+        msg("Shows the alerts that the given nodes, or this node, have sent, and the state of their alertd"),
     ),
-    "alert-report": Operation(MONITOR, ROOT, {"report": TEXT}, "alertd reports its state, as JSON"),
+    "alert-report": Operation(MONITOR, ROOT, {"report": TEXT}, msg("alertd reports its state, as JSON")),
     "events": Operation(
         COMMAND,
         READ,
         {"lines": RequestField("number", 20), "id": OPTIONAL_TEXT},
-        "Lists the events exchanged with remote clusters",
+        msg("Lists the events exchanged with remote clusters"),
     ),
     "event-send": Operation(
         COMMAND,
         MANAGE,
         {"link": TEXT, "event": TEXT, "id": OPTIONAL_TEXT, "by": OPTIONAL_TEXT},
-        "Queues an event for a remote cluster",
+        msg("Queues an event for a remote cluster"),
     ),
     "event-step": Operation(
         COMMAND,
@@ -430,7 +444,7 @@ OPERATIONS: dict[str, Operation] = {
             "state": RequestField(default="waiting"),
             "text": OPTIONAL_TEXT,
         },
-        "Between nodes: coordinates the handling of an event from a remote cluster",
+        msg("Between nodes: coordinates the handling of an event from a remote cluster"),
     ),
     "note": Operation(
         COMMAND,
@@ -441,7 +455,7 @@ OPERATIONS: dict[str, Operation] = {
             "group": OPTIONAL_TEXT,
             "by": OPTIONAL_TEXT,
         },
-        "Writes a note into this node's journal, and returns its text as written",
+        msg("Writes a note into this node's journal, and returns its text as written"),
         by_group=True,
     ),
     "request": Operation(
@@ -453,88 +467,102 @@ OPERATIONS: dict[str, Operation] = {
             "node": OPTIONAL_TEXT,
             "by": OPTIONAL_TEXT,
         },
-        "Sends a request for a group or the cluster to the leader. `explain` changes nothing and needs only the right "
-        "to read; its text has the leader's line `NODE ASSESSMENT` for each node of the group",
+        msg(
+            "Sends a request for a group or the cluster to the leader. `explain` changes nothing and needs "
+            "only the right to read; its text has the leader's line `NODE ASSESSMENT` for each node of the "
+            "group"
+        ),
         by_group=True,
     ),
     "accept-loss": Operation(
         COMMAND,
         CONFIGURE,
         {"group": TEXT, "node": OPTIONAL_TEXT, "dry_run": RequestField("flag", False), "by": OPTIONAL_TEXT},
-        "Starts a group on stale devices or on a replica that is not in step, and accepts the loss of newer data",
+        msg("Starts a group on stale devices or on a replica that is not in step, and accepts the loss of newer data"),
     ),
     "site-plan": Operation(
         COMMAND,
         READ,
         {"site": TEXT, "request": _SITE_REQUEST},
-        "Shows what a switchover to a site, or a takeover by it, would do to each group",
+        msg("Shows what a switchover to a site, or a takeover by it, would do to each group"),
     ),
     "site-switchover": Operation(
         COMMAND,
         MANAGE,
         {"site": TEXT, "nodes": TEXT_MAPPING, "by": OPTIONAL_TEXT},
-        "Begins to move all groups to a site. `nodes` has the target of each group that `site-plan` moves or starts; "
-        "the request is refused if that plan has changed",
+        msg(
+            "Begins to move all groups to a site. `nodes` has the target of each group that `site-plan` moves "
+            "or starts; the request is refused if that plan has changed"
+        ),
     ),
     "site-report": Operation(
-        COMMAND, ROOT, {"request": _SITE_REQUEST}, "Between nodes: reports readiness and copies, for `site-plan`"
+        COMMAND, ROOT, {"request": _SITE_REQUEST}, msg("Between nodes: reports readiness and copies, for `site-plan`")
     ),
     "stale-devices": Operation(
-        COMMAND, ROOT, {"group": TEXT}, "Between nodes: lists a group's stale devices, for `accept-loss`"
+        COMMAND, ROOT, {"group": TEXT}, msg("Between nodes: lists a group's stale devices, for `accept-loss`")
     ),
     "replicas": Operation(
         COMMAND,
         READ,
         {"group": OPTIONAL_TEXT},
-        "Lists the replicated datasets, with a new report from each node",
+        msg("Lists the replicated datasets, with a new report from each node"),
         by_group=True,
     ),
     "replica-sync": Operation(
         COMMAND,
         MANAGE,
         _REPLICA_TASK,
-        "Sends a round now to `node`, or to all standbys, and waits up to `wait_s` (a day at most). A request that "
-        "repeats one still running waits for that one",
+        msg(
+            "Sends a round now to `node`, or to all standbys, and waits up to `wait_s` (a day at most). A "
+            "request that repeats one still running waits for that one"
+        ),
         by_group=True,
     ),
     "replica-verify": Operation(
         COMMAND,
         MANAGE,
         _REPLICA_TASK,
-        "Compares the copy on `node`, or on all standbys, with the source, and waits like `replica-sync`",
+        msg("Compares the copy on `node`, or on all standbys, with the source, and waits like `replica-sync`"),
         by_group=True,
     ),
     "replica-discard": Operation(
         COMMAND,
         CONFIGURE,
         {**_REPLICA_TASK, "name": TEXT},
-        "Destroys the kept dataset `name`, and waits like `replica-sync`. `node` is needed if several nodes keep one "
-        "of that name",
+        msg(
+            "Destroys the kept dataset `name`, and waits like `replica-sync`. `node` is needed if several "
+            "nodes keep one of that name"
+        ),
     ),
     "replica-rebuild": Operation(
         COMMAND,
         CONFIGURE,
         {**_REPLICA_TASK, "node": TEXT, "kept": OPTIONAL_TEXT},
-        "Destroys the copy on the standby `node`, and waits for that like `replica-sync`. The next round is a full "
-        "copy. `kept` must name all kept datasets of that node, separated by commas; they are destroyed too",
+        msg(
+            "Destroys the copy on the standby `node`, and waits for that like `replica-sync`. The next round "
+            "is a full copy. `kept` must name all kept datasets of that node, separated by commas; they are "
+            "destroyed too"
+        ),
     ),
     "replica-pause": Operation(
         COMMAND,
         MANAGE,
         {"group": TEXT, "by": OPTIONAL_TEXT},
-        "Pauses the scheduled rounds of a group's replica",
+        msg("Pauses the scheduled rounds of a group's replica"),
         by_group=True,
     ),
     "replica-resume": Operation(
-        COMMAND, MANAGE, {"group": TEXT, "by": OPTIONAL_TEXT}, "Resumes the scheduled rounds", by_group=True
+        COMMAND, MANAGE, {"group": TEXT, "by": OPTIONAL_TEXT}, msg("Resumes the scheduled rounds"), by_group=True
     ),
     "replica-exchange": Operation(
-        COMMAND, ROOT, {"node": TEXT, "message": TEXT}, "Between nodes: exchanges reports on replicas"
+        COMMAND, ROOT, {"node": TEXT, "message": TEXT}, msg("Between nodes: exchanges reports on replicas")
     ),
     "replica-duties": Operation(
-        MONITOR, ROOT, {}, "Sends the replication service its duties, now and at every change", follows=True
+        MONITOR, ROOT, {}, msg("Sends the replication service its duties, now and at every change"), follows=True
     ),
-    "replica-report": Operation(MONITOR, ROOT, {"report": TEXT}, "The replication service reports its state, as JSON"),
+    "replica-report": Operation(
+        MONITOR, ROOT, {"report": TEXT}, msg("The replication service reports its state, as JSON")
+    ),
     "maintain": Operation(
         COMMAND,
         MANAGE,
@@ -547,7 +575,10 @@ OPERATIONS: dict[str, Operation] = {
             "for_s": RequestField("number", 0),
             "fail_over": RequestField("flag", False),
         },
-        "Begins or ends maintenance of the node (a drain), the group, or the cluster. `for_s` 0: until it is resumed",
+        msg(
+            "Begins or ends maintenance of the node (a drain), the group, or the cluster. `for_s` 0: until it "
+            "is resumed"
+        ),
         by_group=True,
     ),
     "stretch": Operation(
@@ -560,45 +591,50 @@ OPERATIONS: dict[str, Operation] = {
             "reason": OPTIONAL_TEXT,
             "by": OPTIONAL_TEXT,
         },
-        "Sets a timeout multiplier for the group or the whole cluster; factor 1 removes it",
+        msg("Sets a timeout multiplier for the group or the whole cluster; factor 1 removes it"),
     ),
     "apply": Operation(
         COMMAND,
         CONFIGURE,
         {"source": TEXT, "files": TEXT_MAPPING, **_APPLY_OPTIONS, "rollback": RequestField("flag", False)},
-        "Applies a configuration; refused unless `base_version` is active. `stop`: restart the groups that need it; "
-        "`check`: check on every node first; `rollback`: [undo a failed change](../changes.md#automatic-rollback)",
+        msg(
+            "Applies a configuration; refused unless `base_version` is active. `stop`: restart the groups that "
+            "need it; `check`: check on every node first; `rollback`: [undo a failed "
+            "change](../changes.md#automatic-rollback)"
+        ),
     ),
     "node-replace": Operation(
         COMMAND,
         CONFIGURE,
         {"node": TEXT, "dry_run": RequestField("flag", False), "by": OPTIONAL_TEXT, "comment": OPTIONAL_TEXT},
-        "Revokes the vote of a node that is down, so that a reinstalled host can take its place",
+        msg("Revokes the vote of a node that is down, so that a reinstalled host can take its place"),
     ),
     "layout": Operation(
         COMMAND,
         CONFIGURE,
         {"version": RequestField("number")},
-        "Replies when this node has set up the SMF instances of that configuration version, or has failed to. Sent by "
-        "the node that applies it",
+        msg(
+            "Replies when this node has set up the SMF instances of that configuration version, or has failed "
+            "to. Sent by the node that applies it"
+        ),
     ),
     "layout-report": Operation(
         COMMAND,
         ROOT,
         {"node": TEXT, "run": TEXT, "causes": TEXT_MAPPING},
-        "Between nodes: reports the sender's `layout_failures`",
+        msg("Between nodes: reports the sender's `layout_failures`"),
     ),
     "health-exchange": Operation(
         COMMAND,
         ROOT,
         {"node": TEXT, "message": TEXT},
-        "Between nodes: exchanges health reports",
+        msg("Between nodes: exchanges health reports"),
     ),
     "rollback": Operation(
         COMMAND,
         CONFIGURE,
         {"version": RequestField("number", 0), **_APPLY_OPTIONS},
-        "Restores an earlier configuration, with the options of `apply`. `version` 0: the previous one",
+        msg("Restores an earlier configuration, with the options of `apply`. `version` 0: the previous one"),
     ),
     "diff": Operation(
         COMMAND,
@@ -610,43 +646,43 @@ OPERATIONS: dict[str, Operation] = {
             "base_version": RequestField("number", None),
             "check": RequestField("flag", True),
         },
-        "Shows the effects of the given configuration, or of a stored `version`",
+        msg("Shows the effects of the given configuration, or of a stored `version`"),
     ),
     "check": Operation(
         COMMAND,
         CONFIGURE,
         {"source": TEXT, "files": TEXT_MAPPING},
-        "Checks that this node has the prerequisites for the new parts of a configuration",
+        msg("Checks that this node has the prerequisites for the new parts of a configuration"),
     ),
     "check-host": Operation(
         COMMAND,
         CONFIGURE,
         {"node": OPTIONAL_TEXT},
-        "Runs `sundog check --here` on that node",
+        msg("Runs `sundog check --here` on that node"),
     ),
     "inventory": Operation(
         COMMAND,
         CONFIGURE,
         {"here": RequestField("flag", False)},
-        "Lists the pools, zones, networks and SMF services of every node. `here`: only of this node",
+        msg("Lists the pools, zones, networks and SMF services of every node. `here`: only of this node"),
     ),
     "collect": Operation(
         COMMAND,
         CONFIGURE,
         {"node": OPTIONAL_TEXT, "anonymous": RequestField("flag", False), "by": OPTIONAL_TEXT},
-        "Runs `sundog collect` on that node",
+        msg("Runs `sundog collect` on that node"),
     ),
     "export": Operation(
         COMMAND,
         CONFIGURE,
         {"version": RequestField("number", 0), "here": RequestField("flag", False)},
-        "Exports a configuration. `version` 0: the active one",
+        msg("Exports a configuration. `version` 0: the active one"),
     ),
     "versions": Operation(
         COMMAND,
         READ,
         {"here": RequestField("flag", False), "previous": RequestField("flag", False)},
-        "Lists the versions of the configuration",
+        msg("Lists the versions of the configuration"),
     ),
     "version-summary": Operation(
         COMMAND,
@@ -660,7 +696,7 @@ OPERATIONS: dict[str, Operation] = {
             "digest": TEXT,
             "undoes": RequestField("number", 0),
         },
-        "Between nodes: delivers the entry for `versions` from the node that applied the version",
+        msg("Between nodes: delivers the entry for `versions` from the node that applied the version"),
     ),
     "preview": Operation(
         COMMAND,
@@ -670,71 +706,73 @@ OPERATIONS: dict[str, Operation] = {
             "request": RequestField(default="move", allowed=("move", "online", "offline")),
             "node": OPTIONAL_TEXT,
         },
-        "Shows the resources that would stop and start, the expected durations, and possible blocking processes",
+        msg("Shows the resources that would stop and start, the expected durations, and possible blocking processes"),
         by_group=True,
     ),
-    "preview-drain": Operation(COMMAND, READ, {"node": TEXT}, "Previews the drain of a node, group by group"),
+    "preview-drain": Operation(COMMAND, READ, {"node": TEXT}, msg("Previews the drain of a node, group by group")),
     "drain-status": Operation(
-        COMMAND, READ, {"node": TEXT}, "Shows the progress of a drain, and whether the node is safe to switch off"
+        COMMAND, READ, {"node": TEXT}, msg("Shows the progress of a drain, and whether the node is safe to switch off")
     ),
     "check-strays": Operation(
         COMMAND,
         ROOT,
         {"group": OPTIONAL_TEXT},
-        "Searches now for resources that are active on this node without a permit. Sent by the node that ends "
-        "maintenance",
+        msg(
+            "Searches now for resources that are active on this node without a permit. Sent by the node that "
+            "ends maintenance"
+        ),
     ),
     "probe-facts": Operation(
         COMMAND,
         ROOT,
         {"group": TEXT, "probe": TEXT, "facts": RequestField("list", ()), "run": RequestField("flag", False)},
-        "Between nodes: a standby compares a probe command with the owner's",
+        msg("Between nodes: a standby compares a probe command with the owner's"),
     ),
     "obstacles": Operation(
         COMMAND,
         READ,
         {"group": TEXT, "resources": RequestField("list", ())},
-        "Lists the processes that would block the stop of the group on this node, or of these resources",
+        msg("Lists the processes that would block the stop of the group on this node, or of these resources"),
     ),
     "preflight": Operation(
         COMMAND,
         MANAGE,
         {"groups": RequestField("list", ()), "node": OPTIONAL_TEXT, "here": RequestField("flag", False)},
-        "Checks that the standbys could start their groups",
+        msg("Checks that the standbys could start their groups"),
     ),
     "drill": Operation(
         COMMAND,
         MANAGE,
         _DRILL_REQUEST,
-        "Begins a drill on `node` or on the first suitable standby, and replies at once",
+        msg("Begins a drill on `node` or on the first suitable standby, and replies at once"),
         by_group=True,
     ),
     "drill-progress": Operation(
         COMMAND,
         READ,
         {"group": TEXT, "node": TEXT, "id": OPTIONAL_TEXT},
-        "Shows the steps of the group's latest drill on `node`. With `id`, any other drill is an error",
+        msg("Shows the steps of the group's latest drill on `node`. With `id`, any other drill is an error"),
         by_group=True,
     ),
     "drill-abort": Operation(
         COMMAND,
         MANAGE,
         _DRILL_REQUEST,
-        "Aborts the group's drill on `node`, or on all nodes that are up",
+        msg("Aborts the group's drill on `node`, or on all nodes that are up"),
         by_group=True,
     ),
     "drill-clear": Operation(
         COMMAND,
         MANAGE,
         _DRILL_REQUEST,
-        "Forgets the group's last drill result on `node`, or on all nodes that are up",
+        msg("Forgets the group's last drill result on `node`, or on all nodes that are up"),
         by_group=True,
     ),
     "rehearse": Operation(
         COMMAND,
         MANAGE,
         {"faults": RequestField("number", 200)},
-        "Simulates faults with the active configuration; stops after 50 s",
+        msg("Simulates faults with the active configuration; stops after 50 s"),
     ),
     "fence": Operation(
         COMMAND,
@@ -744,26 +782,28 @@ OPERATIONS: dict[str, Operation] = {
             "node": TEXT,
             "by": OPTIONAL_TEXT,
         },
-        "Fences a node, or confirms that it is powered off. The request applies to the boot of that node that this "
-        "node's ledger records",
+        msg(
+            "Fences a node, or confirms that it is powered off. The request applies to the boot of that node "
+            "that this node's ledger records"
+        ),
     ),
     "fence-for-leader": Operation(
         COMMAND,
         ROOT,
         {"node": TEXT, "boot_id": TEXT, "reason": TEXT, "leader": TEXT, "is_member": RequestField("flag", False)},
-        "Between nodes: fences a node of this site for a leader at another site",
+        msg("Between nodes: fences a node of this site for a leader at another site"),
     ),
     "fence-test": Operation(
         COMMAND,
         CONFIGURE,
         {"node": OPTIONAL_TEXT, "by": OPTIONAL_TEXT},
-        "Tests the fence devices, and replies when all have responded or timed out",
+        msg("Tests the fence devices, and replies when all have responded or timed out"),
     ),
     "watched": Operation(
         MONITOR,
         ROOT,
         {},
-        "Sends the health checks of the groups that are online here, now and at every change",
+        msg("Sends the health checks of the groups that are online here, now and at every change"),
         follows=True,
     ),
     "found": Operation(
@@ -782,9 +822,11 @@ OPERATIONS: dict[str, Operation] = {
             "unverified": RequestField("flag", False),
             "failing_s": RequestField("real", 0),
         },
-        "Reports a confirmed health state; `resource` may be a monitor. `question`: the key of the health check, from "
-        "`watched`; `unverified`: the monitor is new and has had no good result; `failing_s`: the seconds since its "
-        "last good result",
+        msg(
+            "Reports a confirmed health state; `resource` may be a monitor. `question`: the key of the health "
+            "check, from `watched`; `unverified`: the monitor is new and has had no good result; `failing_s`: "
+            "the seconds since its last good result"
+        ),
     ),
     "check-evidence": Operation(
         MONITOR,
@@ -797,32 +839,34 @@ OPERATIONS: dict[str, Operation] = {
             "has_passed": RequestField("flag", False),
             "failing_s": RequestField("real", 0),
         },
-        "Reports each bad result of a health check, and the first other result after it, to date an outage. "
-        "`has_passed`: the check has been good since its start; `failing_s`: as in `found`",
+        msg(
+            "Reports each bad result of a health check, and the first other result after it, to date an "
+            "outage. `has_passed`: the check has been good since its start; `failing_s`: as in `found`"
+        ),
     ),
     "verified-monitors": Operation(
         COMMAND,
         ROOT,
         {"keys": RequestField("list", ())},
-        "Between nodes: exchanges the monitors that have had a good result",
+        msg("Between nodes: exchanges the monitors that have had a good result"),
     ),
     "monitor-alive": Operation(
         MONITOR,
         ROOT,
         {"checked": RequestField("list", ())},
-        "Keepalive of monitord, with GROUP.NAME of each health check completed since the last keepalive",
+        msg("Keepalive of monitord, with GROUP.NAME of each health check completed since the last keepalive"),
     ),
     "timings": Operation(
         MONITOR,
         ROOT,
         {"took": TEXT_MAPPING},
-        "Reports, by GROUP.MONITOR, the duration in seconds of the last check and of the day's slowest",
+        msg("Reports, by GROUP.MONITOR, the duration in seconds of the last check and of the day's slowest"),
     ),
     "monitors": Operation(
         COMMAND,
         READ,
         {"group": OPTIONAL_TEXT, "here": RequestField("flag", False)},
-        "Lists the monitors of groups and hosts",
+        msg("Lists the monitors of groups and hosts"),
         by_group=True,
     ),
     "monitor-answers": Operation(
@@ -835,7 +879,7 @@ OPERATIONS: dict[str, Operation] = {
             "points": RequestField("number", 360),
             "here": RequestField("flag", False),
         },
-        "Returns a monitor's stored results: the slowest and the worst of each time step",
+        msg("Returns a monitor's stored results: the slowest and the worst of each time step"),
         by_group=True,
     ),
     "monitor-replay": Operation(
@@ -849,14 +893,14 @@ OPERATIONS: dict[str, Operation] = {
             "since_s": RequestField("number", 28 * 86400),
             "here": RequestField("flag", False),
         },
-        "Replays a monitor's stored results with other settings",
+        msg("Replays a monitor's stored results with other settings"),
         by_group=True,
     ),
     "monitor-test": Operation(
         COMMAND,
         MANAGE,
         {"group": OPTIONAL_TEXT, "monitor": TEXT, "node": OPTIONAL_TEXT, "standby": RequestField("flag", False)},
-        "Runs a monitor once, on that node or the owner. `standby`: from the global zone of this node",
+        msg("Runs a monitor once, on that node or the owner. `standby`: from the global zone of this node"),
         by_group=True,
     ),
     "freeze": Operation(
@@ -870,15 +914,17 @@ OPERATIONS: dict[str, Operation] = {
             "for_s": RequestField("number", 0),
             "by": OPTIONAL_TEXT,
         },
-        "Suspends or resumes one resource or monitor",
+        msg("Suspends or resumes one resource or monitor"),
         by_group=True,
     ),
     "network": Operation(
         MONITOR,
         ROOT,
         {},
-        "Reports that an address was removed or a datalink has changed. The node checks at once which groups could not "
-        "get their addresses here, and informs the leader before it moves one",
+        msg(
+            "Reports that an address was removed or a datalink has changed. The node checks at once which "
+            "groups could not get their addresses here, and informs the leader before it moves one"
+        ),
     ),
 }
 
@@ -889,13 +935,16 @@ def parse_request(request: Any) -> tuple[str, dict[str, Any]]:
     Raise `BadRequest` if the request is invalid.
     """
     if not isinstance(request, dict):
-        raise BadRequest("not a JSON object")
+        raise BadRequest(msg("not a JSON object"))
     name = parse_field("op", TEXT, request)
     operation = OPERATIONS.get(name)
     if operation is None:
         name = shorten(name, 80)
         raise BadRequest(
-            f"unknown op {name!r}", "one of " + ", ".join(sorted(OPERATIONS)), code=UNKNOWN_OP, fields={"op": name}
+            msg("unknown op {name!r}", name=name),
+            msg("one of ") + ", ".join(sorted(OPERATIONS)),
+            code=UNKNOWN_OP,
+            fields={"op": name},
         )
     return name, {key: parse_field(key, field, request) for key, field in operation.words.items()}
 
@@ -916,9 +965,9 @@ def parse_field(key: str, field: RequestField, request: Mapping[str, Any]) -> An
         return field.default
     is_valid, expected = _FIELD_TYPES[field.kind]
     if not is_valid(value):
-        raise BadRequest(f"{key} is missing or is not {expected}")
+        raise BadRequest(msg("{key} is missing or is not {expected}", key=key, expected=expected))
     if field.allowed and value not in field.allowed:
-        raise BadRequest(f"{key} must be one of {', '.join(field.allowed)}")
+        raise BadRequest(msg("{key} must be one of {allowed}", key=key, allowed=", ".join(field.allowed)))
     return value
 
 
@@ -928,13 +977,13 @@ def _is_encodable_text(value: Any) -> bool:
 
 
 _FIELD_TYPES: dict[str, tuple[Callable[[Any], bool], str]] = {
-    "text": (lambda value: isinstance(value, str), "a string"),
-    "number": (lambda value: type(value) is int, "an integer"),
-    "real": (lambda value: type(value) in (int, float) and abs(value) < 1e18, "a number"),
-    "list": (lambda value: isinstance(value, list) and all(map(_is_encodable_text, value)), "a list of strings"),
-    "flag": (lambda value: type(value) is bool, "true or false"),
+    "text": (lambda value: isinstance(value, str), msg("a string")),
+    "number": (lambda value: type(value) is int, msg("an integer")),
+    "real": (lambda value: type(value) in (int, float) and abs(value) < 1e18, msg("a number")),
+    "list": (lambda value: isinstance(value, list) and all(map(_is_encodable_text, value)), msg("a list of strings")),
+    "flag": (lambda value: type(value) is bool, msg("true or false")),
     "texts": (
         lambda value: isinstance(value, dict) and all(map(_is_encodable_text, value.values())),
-        "a mapping of names to strings",
+        msg("a mapping of names to strings"),
     ),
 }

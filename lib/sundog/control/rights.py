@@ -19,6 +19,7 @@ from sundog.control.operation_table import (
 )
 from sundog.errors import SundogError
 from sundog.json_types import Answer
+from sundog.messages import msg
 from sundog.text import clean
 
 AUTHORISATIONS = {
@@ -144,17 +145,27 @@ def check_permission(user: str, rights: Rights, name: str, fields: Mapping[str, 
         return
     action = clean(" ".join(filter(None, (fields.get("request") or name, fields.get("group")))), 200)
     if right == ROOT:
-        raise Denied(f"{user} may not ask for '{action}'", "run it as root")
+        raise Denied(msg("{user} may not ask for '{action}'", user=user, action=action), msg("run it as root"))
     name_right = platforms.current().accounts.name_right
     if group and right == MANAGE:
         required = name_right(f"{AUTHORISATIONS[right]}/{clean(group, 64)}")
         raise Denied(
-            f"{user} may not ask for '{action}', which requires {required}",
-            f"to grant the right, run as root: sundog allow {user} {clean(group, 64)}",
+            msg(
+                "{user} may not ask for '{action}', which requires {required}",
+                user=user,
+                action=action,
+                required=required,
+            ),
+            msg("to grant the right, run as root: sundog allow {user} {group}", user=user, group=clean(group, 64)),
         )
     raise Denied(
-        f"{user} may not ask for '{action}', which requires {name_right(AUTHORISATIONS[right])}",
-        f"to grant the right, run as root: sundog allow {user} --{right}",
+        msg(
+            "{user} may not ask for '{action}', which requires {name_right}",
+            user=user,
+            action=action,
+            name_right=name_right(AUTHORISATIONS[right]),
+        ),
+        msg("to grant the right, run as root: sundog allow {user} --{right}", user=user, right=right),
     )
 
 
@@ -166,7 +177,7 @@ def check_affected_groups(user: str, rights: Rights, fields: Mapping[str, Any], 
     elif request == "move" or request == "online" and fields["node"]:
         effect, rules = "moves", ["together"]
     elif request == "suspend":
-        effect, rules = "holds back", ["before", "together"]
+        effect, rules = msg("holds back"), ["before", "together"]
     else:
         return
     affected = [fields["group"]] if fields["group"] in groups else []
@@ -178,8 +189,15 @@ def check_affected_groups(user: str, rights: Rights, fields: Mapping[str, Any], 
     others = sorted(set(affected) - rights.groups)
     if others:
         raise Denied(
-            f"{user} may not ask for '{request} {fields['group']}', which also {effect} {', '.join(others)}",
-            f"to grant the right, run as root: sundog allow {user} {' '.join(others)}",
+            msg(
+                "{user} may not ask for '{request} {group}', which also {effect} {others}",
+                user=user,
+                request=request,
+                group=fields["group"],
+                effect=effect,
+                others=", ".join(others),
+            ),
+            msg("to grant the right, run as root: sundog allow {user} {others}", user=user, others=" ".join(others)),
         )
 
 
@@ -192,11 +210,19 @@ def check_group_suspension(user: str, fields: Mapping[str, Any], author: Optiona
     action = f"{fields['request']} {fields['group']}"
     if author is not None and author.partition(" from ")[0] != user:
         raise Denied(
-            f"{user} may not ask for '{action}', because another user has suspended the group: {author}",
-            "ask that user or an operator to resume the group",
+            msg(
+                "{user} may not ask for '{action}', because another user has suspended the group: {author}",
+                user=user,
+                action=action,
+                author=author,
+            ),
+            msg("ask that user or an operator to resume the group"),
         )
     if fields["request"] == "suspend" and not fields["for_s"]:
-        raise Denied(f"{user} may not ask for '{action}' without an end", "give the period of the suspension")
+        raise Denied(
+            msg("{user} may not ask for '{action}' without an end", user=user, action=action),
+            msg("give the period of the suspension"),
+        )
 
 
 def check_bounds(rights: Rights, fields: Mapping[str, Any]) -> None:
@@ -207,9 +233,15 @@ def check_bounds(rights: Rights, fields: Mapping[str, Any]) -> None:
             and key in ("request", "group", "node")
             and (len(value) > MAX_NAME_LENGTH or not value.isprintable())
         ):
-            raise BadRequest(f"{key} is longer than {MAX_NAME_LENGTH} characters, or contains an unprintable character")
+            raise BadRequest(
+                msg(
+                    "{key} is longer than {max_name_length} characters, or contains an unprintable character",
+                    key=key,
+                    max_name_length=MAX_NAME_LENGTH,
+                )
+            )
         if isinstance(value, (int, float)) and not 0 <= value < 2**31:
-            raise BadRequest(f"{key} is negative or too large")
+            raise BadRequest(msg("{key} is negative or too large", key=key))
 
 
 def restrict_request(rights: Rights, name: str, fields: Answer) -> Answer:

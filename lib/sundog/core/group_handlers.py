@@ -10,6 +10,7 @@ from sundog.core.messages import events
 from sundog.core.node_state import NodeState
 from sundog.core.proof_handlers import ProofHandlers
 from sundog.core.replica_handlers import ReplicaHandlers
+from sundog.messages import msg
 
 
 class GroupHandlers:
@@ -89,7 +90,9 @@ class GroupHandlers:
         self._agent.adopt(event.groups, self._state.ledger)
         if event.groups:
             listed = ", ".join(f"{group} ({state})" for group, state in sorted(event.groups.items()))
-            self._state.log("ADOPTED", "notice", f"{self.name} adopts running groups: {listed}")
+            self._state.log(
+                "ADOPTED", "notice", msg("{name} adopts running groups: {listed}", name=self.name, listed=listed)
+            )
 
     def on_activated(self, now: float, event: events.Activated) -> None:
         self._out += self._agent.handle_activated(event)

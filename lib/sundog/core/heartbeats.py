@@ -11,6 +11,7 @@ from sundog.core.messages.frames import SHUTDOWN_MARK, Heartbeat, StrayReport
 from sundog.core.node_state import NodeState
 from sundog.core.replica_handlers import ReplicaHandlers
 from sundog.core.vote import leader_sites
+from sundog.messages import msg
 
 
 class HeartbeatSender:
@@ -44,7 +45,9 @@ class HeartbeatSender:
         self.next_at = now + self._state.timing.beat_s
         has_lease = self._following.has_lease(now)
         if self._had_lease and not has_lease:
-            self._state.log("LEASE-LOST", "warning", f"{self.name} has lost its lease: no leader renewed it in time")
+            self._state.log(
+                "LEASE-LOST", "warning", msg("{name} has lost its lease: no leader renewed it in time", name=self.name)
+            )
         self._had_lease = has_lease
         leadership = self._state.leadership
         ledger = self._state.ledger
@@ -151,7 +154,7 @@ class HeartbeatSender:
         known = self._state.cluster.groups
         entries = self._state.ledger.groups
         return {
-            group: "it does not have the active configuration"
+            group: msg("it does not have the active configuration")
             for group, entry in entries.items()
             if group not in known or entry.changed or (entry.epoch and known[group].holds != entry.exclusive_resources)
         }

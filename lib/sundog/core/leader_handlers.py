@@ -14,6 +14,7 @@ from sundog.core.messages.replicas import ReplicaBeat
 from sundog.core.node_state import NodeState
 from sundog.core.replica import lag_bound
 from sundog.core.vote.voter_changes import VoterPresence
+from sundog.messages import msg
 
 _FIRST_PROBE_BEATS = 0.25  # heartbeat intervals from an election to the leader's next probe
 _MAX_EARLY_HEARTBEATS = 64  # two heartbeats from each of 32 nodes
@@ -98,7 +99,11 @@ class LeaderHandlers:
         self._state.log(
             "LEADER-ELECTED",
             "notice",
-            f"{self.name} leads the cluster, ballot {forced_quorum_generations.ballot_number(ballot)}",
+            msg(
+                "{name} leads the cluster, ballot {ballot_number}",
+                name=self.name,
+                ballot_number=forced_quorum_generations.ballot_number(ballot),
+            ),
         )
         self._peers.forget_heartbeats(now, self.name)
         self._heartbeats.send_heartbeat(now)
@@ -124,8 +129,12 @@ class LeaderHandlers:
         if wrong:
             self._state.stop_groups_after_refusal(
                 now,
-                f"{self.name} has active groups that are not assigned to it: {', '.join(wrong)}",
-                "they are being stopped",
+                msg(
+                    "{name} has active groups that are not assigned to it: {wrong}",
+                    name=self.name,
+                    wrong=", ".join(wrong),
+                ),
+                msg("they are being stopped"),
             )
 
     # ---- leases

@@ -26,6 +26,7 @@ from sundog.core.messages.effects import Send
 from sundog.core.messages.frames import NO_BALLOT, Block, Blocks, Body, Elected, Grant, Heartbeat, LedgerIs, Write
 from sundog.core.node_state import NodeState
 from sundog.core.vote import paxos, ping_tie_breaker, voters
+from sundog.messages import msg
 
 #: A node without a ledger waits for this many timeouts for a chosen one, before it enters a generation without any.
 _WAIT_TIMEOUTS = 5
@@ -131,7 +132,9 @@ class GenerationFilter:
         self._confirmed_boots.clear()
         if state.following.has_lease(now):
             # The survivors may already run these groups, and an orderly stop would write to their pools.
-            state.out += state.agent.self_fence("quorum was forced without it, and its groups may run on another node")
+            state.out += state.agent.self_fence(
+                msg("quorum was forced without it, and its groups may run on another node")
+            )
         state.following.forget_leader(state.ledger.version)
 
     def enter(self, now: float, ledger: Ledger) -> None:
@@ -146,15 +149,25 @@ class GenerationFilter:
             state.log(
                 "QUORUM-FORCED",
                 "warning",
-                f"{forced.by} has forced quorum: the cluster continues with {survivors}, from ledger "
-                f"{forced.version - 1}",
+                msg(
+                    "{by} has forced quorum: the cluster continues with {survivors}, from ledger {version}",
+                    by=forced.by,
+                    survivors=survivors,
+                    version=forced.version - 1,
+                ),
             )
         elif state.ledger.version:
             state.log(
                 "QUORUM-SUPERSEDED",
                 "warning",
-                f"{forced.by} has forced quorum on {survivors}: {state.name} "
-                f"discards its ledger {state.ledger.version} and rejoins the cluster",
+                msg(
+                    "{by} has forced quorum on {survivors}: {state} discards its ledger {version} and rejoins "
+                    "the cluster",
+                    by=forced.by,
+                    survivors=survivors,
+                    state=state.name,
+                    version=state.ledger.version,
+                ),
             )
         self._voting.enter_generation(now, ledger, survives)
         state.fork.yield_reason = ""

@@ -44,6 +44,7 @@ from sundog.core.placement.group_placement import Placement
 from sundog.core.proof_handlers import ProofHandlers
 from sundog.core.replica_handlers import ReplicaHandlers
 from sundog.kinds import FIRST_IMPORT
+from sundog.messages import msg
 
 _DISK_LINK_PREFIX = "disk:"  # a disk heartbeat is recorded as traffic on the link with this prefix
 
@@ -271,13 +272,19 @@ class Node:
 
     def _describe_lost_leadership(self, now: float, event: events.Event) -> str:
         if type(event) is events.ClockJumped:
-            return f"{self.name} is no longer the leader: its clock has jumped, so it must be elected again"
+            return msg(
+                "{name} is no longer the leader: its clock has jumped, so it must be elected again", name=self.name
+            )
         successor = self._following.current_leader(now)
         if successor is not None:
-            return f"{self.name} is no longer the leader: {successor} has been elected"
+            return msg(
+                "{name} is no longer the leader: {successor} has been elected", name=self.name, successor=successor
+            )
         if self.voting.roll.is_removed or self._following.is_config_long_outdated(now):
-            return f"{self.name} is no longer the leader: it does not have the active configuration"
-        return f"{self.name} is no longer the leader: a majority of the voters did not acknowledge it in time"
+            return msg("{name} is no longer the leader: it does not have the active configuration", name=self.name)
+        return msg(
+            "{name} is no longer the leader: a majority of the voters did not acknowledge it in time", name=self.name
+        )
 
     def _is_routine_heartbeat(self, now: float, event: events.Event) -> bool:
         """Return whether the event is a heartbeat that gave the leader nothing else to do, as most do."""

@@ -19,6 +19,7 @@ from sundog.core.messages.effects import Deactivate, Effect, JournalMessage, Vot
 from sundog.core.messages.frames import Block, Heartbeat
 from sundog.core.replica import lag_bound
 from sundog.core.vote.voting import Voting
+from sundog.messages import msg
 
 
 class NodeState:
@@ -123,7 +124,9 @@ class NodeState:
             self.now, self.name, self.boot.boot_id, chosen, self.following, has_earlier_lease
         ):
             self.is_evicted = True
-            self.out += self.agent.self_fence("it was paused past its lease, and the cluster has continued without it")
+            self.out += self.agent.self_fence(
+                msg("it was paused past its lease, and the cluster has continued without it")
+            )
 
     def look_for_eviction(self, blocks: Iterable[Block]) -> None:
         """Reset this host if another writer's block shows its eviction, which is sooner than a leader can tell it."""
@@ -160,5 +163,14 @@ class NodeState:
         is_new, is_due = self.following.record_refusal(now, reason)
         stops = self.agent.stop_all(reason, self.following.is_lease_in_doubt) if is_due else []
         if is_new or any(isinstance(effect, Deactivate) for effect in stops):
-            self.log("REFUSED", "error", f"the cluster does not admit {self.name} yet: {reason}; {remedy}")
+            self.log(
+                "REFUSED",
+                "error",
+                msg(
+                    "the cluster does not admit {name} yet: {reason}; {remedy}",
+                    name=self.name,
+                    reason=reason,
+                    remedy=remedy,
+                ),
+            )
         self.out += stops

@@ -12,6 +12,7 @@ from sundog.core.messages.effects import AnnounceReset, FindOwnController, Send
 from sundog.core.messages.frames import AskController, ControllerIs, Resetting
 from sundog.core.node_state import NodeState
 from sundog.core.vote import voters
+from sundog.messages import msg
 
 #: The first candidates verify the fence devices in advance. One of them may be the leader that fails.
 _WATCHING_CANDIDATES = 3
@@ -48,14 +49,14 @@ class ProofHandlers:
         levels = state.cluster.fence.get(node, ())
         if not any(level.controller and must_reach(state.cluster, state.name, node, level) for level in levels):
             if any(level.early_failover is False for level in levels):
-                return Verification(None, "its fence device has 'early_failover: false'")
+                return Verification(None, msg("its fence device has 'early_failover: false'"))
             if not any(level.early_failover for level in levels):
-                return Verification(None, "it has no fence device with 'early_failover: true'")
-            return Verification(None, "it has no fence device of a kind that can be verified")
+                return Verification(None, msg("it has no fence device with 'early_failover: true'"))
+            return Verification(None, msg("it has no fence device of a kind that can be verified"))
         if state.ledger.format < formats.THIRD:
-            return Verification(None, "the ledger does not have format 3 yet")
+            return Verification(None, msg("the ledger does not have format 3 yet"))
         if not self._is_enabled:
-            return Verification(None, "the cluster uses 'arbiter: ping'")
+            return Verification(None, msg("the cluster uses 'arbiter: ping'"))
         return self._power.verification_of(node)
 
     def run_interval(self, now: float) -> None:

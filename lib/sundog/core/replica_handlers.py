@@ -10,6 +10,7 @@ from sundog.core.messages.replicas import ReplicaBeat, ReplicaOrder, ReplicaStat
 from sundog.core.node_state import NodeState
 from sundog.core.replica import data_placement, shared_copy
 from sundog.core.replica.local_replica import LocalReplica
+from sundog.messages import msg
 
 
 class ReplicaHandlers:
@@ -31,7 +32,7 @@ class ReplicaHandlers:
         without_pool = {name for name, replica in self._replicas.items() if replica.lacks_pool}
         self._statuses = {status.group: status for status in event.statuses if status.group not in without_pool}
         self.not_ready = {
-            status.group: f"pool {status.dataset.partition('/')[0]} is suspended"
+            status.group: msg("pool {partition} is suspended", partition=status.dataset.partition("/")[0])
             for status in event.statuses
             if status.is_suspended
         }

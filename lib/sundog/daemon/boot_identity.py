@@ -18,6 +18,7 @@ from sundog.core.vote.voters import AFTER_LOSS_SUFFIX
 from sundog.daemon.disk_space_reserve import DISK_FULL_ERRNOS
 from sundog.daemon.vote_store import VoteStore
 from sundog.errors import ConfigProblem, SundogError
+from sundog.messages import msg
 
 
 def load_boot_id(path: str) -> str:
@@ -35,7 +36,9 @@ def load_boot_id(path: str) -> str:
         stored_id = file.read().strip()
     if len(stored_id) == 32:
         return stored_id
-    raise ConfigProblem(f"{path}: not a valid boot ID", f"remove {path} and reboot this host")
+    raise ConfigProblem(
+        msg("{path}: not a valid boot ID", path=path), msg("remove {path} and reboot this host", path=path)
+    )
 
 
 def set_aside_cloned_vote_file(var: str, file_system: str) -> str:
@@ -51,10 +54,18 @@ def set_aside_cloned_vote_file(var: str, file_system: str) -> str:
     renamed = ""
     if recorded and not file_system:
         raise SundogError(
-            f"{var}: zfs(8) does not report the creation time of this file system, so Sundog cannot determine whether "
-            "the vote file is a copy",
-            f"run 'zfs list -o name,creation {var}' to see why; if the directory is no longer on ZFS, run 'rm "
-            f"{id_path} {ledger}'",
+            msg(
+                "{var}: zfs(8) does not report the creation time of this file system, so Sundog cannot "
+                "determine whether the vote file is a copy",
+                var=var,
+            ),
+            msg(
+                "run 'zfs list -o name,creation {var}' to see why; if the directory is no longer on ZFS, run "
+                "'rm {id_path} {ledger}'",
+                var=var,
+                id_path=id_path,
+                ledger=ledger,
+            ),
         )
     if file_system and recorded not in (None, file_system) and os.path.exists(ledger):
         renamed = ledger + ".copied"
@@ -135,4 +146,6 @@ def _read_number(path: str) -> int:
     try:
         return 0 if text is None else int(text)
     except ValueError:
-        raise ConfigProblem(f"{path}: not a number", f"remove {path} and reboot this host") from None
+        raise ConfigProblem(
+            msg("{path}: not a number", path=path), msg("remove {path} and reboot this host", path=path)
+        ) from None

@@ -13,6 +13,7 @@ from sundog.control.operation_table import OPTIONAL_TEXT, TEXT, BadRequest, Requ
 from sundog.control.rights import ALL_RIGHTS, AUTHORISATIONS, CONSOLE_USER, Denied, Rights, derive_rights
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.solaris import rbac
 from sundog.system.run import run
 from sundog.text import clean
@@ -73,17 +74,17 @@ class CallerDirectory:
         if "as_user" not in request:
             return client._replace(rights=Rights(read=True)) if client.user == CONSOLE_USER else client
         if not is_trusted:
-            raise Denied(f"{client.user} may not act on behalf of another user")
+            raise Denied(msg("{user} may not act on behalf of another user", user=client.user))
         user = parse_field("as_user", OPTIONAL_TEXT, request)
         origin = parse_field("origin", OPTIONAL_TEXT, request)
         if not rbac.is_user_name(user):
-            raise BadRequest("as_user is not a valid user name")
+            raise BadRequest(msg("as_user is not a valid user name"))
         if user == CONSOLE_USER and "as_person" in request:
             caller = _read_person(request)
             user = caller.user
         else:
             caller = await self._look_up(user)
-        return caller._replace(by=f"{user} from {clean(origin, 200)}" if origin else user)
+        return caller._replace(by=msg("{user} from {origin}", user=user, origin=clean(origin, 200)) if origin else user)
 
     def clear_cache(self) -> None:
         """Drop the cached lookups after rights have changed."""
@@ -98,7 +99,12 @@ class CallerDirectory:
         }
         if user_id not in self._cache:
             if sum(not lookup.done() for _, lookup in self._cache.values()) >= MAX_LOOKUPS:
-                raise SundogError(f"too many lookups of user rights are in progress (limit {MAX_LOOKUPS})", "try again")
+                raise SundogError(
+                    msg(
+                        "too many lookups of user rights are in progress (limit {max_lookups})", max_lookups=MAX_LOOKUPS
+                    ),
+                    msg("try again"),
+                )
             zones = self._zones()
             self._cache[user_id] = now, in_thread(self._loop, lambda: _load_caller(user_id, zones))
         lookup = self._cache[user_id][1]
@@ -106,8 +112,12 @@ class CallerDirectory:
             await asyncio.wait({lookup}, timeout=_LOOKUP_TIMEOUT_S)
         if not lookup.done():
             raise SundogError(
-                f"the name service did not return the rights of user {user_id} within {_LOOKUP_TIMEOUT_S:g} s",
-                "run the command as root",
+                msg(
+                    "the name service did not return the rights of user {user_id} within {lookup_timeout_s:g} s",
+                    user_id=user_id,
+                    lookup_timeout_s=_LOOKUP_TIMEOUT_S,
+                ),
+                msg("run the command as root"),
             )
         caller = lookup.result()
         if isinstance(caller, SundogError):
@@ -131,6 +141,8 @@ def _load_caller(user_id: Union[int, str], zones: Mapping[str, Sequence[str]]) -
     try:
         user, authorisations = look_up_account(user_id)
     except (SundogError, OSError) as error:
-        return SundogError(f"the rights of user {user_id} cannot be looked up: {error}")
+        return SundogError(
+            msg("the rights of user {user_id} cannot be looked up: {error}", user_id=user_id, error=error)
+        )
     held = platforms.current().accounts.add_full_names(authorisations, zones)
     return Caller(user, derive_rights(held, zones), user)

@@ -25,6 +25,7 @@ from sundog.incident.cluster_clock import ClusterClock
 from sundog.incident.history_files import FILE
 from sundog.incident.timestamps import format_timestamp
 from sundog.journal.writer import Entry, JournalWriter, make_entry
+from sundog.messages import msg
 
 MAX_FILE_BYTES = 1 << 20
 #: A cluster without a leader is reported after this time.
@@ -136,7 +137,7 @@ class HistoryRecorder:
 
     def record_last_heard(self, heard: Mapping[str, float], wait_s: float) -> None:
         """Record the seconds since each owner was last known to run. This holds until the next LEADER-BACK."""
-        text = f"{self._node} has no leader, and records when it last heard each owner"
+        text = msg("{node} has no leader, and records when it last heard each owner", node=self._node)
         self._must_record_leader = True
         self.record_evidence(
             {**make_entry("LAST-HEARD", "notice", text, "", self._node), "heard": heard, "wait_s": wait_s}
@@ -144,19 +145,25 @@ class HistoryRecorder:
 
     def record_output(self, group: str, excerpt: Mapping[str, Any]) -> None:
         """Record the last log lines of a failed resource. They stay out of the journal, which goes to syslog."""
-        text = f"the output of {excerpt['resource']} on {self._node} is kept"
+        text = msg("the output of {resource} on {node} is kept", resource=excerpt["resource"], node=self._node)
         self._write_local(make_entry("METHOD-OUTPUT", "notice", text, group, self._node, excerpt))
 
     def record_shutdown(self) -> None:
         """Record an orderly shutdown of the coordinator, so that the silence after it counts as planned."""
         self._write_local(
-            make_entry("NODE-LEAVES", "notice", f"{self._node} shuts down its coordinator", "", self._node)
+            make_entry(
+                "NODE-LEAVES", "notice", msg("{node} shuts down its coordinator", node=self._node), "", self._node
+            )
         )
 
     def record_stopped_groups(self, groups: Collection[str]) -> None:
         """Record the groups that the coordinator stopped at its shutdown, when no leader was there to record it."""
         if groups:
-            text = f"{self._node} has stopped its groups without a leader: {', '.join(sorted(groups))}"
+            text = msg(
+                "{node} has stopped its groups without a leader: {groups}",
+                node=self._node,
+                groups=", ".join(sorted(groups)),
+            )
             self._write_local(make_entry("NODE-LEAVES", "notice", text, "", self._node, {"stopped": sorted(groups)}))
 
     def _release_withheld(self, ledger: Ledger) -> None:
@@ -300,7 +307,12 @@ class HistoryRecorder:
     def _report_no_leader(self, silent_s: float, waits: Callable[[], str], speaks: Callable[[], bool]) -> None:
         if self._reported_leaderless or (self._is_leaderless and not speaks()):
             return
-        text = f"{self._node} has had no leader for {NO_LEADER_DELAY_S:g} s: {waits()}"
+        text = msg(
+            "{node} has had no leader for {no_leader_delay_s:g} s: {waits}",
+            node=self._node,
+            no_leader_delay_s=NO_LEADER_DELAY_S,
+            waits=waits(),
+        )
         if not self._is_leaderless:
             self._is_leaderless = self._must_record_leader = True
             self._log("NO-LEADER", "error", text)
@@ -317,13 +329,13 @@ class HistoryRecorder:
         The first leader after each start is recorded too, which closes an incident that the previous run left open.
         """
         if self._is_leaderless:
-            self._log("LEADER-BACK", "notice", f"{leader} is the leader")
+            self._log("LEADER-BACK", "notice", msg("{leader} is the leader", leader=leader))
         if self._must_record_leader:
             self._write_local(
                 make_entry(
                     "LEADER-BACK",
                     "notice",
-                    f"{leader} is the leader",
+                    msg("{leader} is the leader", leader=leader),
                     "",
                     self._node,
                     {"bad_monitors": list(self.bad_monitors())},
@@ -339,7 +351,7 @@ def describe_changes(before: Ledger, after: Ledger, leaving: Collection[str] = (
     """Yield the changes between two ledgers that matter to an operator. This function is pure."""
     for name, member in before.members.items():
         if name not in after.members:
-            yield Line("NODE-REMOVED", "notice", f"{name} is removed from the cluster", "", name)
+            yield Line("NODE-REMOVED", "notice", msg("{name} is removed from the cluster", name=name), "", name)
         elif member.joined and not after.members[name].joined:
             yield _describe_node_down(name, before, after, leaving)
     entries = [line for line in journal_entries.describe_changes(before, after) if line.code not in _IGNORED_CODES]
@@ -366,11 +378,17 @@ def describe_changes(before: Ledger, after: Ledger, leaving: Collection[str] = (
                 or old_entry.cause.code == codes.WAITS_FOR_FENCE
             )
         ):
-            label = "" if entry.cause.code == codes.NODE_RETURNED else ", reason for the start"
+            label = "" if entry.cause.code == codes.NODE_RETURNED else msg(", reason for the start")
             yield Line(
                 "GROUP-ONLINE",
                 "notice",
-                f"group {name} is online on {entry.owner}{label}: {entry.reason}",
+                msg(
+                    "group {name} is online on {owner}{label}: {reason}",
+                    name=name,
+                    owner=entry.owner,
+                    label=label,
+                    reason=entry.reason,
+                ),
                 name,
                 entry.owner or "",
                 entry.cause,
@@ -411,22 +429,27 @@ def _describe_node_down(name: str, before: Ledger, ledger: Ledger, leaving: Coll
     proof = _find_proof(name, before, ledger)
     if name in leaving:
         # Earlier versions recognise a planned shutdown by this wording (core/cause/legacy.py).
-        text = f"{name} has left the cluster: its coordinator was ended"
+        text = msg("{name} has left the cluster: its coordinator was ended", name=name)
         cause = codes.SHUTDOWN
     elif ledger_maintenance.find_drain(ledger.maintenance, name) is not None:
-        text = f"{name} is down while it is drained"
+        text = msg("{name} is down while it is drained", name=name)
         cause = codes.DRAINED
     elif proof is not None:
         return Line("NODE-DOWN", "warning", sentences.render_cause(proof), "", name, proof)
     else:
-        text = f"{name} is down, or cut off from the others"
+        text = msg("{name} is down, or cut off from the others", name=name)
         cause = codes.NODE_SILENT
     return Line("NODE-DOWN", "warning", text, "", name, Cause(cause, name))
 
 
 def _describe_offline(name: str, entry: GroupEntry, cause: Cause) -> Line:
     return Line(
-        "OFFLINE", "notice", f"group {name} is offline: {sentences.render_cause(cause)}", name, entry.owner or "", cause
+        "OFFLINE",
+        "notice",
+        msg("group {name} is offline: {cause}", name=name, cause=sentences.render_cause(cause)),
+        name,
+        entry.owner or "",
+        cause,
     )
 
 

@@ -37,6 +37,7 @@ from sundog.daemon.tasks import TaskSet
 from sundog.daemon.user_request_rate_limits import RateLimited, RateLimiter
 from sundog.errors import SundogError
 from sundog.journal.writer import JournalWriter
+from sundog.messages import msg
 from sundog.resource.parts.smf_instances import group_zones
 from sundog.solaris.rbac import peer_uid
 
@@ -69,7 +70,7 @@ class BaseControlServer(ABC):
         self.journal = journal
         self.callers = CallerDirectory(loop, self.zones_by_group)
         self._server: Optional[asyncio.AbstractServer] = None
-        self._clients = TaskSet(loop, "a client of the control socket")
+        self._clients = TaskSet(loop, msg("a client of the control socket"))
         self._watchers: "list[asyncio.Event]" = []
         self._wake_timer: Optional[asyncio.TimerHandle] = None
         self._status_built_at = float("-inf")
@@ -162,8 +163,11 @@ class BaseControlServer(ABC):
         """Count a client that stays connected to follow changes. Raises BadRequest if there are too many."""
         if self._followers >= (MAX_FOLLOWERS if is_root(call.uid) else MAX_FOLLOWERS // 2):
             raise BadRequest(
-                f"{self._followers} clients already follow the status or the journal of this node",
-                "end some of them; to list them, run 'ps -ef | grep sundog'",
+                msg(
+                    "{followers} clients already follow the status or the journal of this node",
+                    followers=self._followers,
+                ),
+                msg("end some of them; to list them, run 'ps -ef | grep sundog'"),
             )
         self._followers += 1
         try:
@@ -181,11 +185,11 @@ class BaseControlServer(ABC):
             and (self._users[uid] >= MAX_CONNECTIONS_PER_USER or sum(self._users.values()) >= max_connections() // 2)
         ):
             error = (
-                Denied("the coordinator accepts connections only from its own zone")
+                Denied(msg("the coordinator accepts connections only from its own zone"))
                 if uid is None
                 else SundogError(
-                    "too many user commands are connected to the coordinator",
-                    "end some of them; to list them, run 'ps -ef | grep sundog'",
+                    msg("too many user commands are connected to the coordinator"),
+                    msg("end some of them; to list them, run 'ps -ef | grep sundog'"),
                 )
             )
             writer.write(json.dumps(error_reply(error)).encode() + b"\n")
@@ -199,8 +203,11 @@ class BaseControlServer(ABC):
                 self.journal.add(
                     "CLIENTS-FULL",
                     "error",
-                    f"the coordinator has {self._connected} clients and refuses further connections; to list the "
-                    "clients, run 'ps -ef | grep sundog'",
+                    msg(
+                        "the coordinator has {connected} clients and refuses further connections; to list the "
+                        "clients, run 'ps -ef | grep sundog'",
+                        connected=self._connected,
+                    ),
                 )
             return
         self._is_full = False
@@ -260,12 +267,16 @@ class BaseControlServer(ABC):
                 caller = await self.callers.identify(call.uid, {})
                 if not caller.rights.configure and caller.user != CONSOLE_USER:
                     raise Denied(
-                        f"{caller.user} may not send more than {MAX_USER_LINE_BYTES} bytes",
-                        f"to allow it, run 'sundog allow {caller.user} --configure' as root",
+                        msg(
+                            "{user} may not send more than {max_user_line_bytes} bytes",
+                            user=caller.user,
+                            max_user_line_bytes=MAX_USER_LINE_BYTES,
+                        ),
+                        msg("to allow it, run 'sundog allow {user} --configure' as root", user=caller.user),
                     ) from None
                 line += await call.reader.readexactly(overrun.consumed)
             if len(line) > MAX_LINE_BYTES:
-                raise BadRequest(f"the line is longer than {MAX_LINE_BYTES} bytes")
+                raise BadRequest(msg("the line is longer than {max_line_bytes} bytes", max_line_bytes=MAX_LINE_BYTES))
         return bytes(line)
 
     async def _handle_request(self, line: bytes, call: SharedCall) -> None:
@@ -294,11 +305,18 @@ class BaseControlServer(ABC):
                 raise
             # Neither a user's request nor a read-only one may end the coordinator. A failed step of the core still
             # does. support/anonymous/name_finder.py finds the user's name by the wording of this message.
-            message = one_line(f"'{call.name}' of {call.caller.by or call.caller.user} has failed: {error!r}")
+            message = one_line(
+                msg(
+                    "'{call}' of {by} has failed: {error!r}",
+                    call=call.name,
+                    by=call.caller.by or call.caller.user,
+                    error=error,
+                )
+            )
             if self._take_log_quota(call):
                 self.journal.log_line(traceback.format_exc())
                 self.daemon.log("REQUEST-FAILED", "error", message)
-            await call.send_reply(error_reply(InternalError(message, "this is a bug in Sundog; please report it")))
+            await call.send_reply(error_reply(InternalError(message, msg("this is a bug in Sundog; please report it"))))
 
     async def authorise(self, call: SharedCall) -> None:
         """Look up the caller's current rights. Raises Denied if they do not cover the request, or SundogError."""
@@ -371,7 +389,7 @@ def max_connections() -> int:
 
 def error_reply(error: SundogError) -> Answer:
     """Return the reply that reports an error on the control socket."""
-    output = f" (output: {error.said})" if error.said else ""
+    output = msg(" (output: {said})", said=error.said) if error.said else ""
     return {**error.answer(), "error": error.what + output, **({"denied": True} if isinstance(error, Denied) else {})}
 
 
@@ -380,4 +398,4 @@ def _parse_request(line: bytes) -> Any:
     try:
         return json.loads(line)
     except (ValueError, RecursionError):
-        raise BadRequest("not a JSON object on one line") from None
+        raise BadRequest(msg("not a JSON object on one line")) from None

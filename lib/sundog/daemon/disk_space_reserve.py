@@ -20,6 +20,7 @@ from sundog import runtime
 from sundog.config.install import PRIVATE_MODE, write_synced
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
+from sundog.messages import msg
 
 PIECE_COUNT = 4
 PIECE_BYTES = 1 << 20
@@ -67,8 +68,11 @@ class DiskReserve:
                 except OSError:
                     os.truncate(path, 0)  # some versions of ZFS need space to remove a file
                 self._log_line(
-                    f"{self._directory} is full: {path} was released to make space for the vote file; free some "
-                    "space now"
+                    msg(
+                        "{directory} is full: {path} was released to make space for the vote file; free some space now",
+                        directory=self._directory,
+                        path=path,
+                    )
                 )
                 return True
         return False

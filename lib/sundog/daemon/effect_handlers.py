@@ -14,6 +14,7 @@ from sundog.daemon.reset_announcement import ResetContext, announce_reset
 from sundog.daemon.rpc.leader_requests import LeaderClient
 from sundog.daemon.vote_store import VoteStore
 from sundog.errors import NotPermitted, SundogError
+from sundog.messages import msg
 from sundog.net.fragments import FrameTooLarge
 
 
@@ -73,7 +74,7 @@ class EffectRunner:
         kind = type(body).__name__
         if kind not in self._oversized_frames:
             self._oversized_frames.add(kind)
-            self._daemon.log(code, "error", f"{kind}: {text}")
+            self._daemon.log(code, "error", msg("{kind}: {text}", kind=kind, text=text))
 
     def _greet(self, effect: effects.SendEmptyFrame) -> None:
         self._daemon.lan.send_keepalive(effect.to)
@@ -104,7 +105,7 @@ class EffectRunner:
         if self._daemon.loop.time() >= self._daemon.node.leads_until:
             # The daemon was delayed since the step. Another node may be the leader now, and may have readmitted the
             # node.
-            reason = f"{self._daemon.name} is no longer the leader"
+            reason = msg("{daemon} is no longer the leader", daemon=self._daemon.name)
             self._daemon.submit(events.FenceDone(effect.node, effect.boot_id, False, reason))
             return
         self._daemon.fencer.fence(effect)
@@ -120,7 +121,7 @@ class EffectRunner:
         self._daemon.log(effect.code, effect.severity, effect.text, effect.group, effect.node, fields=effect.fields)
 
     def _leave(self, effect: effects.ExitMisconfigured) -> None:
-        self._daemon.log("LEAVING", "error", f"{effect.reason}; {effect.remedy}")
+        self._daemon.log("LEAVING", "error", msg("{reason}; {remedy}", reason=effect.reason, remedy=effect.remedy))
         self._daemon.terminate(NotPermitted(effect.reason, effect.remedy))
 
     def _forget(self, effect: effects.DiscardVoteFile) -> None:
@@ -128,6 +129,10 @@ class EffectRunner:
         self._daemon.log(
             "GAVE-WAY",
             "error",
-            f"{effect.reason}; this node restarts without its ledger, which is saved as {saved_path}",
+            msg(
+                "{reason}; this node restarts without its ledger, which is saved as {saved_path}",
+                reason=effect.reason,
+                saved_path=saved_path,
+            ),
         )
         self._daemon.terminate(SplitBrainLost(effect.reason))

@@ -16,6 +16,7 @@ from sundog.core.member.clock_jumps import ClockJumpDetector
 from sundog.core.messages import events
 from sundog.core.messages.effects import Effect
 from sundog.core.node import Node
+from sundog.messages import msg
 
 _MIN_TICK_DELAY_S = 0.001
 _LATE_FRACTION = 0.25  # a tick that is late by this fraction of `timing.timeout` is logged
@@ -84,7 +85,9 @@ class EventLoop:
                 event = self._queue.popleft()
                 self._step(event)
         except BaseException as error:
-            self._loop.call_exception_handler({"message": f"processing {type(event).__name__}", "exception": error})
+            self._loop.call_exception_handler(
+                {"message": msg("processing {name}", name=type(event).__name__), "exception": error}
+            )
             raise
         self._is_processing = False
         self._schedule_tick()
@@ -143,8 +146,12 @@ class EventLoop:
             self._log(
                 "LOOP-LATE",
                 "warning",
-                f"the coordinator was delayed by {late_s:.3f} s: this host or its root disk is too slow for a timeout "
-                f"of {self.cluster.timing.timeout_s:g} s",
+                msg(
+                    "the coordinator was delayed by {late_s:.3f} s: this host or its root disk is too slow for "
+                    "a timeout of {timeout_s:g} s",
+                    late_s=late_s,
+                    timeout_s=self.cluster.timing.timeout_s,
+                ),
             )
         self.submit(events.Tick())
         self.listener.after_tick(now)

@@ -34,6 +34,7 @@ from sundog.fence.parts.power_control import PowerOffResult, create_device, swit
 from sundog.health.evidence import NodeReport
 from sundog.json_types import Plain
 from sundog.kinds import FENCES
+from sundog.messages import join, msg
 from sundog.solaris.bmc_address import find_bmc_address
 from sundog.system.run import run
 
@@ -105,7 +106,7 @@ class Fencer:
     # ---- fencing
 
     def fence(self, order: Fence) -> None:
-        self._log_once(order, 0, "FENCING", f"fencing {order.node}: {order.reason}")
+        self._log_once(order, 0, "FENCING", msg("fencing {node}: {reason}", node=order.node, reason=order.reason))
         self.start_task(self._fence(order))
 
     async def _fence(self, order: Fence) -> None:
@@ -122,7 +123,7 @@ class Fencer:
 
     async def fence_for_leader(self, order: Fence, is_needed: Callable[[], bool]) -> FenceDone:
         """Fence a neighbour for a leader at another site, and return the result."""
-        self._log_once(order, 0, "FENCING", f"fencing {order.node}: {order.reason}")
+        self._log_once(order, 0, "FENCING", msg("fencing {node}: {reason}", node=order.node, reason=order.reason))
         result: "asyncio.Future[FenceDone]" = self.loop.create_future()
         self.start_task(self._try_levels(order, is_needed, result.set_result))
         return await asyncio.shield(result)
@@ -143,18 +144,23 @@ class Fencer:
             if level.delay_s:
                 await asyncio.sleep(level.delay_s)
             if (number or level.delay_s) and not is_needed():
-                errors.append("fencing is no longer needed")
+                errors.append(msg("fencing is no longer needed"))
                 break
             try:
                 result = await self._switch_off(order, level, is_needed)
             except FenceFailed as error:
                 errors.append(str(error))
-                self._log_once(order, number + 1, "FENCE-LEVEL", f"{order.node}, level {number + 1}: {error}")
+                self._log_once(
+                    order,
+                    number + 1,
+                    "FENCE-LEVEL",
+                    msg("{node}, level {number}: {error}", node=order.node, number=number + 1, error=error),
+                )
                 continue
             report(FenceDone(order.node, order.boot_id, True, result.message, result.barred))
             await self._power_on_again(level, order.node, result)
             return
-        report(FenceDone(order.node, order.boot_id, False, "; ".join(errors) or "no fence device is configured"))
+        report(FenceDone(order.node, order.boot_id, False, join("; ", errors) or msg("no fence device is configured")))
 
     async def _switch_off(self, order: Fence, level: FenceLevel, is_needed: Callable[[], bool]) -> PowerOffResult:
         """Fence the node through one level. Raises FenceFailed."""
@@ -197,7 +203,12 @@ class Fencer:
         try:
             await self._access.call_unlimited(level, node, switch_on)
         except FenceFailed as error:
-            self.log("FENCE-STAYS-OFF", "warning", f"{node} could not be powered on again: {error}", node=node)
+            self.log(
+                "FENCE-STAYS-OFF",
+                "warning",
+                msg("{node} could not be powered on again: {error}", node=node, error=error),
+                node=node,
+            )
 
     # ---- power readings (core/member/power_readings.py)
 

@@ -26,6 +26,7 @@ from sundog.errors import SundogError
 from sundog.incident.timestamps import ClusterClockReading
 from sundog.journal.writer import Entry
 from sundog.json_types import Answer
+from sundog.messages import msg
 from sundog.peer_requests import PeerClient, PeerTooOld
 from sundog.system.async_wait import wait_for
 
@@ -253,7 +254,7 @@ class HistorySync:
 
     async def _require_store(self) -> None:
         if not await self._store_local_entries():
-            raise SundogError("this node has no history yet", "wait until it has joined the cluster")
+            raise SundogError(msg("this node has no history yet"), msg("wait until it has joined the cluster"))
 
     async def _store_local_entries(self) -> bool:
         """Add the entries that this node has written to the store. Return False if the store cannot be used yet."""

@@ -5,6 +5,7 @@ from collections import deque
 
 from sundog import runtime
 from sundog.journal.writer import Entry
+from sundog.messages import msg
 
 MAX_BUFFERED = 1000
 
@@ -42,5 +43,8 @@ class LogBacklog:
             "severity": "warning",
             "group": "",
             "node": "",
-            "text": f"{dropped} entries were skipped because they were not read in time; see 'sundog log -n 1000'",
+            "text": msg(
+                "{dropped} entries were skipped because they were not read in time; see 'sundog log -n 1000'",
+                dropped=dropped,
+            ),
         }

@@ -81,6 +81,7 @@ from sundog.directories import PRIVATE, make_directory, make_files_private, make
 from sundog.errors import ConfigProblem, SundogError
 from sundog.failfast.server import read_lease_deadline
 from sundog.journal.audit_journal import AuditedJournal
+from sundog.messages import msg
 from sundog.monitord import check_fingerprints
 from sundog.net.heartbeat_links import HeartbeatLinks
 from sundog.net.tcp.connection_limits import is_accept_failure, raise_descriptor_limit
@@ -121,7 +122,7 @@ class DaemonPaths:
 
 def log_line(text: str) -> None:
     """Write a line to the service's log."""
-    log(f"sundogd: {text}")
+    log(msg("sundogd: {text}", text=text))
 
 
 def reset_host(how: str) -> None:
@@ -147,7 +148,7 @@ class DaemonRun:
         commands = platforms.current().commands
         self._lock = SingleInstanceLock(
             os.path.join(paths.run, PRIVATE, "lock"),
-            "another sundogd runs on this host",
+            msg("another sundogd runs on this host"),
             commands.show_processes(commands.daemon_name("coordinator")),
             os.path.join(paths.run, "lock"),
         )
@@ -240,8 +241,11 @@ class DaemonRun:
             self.daemon.log(
                 "VOTE-COPIED",
                 "warning",
-                "the vote file was copied with its file system, as happens with a boot environment; it is set aside "
-                f"as {self._cloned_vote_file}, and this node starts with a new store ID",
+                msg(
+                    "the vote file was copied with its file system, as happens with a boot environment; it is "
+                    "set aside as {cloned_vote_file}, and this node starts with a new store ID",
+                    cloned_vote_file=self._cloned_vote_file,
+                ),
             )
         if self._edited_path and not manual_edits.has_digest(
             self._edited_path, self.node.ledger.config_digest, self.types
@@ -249,8 +253,11 @@ class DaemonRun:
             self.daemon.log(
                 "CONFIG-EDITED",
                 "error",
-                "cluster.yaml was edited by hand while groups run on this node, and they continue with the previous "
-                f"configuration; to activate the new one, run 'sundog apply {self._edited_path}'",
+                msg(
+                    "cluster.yaml was edited by hand while groups run on this node, and they continue with the "
+                    "previous configuration; to activate the new one, run 'sundog apply {edited_path}'",
+                    edited_path=self._edited_path,
+                ),
             )
         if needs_layout:
             # Do this while heartbeats run: the groups here have a lease, and defining units may outlast it.
@@ -386,7 +393,7 @@ class DaemonRun:
         reset = functools.partial(announce_and_reset, daemon)
         reset_if_unhealthy = final_log.with_announcement(reset, lambda: daemon.host_health.unready_reason)
         reset_if_fenced = final_log.with_announcement(
-            reset, lambda: "its reservation key was removed from a shared disk"
+            reset, lambda: msg("its reservation key was removed from a shared disk")
         )
         host_health = HostHealth(
             loop,
@@ -583,8 +590,13 @@ class DaemonRun:
             self.daemon.log(
                 "ACCEPT-FAILED",
                 "error",
-                f"cannot accept connections: {error.strerror}; check open files with "
-                f"'{commands.show_open_files(os.getpid())}', and memory with '{commands.show_memory()}'",
+                msg(
+                    "cannot accept connections: {error}; check open files with '{show_open_files}', and memory "
+                    "with '{show_memory}'",
+                    error=error.strerror,
+                    show_open_files=commands.show_open_files(os.getpid()),
+                    show_memory=commands.show_memory(),
+                ),
             )
 
     def _handle_signal(self) -> None:

@@ -12,6 +12,7 @@ from sundog.incident.cluster_clock import ClusterClock
 from sundog.incident.entry_fields import LAST_HEARD, SERVICE_DOWN, SERVICE_WAITS, Entry
 from sundog.incident.outage_record import Outage, find_outages
 from sundog.incident.timestamps import parse_timestamp
+from sundog.messages import msg
 
 #: The leader waits this long for the records of other nodes, before it logs an outage that has ended.
 SETTLE_S = 2.0
@@ -137,9 +138,19 @@ class RecentOutages:
     def _log_outage(self, outage: Outage) -> None:
         group, node = outage.group, outage.target
         if outage.is_lower_bound:
-            text = f"group {group} is online again on {node}; downtime at least {outage.downtime_s:.1f} s"
+            text = msg(
+                "group {group} is online again on {node}; downtime at least {downtime_s:.1f} s",
+                group=group,
+                node=node,
+                downtime_s=outage.downtime_s,
+            )
         else:
-            text = f"group {group} is online again on {node}; downtime {outage.downtime_s:.1f} s"
+            text = msg(
+                "group {group} is online again on {node}; downtime {downtime_s:.1f} s",
+                group=group,
+                node=node,
+                downtime_s=outage.downtime_s,
+            )
         self._log("GROUP-BACK", "notice", text, group, node, {}, outage.to_plain())
 
     def _age_s(self, record: Entry) -> float:

@@ -13,6 +13,7 @@ from sundog.daemon.tasks import in_thread
 from sundog.errors import NoThread, NotPermitted
 from sundog.fence.parts.device import FenceFailed, NoAnswer
 from sundog.fence.parts.scsi_registration import BARRED, HELD, OPEN, DiskRegistration, Registrant, register_on_disks
+from sundog.messages import join, msg
 from sundog.system.async_wait import wait_for
 from sundog.system.run import Run, run
 
@@ -134,7 +135,8 @@ class ScsiReservations:
         problems = [claim.text for claim in claims.values() if claim.state in (BARRED, FAILED)]
         if problems:
             raise NotPermitted(
-                f"group {group}: {'; '.join(problems)}", "run 'sundog fence test' to see the state of the disks"
+                msg("group {group}: {problems}", group=group, problems=join("; ", problems)),
+                msg("run 'sundog fence test' to see the state of the disks"),
             )
         if any(claim.is_new for claim in claims.values()):
             await self._wait_for_renewal(group)
@@ -154,8 +156,11 @@ class ScsiReservations:
             await wait_for(renewal[1], timing.timeout_s)
         except asyncio.TimeoutError:
             raise NotPermitted(
-                f"group {group}: this node's lease has not been renewed since it registered its key on the disks",
-                "run 'sundog status' to see whether it reaches the leader",
+                msg(
+                    "group {group}: this node's lease has not been renewed since it registered its key on the disks",
+                    group=group,
+                ),
+                msg("run 'sundog status' to see whether it reaches the leader"),
             ) from None
         finally:
             self._renewals.remove(renewal)
@@ -205,7 +210,11 @@ class ScsiReservations:
             return
         self.on_change()
         if claim.state == HELD:
-            self.log("SCSI-HELD", "notice", f"disk {disk} is reserved, and this node's key is registered on it")
+            self.log(
+                "SCSI-HELD",
+                "notice",
+                msg("disk {disk} is reserved, and this node's key is registered on it", disk=disk),
+            )
         elif claim.state == OPEN:
             self.log("SCSI-OPEN", "notice", claim.text)
         else:
@@ -219,5 +228,5 @@ class ScsiReservations:
             self.log(
                 "SCSI-BARRED",
                 "error",
-                f"this node's key was removed from disk {disk}: the node was fenced, and resets itself",
+                msg("this node's key was removed from disk {disk}: the node was fenced, and resets itself", disk=disk),
             )

@@ -24,6 +24,7 @@ from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.daemon.monitors.online_run import decisive_checks
 from sundog.daemon.planned_waits import PlannedWait, find_planned_wait
 from sundog.journal.writer import make_entry
+from sundog.messages import msg
 from sundog.scripts.variables import GROUP_RESTART, RECONFIGURED, RESOURCE_RESTART, SMF_RESTART
 from sundog.system import host_speed
 from sundog.units import FAILED, STOPPED, WAITING
@@ -32,8 +33,8 @@ from sundog.units import FAILED, STOPPED, WAITING
 _STALE_S = 2 * POLL_INTERVAL_S
 #: A leader registers the end of a start within this time.
 _LEDGER_DELAY_S = 0.5
-_RESTARTING = "a failed resource is being restarted"
-_CHANGING = Cause(codes.OTHER, detail="its resources are being changed")
+_RESTARTING = msg("a failed resource is being restarted")
+_CHANGING = Cause(codes.OTHER, detail=msg("its resources are being changed"))
 
 
 class _Interruption(NamedTuple):
@@ -97,7 +98,7 @@ class ServiceEvidence:
         suspended = self._suspended(track, has_dependents=False)
         waiting = sorted(name for name in service.awaited if self._checks.passed_at(group, name) is None)
         for name in (one for one in waiting if one not in suspended):
-            return f"health check {name} has not passed since it failed"
+            return msg("health check {name} has not passed since it failed", name=name)
         is_excused = waiting or (suspended and suspended >= service.missing)
         return "" if is_excused else _RESTARTING
 
@@ -132,8 +133,8 @@ class ServiceEvidence:
             if check not in self._suspended(self._execution.tracks[group]) & service.suspended_before:
                 service.answered = None  # this may reopen the outage whose end was reported
                 node = self._daemon.name
-                reason = f"health check {check} has not passed since it failed"
-                text = f"group {group} does not serve on {node}: {reason}"
+                reason = msg("health check {check} has not passed since it failed", check=check)
+                text = msg("group {group} does not serve on {node}: {reason}", group=group, node=node, reason=reason)
                 fields = {"cause": Cause(codes.OTHER, detail=reason).as_json(), "checks": [check]}
                 entry = make_entry("SERVICE-WAITS", "notice", text, group, node, fields)
                 self._recorder.record_evidence({**entry, "silent_s": round(run.first_at - run.since, 3)})
@@ -237,7 +238,7 @@ class ServiceEvidence:
     ) -> Optional[_Interruption]:
         """Return why the group does not serve. A polled state may be old, so only a failed unit counts by itself."""
         if track.phase == DEACTIVATING:
-            return _Interruption(Cause(codes.OTHER, detail="its resources stop"), True)  # the ledger has the cause
+            return _Interruption(Cause(codes.OTHER, detail=msg("its resources stop")), True)  # the ledger has the cause
         for unit, name in track.names.items() if stopped or track.phase == RESTARTING else ():
             if name in suspended or track.is_being_added(name):
                 continue
@@ -309,9 +310,21 @@ class ServiceEvidence:
         if found.cause == _CHANGING or is_verified_now:
             fields["config_version"] = ledger.config_version
         if found.is_planned:
-            entry = make_entry("SERVICE-STOPS", "notice", f"group {group} stops serving on {node}", group, node, fields)
+            entry = make_entry(
+                "SERVICE-STOPS",
+                "notice",
+                msg("group {group} stops serving on {node}", group=group, node=node),
+                group,
+                node,
+                fields,
+            )
         else:
-            text = f"group {group} does not serve on {node}: {sentences.render_check_result(found.cause)}"
+            text = msg(
+                "group {group} does not serve on {node}: {check_result}",
+                group=group,
+                node=node,
+                check_result=sentences.render_check_result(found.cause),
+            )
             entry = make_entry("SERVICE-DOWN", "notice", text, group, node, fields)
         self._recorder.record_evidence({**entry, "silent_s": round(ago_s, 3), "unseen": int(found.is_unseen)})
 
@@ -342,7 +355,14 @@ class ServiceEvidence:
         since = max([service.runs_since, *filter(None, times)])
         node = self._daemon.name
         fields = {"cause": Cause(codes.RECOVERED).as_json(), "checks": sorted(service.awaited)}
-        entry = make_entry("SERVICE-UP", "notice", f"group {group} serves again on {node}", group, node, fields)
+        entry = make_entry(
+            "SERVICE-UP",
+            "notice",
+            msg("group {group} serves again on {node}", group=group, node=node),
+            group,
+            node,
+            fields,
+        )
         runs = filter(None, (self._checks.bad_results.find(group, name) for name in service.awaited))
         down_at = max([service.runs_since, *(one.last_at for one in runs)])
         now = service.served_at = self._daemon.loop.time()
@@ -370,4 +390,4 @@ def _failure(resource: str, detail: str) -> Cause:
 
 
 def _restart_cause(resource: str) -> Cause:
-    return _failure(resource, f"{platforms.current().manager_name} is restarting it")
+    return _failure(resource, msg("{manager_name} is restarting it", manager_name=platforms.current().manager_name))

@@ -15,6 +15,7 @@ from sundog.daemon.handover.move_groups_at_shutdown import HandoverContext, awai
 from sundog.daemon.history_sync import HistorySync
 from sundog.daemon.standby_readiness import Readiness
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.system import host_speed
 
 _POLL_S = 1.0
@@ -112,6 +113,9 @@ class Shutdown:
                     self.daemon.log(
                         "SVCS-FAILED",
                         "error",
-                        f"cannot determine whether the coordinator must stop its groups: {last_error}",
+                        msg(
+                            "cannot determine whether the coordinator must stop its groups: {last_error}",
+                            last_error=last_error,
+                        ),
                     )
             await asyncio.sleep(host_speed.scale(_POLL_S))

@@ -30,6 +30,7 @@ from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.health.health_check_problems import describe_standby_warning
 from sundog.health.problem import Problem
+from sundog.messages import join, msg
 from sundog.resource import trait
 from sundog.system import host_speed
 from sundog.text import shorten_message
@@ -219,11 +220,11 @@ class Readiness:
 
     def _report_identity_problems(self, problems: list[str]) -> None:
         previous = self.daemon.identity_problem
-        self.daemon.identity_problem = "; ".join(problems)
+        self.daemon.identity_problem = join("; ", problems)
         if self.daemon.identity_problem not in ("", previous):
             self.daemon.log("IDENTITY-WRONG", "error", self.daemon.identity_problem)
         elif previous and not problems:
-            self.daemon.log("IDENTITY-RIGHT", "notice", "this host's name and key file match the cluster again")
+            self.daemon.log("IDENTITY-RIGHT", "notice", msg("this host's name and key file match the cluster again"))
 
     def _resource_identities(self) -> dict[str, Mapping[str, str]]:
         """Return the resource identities of each group."""
@@ -247,7 +248,11 @@ class Readiness:
             name: host_problem for name, group in groups.items() if self.name in group.nodes and name not in active
         }
         refused = {
-            name: f"its {platforms.current().units_noun} cannot be set up: {shorten_message(cause, MAX_REASON)}"
+            name: msg(
+                "its {units_noun} cannot be set up: {shorten_message}",
+                units_noun=platforms.current().units_noun,
+                shorten_message=shorten_message(cause, MAX_REASON),
+            )
             for name, cause in self.daemon.rollout.layout_errors.items()
             if name not in active
         }

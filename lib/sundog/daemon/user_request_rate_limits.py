@@ -5,6 +5,7 @@ from typing import Callable, NamedTuple
 
 from sundog.control.rights import Rights
 from sundog.errors import SundogError
+from sundog.messages import msg
 
 
 class RateLimited(SundogError):
@@ -22,9 +23,9 @@ class RateLimit(NamedTuple):
 
 
 NOTE_LIMIT = RateLimit("notes", 60, 10.0)
-GROUP_CHANGE_LIMIT = RateLimit("requests for changes", 200, 5.0)
+GROUP_CHANGE_LIMIT = RateLimit(msg("requests for changes"), 200, 5.0)
 #: A user who manages the whole cluster may loop over 500 groups.
-CLUSTER_CHANGE_LIMIT = RateLimit("requests for changes", 2000, 1.0)
+CLUSTER_CHANGE_LIMIT = RateLimit(msg("requests for changes"), 2000, 1.0)
 
 
 class RateLimiter:
@@ -46,9 +47,14 @@ class RateLimiter:
         wait_s = math.ceil(round(refill_s - (limit.burst - 1) * limit.interval_s, 3))
         if wait_s > 0:
             raise RateLimited(
-                f"{user} has sent too many {limit.subject}: the limit is {limit.burst} at once, then one "
-                f"every {limit.interval_s:g} s",
-                f"try again in {wait_s} s",
+                msg(
+                    "{user} has sent too many {subject}: the limit is {burst} at once, then one every {interval_s:g} s",
+                    user=user,
+                    subject=limit.subject,
+                    burst=limit.burst,
+                    interval_s=limit.interval_s,
+                ),
+                msg("try again in {wait_s} s", wait_s=wait_s),
                 fields={"wait_s": wait_s},
             )
         self._full_at[user, limit] = now + refill_s + limit.interval_s

@@ -16,6 +16,7 @@ from sundog.config.install import sync_directory, write_failure_hint
 from sundog.core.messages.effects import VoteState
 from sundog.daemon.disk_space_reserve import DiskReserve
 from sundog.errors import ConfigProblem, SundogError
+from sundog.messages import msg
 from sundog.net.codec import FrameError, pack, unpack
 from sundog.system.log import log
 
@@ -38,7 +39,7 @@ class VoteStore:
 
     def __init__(self, path: str) -> None:
         self.path = path
-        self.reserve = DiskReserve(os.path.dirname(path), lambda text: log(f"sundogd: {text}"))
+        self.reserve = DiskReserve(os.path.dirname(path), lambda text: log(msg("sundogd: {text}", text=text)))
         self._remedy = write_failure_hint(os.path.dirname(path))
         try:
             is_new = not os.path.exists(path)
@@ -46,7 +47,7 @@ class VoteStore:
             if is_new:
                 sync_directory(os.path.dirname(path))
         except OSError as error:
-            raise StoreFailed(f"{path}: {error.strerror}", self._remedy) from None
+            raise StoreFailed(msg("{path}: {error}", path=path, error=error.strerror), self._remedy) from None
         self._sequence = 0
         self._count_fd: Optional[int] = None  # descriptor of the count file
 
@@ -58,15 +59,21 @@ class VoteStore:
         if not records:
             if any(slot.strip(b"\0") for slot in raw):
                 raise ConfigProblem(
-                    f"{self.path}: both copies are damaged",
-                    f"if every other node is healthy, remove {self.path}; the node then gets the ledger from them",
+                    msg("{path}: both copies are damaged", path=self.path),
+                    msg(
+                        "if every other node is healthy, remove {path}; the node then gets the ledger from them",
+                        path=self.path,
+                    ),
                 )
             return VoteState()
         if any(stored is None for _, stored in records):
             raise ConfigProblem(
-                f"{self.path}: written by another version of Sundog",
-                f"install that version again; or, if the other voters have quorum, remove {self.path}, after which "
-                "this node has no vote until the cluster readmits it",
+                msg("{path}: written by another version of Sundog", path=self.path),
+                msg(
+                    "install that version again; or, if the other voters have quorum, remove {path}, after "
+                    "which this node has no vote until the cluster readmits it",
+                    path=self.path,
+                ),
             )
         self._sequence, stored = max(records, key=lambda record: record[0])
         assert stored is not None
@@ -77,15 +84,20 @@ class VoteStore:
         text = pack(stored)
         if _HEADER.size + len(text) > SLOT_BYTES:
             raise StoreFailed(
-                f"{self.path}: the record has {len(text)} bytes; the limit is {SLOT_BYTES - _HEADER.size}",
-                "make the configuration smaller: fewer groups in one cluster",
+                msg(
+                    "{path}: the record has {count} bytes; the limit is {slot_bytes}",
+                    path=self.path,
+                    count=len(text),
+                    slot_bytes=SLOT_BYTES - _HEADER.size,
+                ),
+                msg("make the configuration smaller: fewer groups in one cluster"),
             )
         sequence = self._sequence + 1
         raw = _HEADER.pack(_MAGIC, sequence, len(text), _digest(sequence, text)) + text
         try:
             self.reserve.write(partial(self._write, raw, (sequence % 2) * SLOT_BYTES))
         except OSError as error:
-            raise StoreFailed(f"{self.path}: {error.strerror}", self._remedy) from None
+            raise StoreFailed(msg("{path}: {error}", path=self.path, error=error.strerror), self._remedy) from None
         self._sequence = sequence
         self._write_count(stored.store_id)
 
@@ -94,7 +106,9 @@ class VoteStore:
         written = os.pwrite(self._fd, raw, offset)
         if written != len(raw):
             # pwrite(2) does not report a short write as an error, and after a restart the older slot would be used.
-            raise OSError(errno.ENOSPC, f"only {written} of {len(raw)} bytes could be written")
+            raise OSError(
+                errno.ENOSPC, msg("only {written} of {count} bytes could be written", written=written, count=len(raw))
+            )
         os.fdatasync(self._fd)
 
     def _write_count(self, store_id: str) -> None:
@@ -128,7 +142,7 @@ class VoteStore:
             os.replace(self.path, new_path)
             sync_directory(os.path.dirname(self.path))
         except OSError as error:
-            raise StoreFailed(f"{self.path}: {error.strerror}", self._remedy) from None
+            raise StoreFailed(msg("{path}: {error}", path=self.path, error=error.strerror), self._remedy) from None
         return new_path
 
     def close(self) -> None:

@@ -6,6 +6,7 @@ from typing import Collection, Mapping, NamedTuple, Sequence
 
 from sundog.directories import make_directory
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.replication.drill_site import MOUNTS, DrillSite
 from sundog.replication.model import PoolView, store_name
 from sundog.replication.planning.arrangement import has_complete_round
@@ -125,8 +126,8 @@ def clone_last_round(site: DrillSite, space: int, zonepaths: Collection[str], ma
     make_directory(MOUNTS, 0o755)
     for place, name in [("", site.top), *sorted(mounts.items())]:
         if not is_within(os.path.realpath(site.directory + place), site.directory):
-            raise SundogError(f"a symbolic link leads the mount point {place} out of the clone")
-        call_zfs("mount", name, "mount", name, harmless=("already mounted",))
+            raise SundogError(msg("a symbolic link leads the mount point {place} out of the clone", place=place))
+        call_zfs("mount", name, "mount", name, harmless=(msg("already mounted"),))
     return places
 
 
@@ -139,13 +140,15 @@ def _create_clones(site: DrillSite, space: int, managed: Collection[str]) -> lis
         record = read_record(view)
         inventory = PoolInventory(view)
         if record is None or record.is_source or not has_complete_round(inventory, record):
-            raise SundogError(f"this node has received no complete round of {site.dataset}")
+            raise SundogError(msg("this node has received no complete round of {dataset}", dataset=site.dataset))
         adapter.load_keys(site.dataset)
         planned = plan_clones(site, inventory, record.datasets, _read("mountpoint", site.dataset)[0], managed)
         off = dict.fromkeys(("readonly", "sharenfs", "sharesmb"), "off")
         _create(site.top, {**off, "mountpoint": site.directory, "quota": str(space)})
         for clone in planned:
-            call_zfs("create the clone", clone.name, "clone", *_options(clone.properties), clone.origin, clone.name)
+            call_zfs(
+                msg("create the clone"), clone.name, "clone", *_options(clone.properties), clone.origin, clone.name
+            )
     return planned
 
 
@@ -158,7 +161,7 @@ def _options(properties: Mapping[str, str]) -> list[str]:
 
 
 def _set(name: str, setting: str) -> None:
-    call_zfs("set a property of", name, "set", setting, name)
+    call_zfs(msg("set a property of"), name, "set", setting, name)
 
 
 def _read(key: str, *names: str) -> list[str]:

@@ -7,6 +7,7 @@ from typing import Any, Mapping, Sequence
 from sundog.drill.events import NotTried
 from sundog.drill.paths import ClonePaths
 from sundog.drill.server import ClonedServer
+from sundog.messages import msg
 from sundog.resource.mysql import MySQLServer
 from sundog.resource.parts.application.server import Installation, ServerSetup
 from sundog.resource.postgresql import PostgreSQLServer
@@ -47,7 +48,13 @@ class ClonedPostgreSQL(ClonedServer, PostgreSQLServer):
         data = paths.resolve(params.data)
         for name in _RECOVERY_FILES:
             if os.path.lexists(f"{data}/{name}"):
-                raise NotTried(f"{params.data} has a {name}, so its recovery would reach outside the clone")
+                raise NotTried(
+                    msg(
+                        "{data} has a {name}, so its recovery would reach outside the clone",
+                        data=params.data,
+                        name=name,
+                    )
+                )
         paths.confine_tree(data)
         if os.path.exists(f"{data}/postgresql.auto.conf"):
             paths.redirect_config(f"{data}/postgresql.auto.conf")
@@ -103,7 +110,7 @@ class ClonedMySQL(ClonedServer, MySQLServer):
 
     def _redirect_option(self, name: str, value: str) -> list[str]:
         if name in _MYSQL_REFUSED:
-            raise NotTried(f"the option {name} may reach outside the clone")
+            raise NotTried(msg("the option {name} may reach outside the clone", name=name))
         if _MYSQL_REPLACED.fullmatch(name) or not ("/" in value or value == ".."):
             return []
         redirected = self.paths.redirect_text(value)
@@ -126,5 +133,5 @@ def _confine_mysql_files(paths: ClonePaths, directory: str) -> None:
 def _require_in_clone(paths: ClonePaths, path: str, source: str) -> str:
     resolved = paths.resolve(path)
     if not paths.is_in_clone(resolved) or os.path.realpath(path) != resolved:
-        raise NotTried(f"{source} names a path that is not replicated")
+        raise NotTried(msg("{source} names a path that is not replicated", source=source))
     return resolved

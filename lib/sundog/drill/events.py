@@ -7,6 +7,7 @@ import time
 from typing import Any, Callable
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.text import clean
 
 PASSED = "passed"
@@ -35,7 +36,7 @@ class DrillReporter:
 
     def end_step(self, step: str, resource: str, outcome: str, text: str, seconds: float = 0.0) -> None:
         if outcome == FAILED:
-            self.failures.append(f"{resource}: {text}")
+            self.failures.append(msg("{resource}: {text}", resource=resource, text=text))
         elif outcome == SKIPPED:
             self.skip_reasons.setdefault(resource, text)
         self.send(event="step", step=step, resource=resource, outcome=outcome, seconds=round(seconds, 2), text=text)
@@ -50,7 +51,10 @@ class DrillReporter:
             outcome, text = SKIPPED, str(reason)
         except SundogError as error:
             # The remedy would name logs and zones that are gone when the operator reads it.
-            outcome, text = FAILED, f"{error.what}: {error.said}" if error.said else error.what
+            outcome, text = (
+                FAILED,
+                msg("{what}: {said}", what=error.what, said=error.said) if error.said else error.what,
+            )
         except OSError as error:
             outcome, text = FAILED, str(error)
         self.end_step(step, resource, outcome, text, time.monotonic() - began_at)

@@ -5,6 +5,7 @@ import os
 import time
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.replication import drill_site
 from sundog.replication.drill_site import DrillSite
 from sundog.solaris.storage import zfs
@@ -46,6 +47,6 @@ def clean(group: str = "") -> bool:
             with site.occupy(WAIT_S):
                 site.remove()
         except (SundogError, OSError) as error:
-            log(f"sundog: cannot remove the drill of {site.dataset}: {error}")
+            log(msg("sundog: cannot remove the drill of {dataset}: {error}", dataset=site.dataset, error=error))
             is_clean = False
     return is_clean

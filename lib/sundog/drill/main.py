@@ -17,6 +17,7 @@ from sundog.drill import leftovers
 from sundog.drill.events import FAILED, PASSED, DrillReporter
 from sundog.drill.supervision import DrillSupervisor
 from sundog.errors import SundogError
+from sundog.messages import msg
 
 
 def run_drill(name: str, timeout_s: float, space: int) -> bool:
@@ -26,7 +27,7 @@ def run_drill(name: str, timeout_s: float, space: int) -> bool:
         cluster = load(os.path.join(install.DIRECTORY, install.FILE), resource.parameters())
         group = cluster.at_node(os.uname().nodename.split(".")[0]).groups.get(name)
         if group is None or group.replica is None:
-            raise SundogError(f"there is no group {name} with a zfs-replica resource")
+            raise SundogError(msg("there is no group {name} with a zfs-replica resource", name=name))
         outcome, text = supervisor.run(group, group.replica)
     except (SundogError, OSError) as error:
         outcome, text = FAILED, str(error)

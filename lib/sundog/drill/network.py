@@ -4,6 +4,7 @@ import os
 from typing import Sequence
 
 from sundog.drill.events import NotTried
+from sundog.messages import msg
 
 PPRIV = "/usr/bin/ppriv"
 
@@ -11,5 +12,5 @@ PPRIV = "/usr/bin/ppriv"
 def without_network(argv: Sequence[str]) -> list[str]:
     """Return the command so that neither it nor its descendants can open a TCP, UDP or SCTP socket. Raises NotTried."""
     if not os.path.exists(PPRIV):
-        raise NotTried(f"this host lacks {PPRIV}, which keeps a drill off the network")
+        raise NotTried(msg("this host lacks {ppriv}, which keeps a drill off the network", ppriv=PPRIV))
     return [PPRIV, "-e", "-s", "A-net_access", *argv]

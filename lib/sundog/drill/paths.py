@@ -8,6 +8,7 @@ from typing import Callable, Iterator, Sequence
 
 from sundog.drill.events import NotTried
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.replication.planning.names import is_within
 
 MAX_LINKS = 40
@@ -44,7 +45,7 @@ class ClonePaths:
             if os.path.islink(link):
                 links += 1
                 if links > MAX_LINKS:
-                    raise SundogError(f"{path} has a loop of symbolic links")
+                    raise SundogError(msg("{path} has a loop of symbolic links", path=path))
                 target = os.path.join(os.path.dirname(current), os.readlink(link).removeprefix(self.directory))
                 self._relink(link, self._locate(os.path.normpath(target)))
                 pending[:0] = target.split("/")
@@ -96,8 +97,10 @@ class ClonePaths:
         if not self.is_in_clone(target) and (os.path.isdir(target) or not link.endswith(_READ_ONLY_SUFFIXES)):
             shown = link.removeprefix(self.directory)
             if not os.path.exists(target) and not self.has_other_storage:
-                raise SundogError(f"{shown} leads to {target}, which does not exist on this host")
-            raise NotTried(f"{shown} leads to {target}, which is not replicated")
+                raise SundogError(
+                    msg("{shown} leads to {target}, which does not exist on this host", shown=shown, target=target)
+                )
+            raise NotTried(msg("{shown} leads to {target}, which is not replicated", shown=shown, target=target))
         self._relink(link, target)
         return target
 
@@ -121,7 +124,9 @@ class ClonePaths:
         """Return a version of a configuration file that refers to the clone, as do its includes in the clone."""
         main = self.resolve(path)
         if not os.path.isfile(main):
-            raise SundogError(f"{path.removeprefix(self.directory)} does not exist on this host")
+            raise SundogError(
+                msg("{removeprefix} does not exist on this host", removeprefix=path.removeprefix(self.directory))
+            )
         if not self.is_in_clone(main):
             main = self._mirror(main)
         pending = [main]

@@ -17,6 +17,7 @@ from sundog.drill.survey import SERVER_TYPES, find_faults
 from sundog.drill.web_servers import ClonedApache, ClonedNginx
 from sundog.errors import SundogError
 from sundog.kinds import Condition, State
+from sundog.messages import join, msg
 from sundog.replication.drill_site import DrillSite
 from sundog.replication.planning.names import is_within
 from sundog.resource import exec as exec_type
@@ -63,14 +64,18 @@ class DrillSteps:
         passed = self._try_resources() if reporter.run_step("clone", self._replica.resource, self._clone) else []
         essential = {each.name for each in self._group.resources if _role(each) in ESSENTIAL_ROLES}.difference(passed)
         untried = [
-            f"{name} could not be tried: {why}" for name, why in reporter.skip_reasons.items() if name in essential
+            msg("{name} could not be tried: {why}", name=name, why=why)
+            for name, why in reporter.skip_reasons.items()
+            if name in essential
         ]
         if reporter.failures or untried:
             reporter.send(event="end", outcome=FAILED, text=(reporter.failures or untried)[0])
         elif passed:
-            reporter.send(event="end", outcome=PASSED, text=f"tried {', '.join(passed)} on the clone")
+            reporter.send(
+                event="end", outcome=PASSED, text=msg("tried {passed} on the clone", passed=", ".join(passed))
+            )
         else:
-            reporter.send(event="end", outcome=FAILED, text="the clone mounts, but nothing could be tried")
+            reporter.send(event="end", outcome=FAILED, text=msg("the clone mounts, but nothing could be tried"))
 
     def _clone(self) -> str:
         zonepaths = [_zonepath(each.params) for each in self._group.resources if _role(each) == "zone"]
@@ -78,7 +83,7 @@ class DrillSteps:
         mountpoints = clones.clone_last_round(self._site, self._space, zonepaths, managed)
         has_other_storage = any(_role(each) == "other-storage" for each in self._group.resources)
         self._paths = ClonePaths(self._site.directory, mountpoints, has_other_storage)
-        return f"the last round of {self._site.dataset} is cloned"
+        return msg("the last round of {dataset} is cloned", dataset=self._site.dataset)
 
     def _try_resources(self) -> list[str]:
         """Return the names of the resources that have passed."""
@@ -94,16 +99,16 @@ class DrillSteps:
             missing = sorted(failed.intersection(resource.needs))
             untried = sorted(databases.intersection(resource.needs).difference(passed))
             if missing:
-                self._skip(resource, f"it depends on the failed {', '.join(missing)}")
+                self._skip(resource, msg("it depends on the failed {missing}", missing=", ".join(missing)))
             elif untried and _role(resource) == "command":
                 # Without the clone's socket, a client would use its default, which may be a server in production.
-                self._skip(resource, f"database {untried[0]} does not run in this drill")
+                self._skip(resource, msg("database {untried} does not run in this drill", untried=untried[0]))
             elif self._try_resource(resource):
                 passed.append(name)
             if missing or len(self._reporter.failures) > failures:
                 failed.add(name)
         for monitor in self._group.monitors:
-            self._reporter.end_step("monitor", monitor.name, SKIPPED, "a monitor could reach production")
+            self._reporter.end_step("monitor", monitor.name, SKIPPED, msg("a monitor could reach production"))
         return passed
 
     def _skip(self, resource: Resource, reason: str) -> bool:
@@ -119,9 +124,9 @@ class DrillSteps:
         if role == "zone":
             return step("start", self._boot_zone) and step("check", self._check_zone)
         if role == "address":
-            return self._skip(resource, "a drill takes no address")
+            return self._skip(resource, msg("a drill takes no address"))
         if zone and zone not in self._booted_zones:
-            return self._skip(resource, f"zone {zone} does not run in this drill")
+            return self._skip(resource, msg("zone {zone} does not run in this drill", zone=zone))
         if role == "command":
             return step("command", self._run_command)
         if zone and role in ZONE_ROLES:
@@ -129,25 +134,32 @@ class DrillSteps:
         if resource.type in CLONED_DATABASES:
             return step("start", self._start_database) and step("check", self._check)
         if resource.type in CLONED_WEB_SERVERS:
-            self._skip(resource, "a web server outside a zone would use the network")
+            self._skip(resource, msg("a web server outside a zone would use the network"))
             return step("config-test", self._test_configuration)
-        return self._skip(resource, f"a resource of type {resource.type} cannot be isolated")
+        return self._skip(resource, msg("a resource of type {type} cannot be isolated", type=resource.type))
 
     def _require_replicated(self, path: str) -> str:
         """Return the path in the clone. Raises NotTried if it may be on other storage, and SundogError if not."""
         resolved = self._paths.resolve(path)
         is_cloned = self._paths.is_in_clone(resolved)
         if not os.path.exists(resolved) and (is_cloned or not self._paths.has_other_storage):
-            mounted = ", ".join(self._paths.mountpoints[:3]) or "no directory"
-            raise SundogError(f"{path} would not exist on this host, which mounts {self._site.dataset} on {mounted}")
+            mounted = ", ".join(self._paths.mountpoints[:3]) or msg("no directory")
+            raise SundogError(
+                msg(
+                    "{path} would not exist on this host, which mounts {dataset} on {mounted}",
+                    path=path,
+                    dataset=self._site.dataset,
+                    mounted=mounted,
+                )
+            )
         if not is_cloned:
-            raise NotTried(f"{path} is not replicated")
+            raise NotTried(msg("{path} is not replicated", path=path))
         return resolved
 
     def _boot_zone(self, resource: Resource) -> str:
         zonepath = _zonepath(resource.params)
         if not zonepath.startswith("/"):
-            raise NotTried("the zone's file sets no zonepath")
+            raise NotTried(msg("the zone's file sets no zonepath"))
         cloned = self._require_replicated(zonepath)
         return zone_copy.boot_copy(self._host, self._site, self._paths, resource.params, cloned)
 
@@ -162,14 +174,14 @@ class DrillSteps:
 
     def _start_in_zone(self, resource: Resource) -> str:
         resource_types.module(resource.type).start(self._host, _in_copy(resource.params), zone_copy.PERMIT)
-        return f"it has started in the copy of zone {resource.params.zone}"
+        return msg("it has started in the copy of zone {zone}", zone=resource.params.zone)
 
     def _start_database(self, resource: Resource) -> str:
         self._require_replicated(resource.params.data)
         server = CLONED_DATABASES[resource.type](self._host, self._paths, resource.params)
         self._servers[resource.name] = server
         start_server(server)
-        return f"{server.title} has started on the clone"
+        return msg("{title} has started on the clone", title=server.title)
 
     def _test_configuration(self, resource: Resource) -> str:
         self._require_replicated_or_local(resource.params.config)
@@ -196,12 +208,12 @@ class DrillSteps:
                 time.sleep(CHECK_PAUSE_S)
                 state = self._probe(resource)
         if state.condition is not Condition.ONLINE:
-            raise SundogError(f"the health check reports {state}")
+            raise SundogError(msg("the health check reports {state}", state=state))
         if resource.type in SERVER_TYPES:
             faults = find_faults(self._servers.get(resource.name) or self._server_in_zone(resource), self._paths)
             if faults:
-                raise SundogError("; ".join(faults))
-        return "; ".join(filter(None, (state.detail, state.warning)))
+                raise SundogError(join("; ", faults))
+        return join("; ", filter(None, (state.detail, state.warning)))
 
     def _server_in_zone(self, resource: Resource) -> Application:
         params = _in_copy(resource.params)
@@ -210,7 +222,7 @@ class DrillSteps:
     def _run_command(self, resource: Resource) -> str:
         params = resource.params
         if params.drill is None:
-            raise NotTried("it has no drill command")
+            raise NotTried(msg("it has no drill command"))
         timeout_s = exec_type.command_timeout_s("drill", params)
         variables = {
             "SUNDOG_GROUP": self._group.name,
@@ -227,7 +239,11 @@ class DrillSteps:
             result = ZoneCommands(self._host, zone_copy.copy_name(params.zone), params.user, "").run(line, timeout_s)
         else:
             # The open directory lets the removal find a process that has left the session and changed its directory.
-            argv = [exec_shell.SHELL, "-c", f"cd {self._site.directory} || exit; {{ {line}\n}} 9<."]
+            argv = [
+                exec_shell.SHELL,
+                "-c",
+                msg("cd {directory} || exit; {{ {line}\n}} 9<.", directory=self._site.directory, line=line),
+            ]
             user = exec_shell.look_up_user(params.user)
             # Under ppriv, root would keep only the basic privileges, and could not even run su.
             if user is not None and user.pw_uid:
@@ -238,7 +254,7 @@ class DrillSteps:
                 "drill", params.drill, None if result.timed_out else result.rc, timeout_s, ""
             )
             raise SundogError(error.what, said=result.last_line)
-        return result.last_line or "the drill command has succeeded"
+        return result.last_line or msg("the drill command has succeeded")
 
 
 def _role(resource: Resource) -> str:

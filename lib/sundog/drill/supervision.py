@@ -18,6 +18,7 @@ from sundog.directories import make_directory
 from sundog.drill import clones
 from sundog.drill.events import ABORTED, FAILED, PASSED, SKIPPED, DrillReporter
 from sundog.drill.steps import DrillSteps
+from sundog.messages import msg
 from sundog.replication.drill_site import MARKERS, DrillSite, kill_processes
 from sundog.replication.receive_guard import ReceiveGuard, list_session
 
@@ -50,7 +51,7 @@ class DrillSupervisor:
 
         def remove() -> str:
             site.remove()
-            return "the clone is removed"
+            return msg("the clone is removed")
 
         with site.occupy():
             if os.path.exists(site.marker) or clones.exist(site):
@@ -103,7 +104,7 @@ class DrillSupervisor:
                 continue
             data = os.read(events, 65536)
             if not data:
-                ending = self._find_interruption(site) or (FAILED, "the process that runs the steps has died")
+                ending = self._find_interruption(site) or (FAILED, msg("the process that runs the steps has died"))
                 break
             *lines, pending = (pending + data).split(b"\n")
             for last in map(json.loads, lines):
@@ -119,15 +120,15 @@ class DrillSupervisor:
 
     def _find_interruption(self, site: DrillSite) -> Optional[DrillEnding]:
         if ReceiveGuard(site.dataset).is_claimed(0):
-            return ABORTED, "the group has started on this node"
+            return ABORTED, msg("the group has started on this node")
         if self._is_cancelled:
-            return ABORTED, "the drill was cancelled"
+            return ABORTED, msg("the drill was cancelled")
         if site.is_end_requested:
-            return ABORTED, "the clone had to give way to a change of the replica"
+            return ABORTED, msg("the clone had to give way to a change of the replica")
         if self._is_too_large:
-            return FAILED, f"the drill has reached its space limit of {self._space >> 20} MiB"
+            return FAILED, msg("the drill has reached its space limit of {space} MiB", space=self._space >> 20)
         if time.monotonic() >= self._deadline:
-            return FAILED, f"the drill has reached its time limit of {self._timeout_s:g} s"
+            return FAILED, msg("the drill has reached its time limit of {timeout_s:g} s", timeout_s=self._timeout_s)
         return None
 
 

@@ -6,6 +6,7 @@ The survey of a health check also connects to the server's addresses. In a drill
 import os
 
 from sundog.drill.paths import ClonePaths
+from sundog.messages import msg
 from sundog.resource.apache import ApacheServer
 from sundog.resource.mysql import MySQLServer
 from sundog.resource.nginx import NginxServer
@@ -31,7 +32,7 @@ def find_faults(server: Application, paths: ClonePaths) -> list[str]:
     faults = [facts.restriction] if facts.restriction and not server.shell.zone else []
     for path in list_missing_paths(server, facts.paths):
         if server.shell.zone or _stays_missing(paths, path):
-            faults.append(f"{path} would be missing after a failover")
+            faults.append(msg("{path} would be missing after a failover", path=path))
     return [fault.replace(paths.directory, "") for fault in faults]
 
 

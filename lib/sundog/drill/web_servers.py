@@ -7,6 +7,7 @@ from typing import Any
 from sundog.drill.events import NotTried
 from sundog.drill.paths import ClonePaths
 from sundog.drill.server import ClonedServer
+from sundog.messages import msg
 from sundog.resource.apache import ApacheServer
 from sundog.resource.nginx import NginxServer
 from sundog.resource.parts.application import discovery
@@ -31,10 +32,10 @@ class ClonedWebServer(ClonedServer):
         setup = ServerSetup(user, self.choose_installation(discovery.list_installations(self, user)))
         is_valid, output = self.run_test(setup)
         if is_valid:
-            return f"{setup.installation} accepts its configuration"
-        error = explain_failure(self, "refuses its configuration", output.replace(self.paths.directory, ""))
+            return msg("{installation} accepts its configuration", installation=setup.installation)
+        error = explain_failure(self, msg("refuses its configuration"), output.replace(self.paths.directory, ""))
         if self.paths.redirect_text(output) != output or _VOLATILE.search(output):
-            raise NotTried(f"the test needs a path that exists only after a real start: {error.what}")
+            raise NotTried(msg("the test needs a path that exists only after a real start: {what}", what=error.what))
         raise error
 
 
@@ -44,10 +45,18 @@ class ClonedNginx(ClonedWebServer, NginxServer):
         self.paths.edit(self.subject, lambda text: _PID_DIRECTIVE.sub(r"\1", text))
         pid_file = f"{self.run_directory}/missing/pid"
         log = ["-e", "stderr"] if setup.installation.numbers >= (1, 19, 5) else []
-        command = [setup.installation.program, "-t", *log, "-c", self.subject, "-g", f"pid {pid_file};"]
+        command = [
+            setup.installation.program,
+            "-t",
+            *log,
+            "-c",
+            self.subject,
+            "-g",
+            msg("pid {pid_file};", pid_file=pid_file),
+        ]
         output = self.shell.run(command, setup.user).said
         if '"pid" directive is duplicate' in output:
-            raise NotTried("an included file sets pid, so the test would write outside the clone")
+            raise NotTried(msg("an included file sets pid, so the test would write outside the clone"))
         return pid_file in output, output
 
 

@@ -10,6 +10,7 @@ from sundog.drill.events import NotTried
 from sundog.drill.paths import ClonePaths
 from sundog.errors import SundogError
 from sundog.kinds import Permit
+from sundog.messages import msg
 from sundog.replication.drill_site import DrillSite
 from sundog.replication.planning.names import is_within
 from sundog.resource import zone as zone_type
@@ -35,9 +36,13 @@ def copy_name(zone: str) -> str:
 def isolate_config(site: DrillSite, paths: ClonePaths, text: str, zonepath: str, brand: str) -> str:
     """Return the zonecfg file of the copy. It uses no template, because one may have a network. Raises NotTried."""
     if brand not in BRANDS:
-        raise NotTried(f"a zone of brand {brand} cannot be isolated")
-    lines = ["create -b", f'set zonepath="{zonepath}"', *([f"set brand={brand}"] if brand else [])]
-    lines += ["set autoboot=false", "set ip-type=exclusive"]
+        raise NotTried(msg("a zone of brand {brand} cannot be isolated", brand=brand))
+    lines = [
+        msg("create -b"),
+        msg('set zonepath="{zonepath}"', zonepath=zonepath),
+        *([msg("set brand={brand}", brand=brand)] if brand else []),
+    ]
+    lines += [msg("set autoboot=false"), msg("set ip-type=exclusive")]
     subcommands = zone_file.parse_subcommands(text)
     for command, rest in subcommands:
         subject = re.split(r"[\s=]", rest.removeprefix("-F").strip())[0]
@@ -45,9 +50,15 @@ def isolate_config(site: DrillSite, paths: ClonePaths, text: str, zonepath: str,
         if subject in (*_DROPPED_RESOURCES, *_REPLACED_PROPERTIES) or body[-1:] == ["cancel"]:
             continue
         if command in ("select", "remove"):
-            raise NotTried(f"the zone's file uses '{command} {subject}'; generate it with 'zonecfg export'")
+            raise NotTried(
+                msg(
+                    "the zone's file uses '{command} {subject}'; generate it with 'zonecfg export'",
+                    command=command,
+                    subject=subject,
+                )
+            )
         if command == "add":
-            lines += [f"add {subject}", *_isolate_resource(site, paths, subject, body)]
+            lines += [msg("add {subject}", subject=subject), *_isolate_resource(site, paths, subject, body)]
         elif command in ("set", "clear"):
             lines.append(f"{command} {rest}")
     return "\n".join([*lines, ""])
@@ -63,7 +74,7 @@ def _read_scope(subcommands: Iterator[tuple[str, str]]) -> Iterator[str]:
 def _isolate_resource(site: DrillSite, paths: ClonePaths, kind: str, body: list[str]) -> list[str]:
     if kind in _KEPT_RESOURCES:
         return body
-    properties = dict(zone_file.zone_resources("\n".join([f"add {kind}", *body]))).get(kind, {})
+    properties = dict(zone_file.zone_resources("\n".join([msg("add {kind}", kind=kind), *body]))).get(kind, {})
     key = "name" if kind == "dataset" else "special"
     source = properties.get(key, "")
     target = ""
@@ -77,8 +88,11 @@ def _isolate_resource(site: DrillSite, paths: ClonePaths, kind: str, body: list[
         target = clone_name(site, source)
     if not target:
         described = f"{kind} {source or properties.get('match', '')}".strip()
-        raise NotTried(f"the zone could write outside the clone through its {described}")
-    return [f'set {key}="{target}"' if re.match(rf"set {key}\s*=", line) else line for line in body]
+        raise NotTried(msg("the zone could write outside the clone through its {described}", described=described))
+    return [
+        msg('set {key}="{target}"', key=key, target=target) if re.match(rf"set {key}\s*=", line) else line
+        for line in body
+    ]
 
 
 def boot_copy(host: Host, site: DrillSite, paths: ClonePaths, params: zone_type.Params, zonepath: str) -> str:
@@ -87,7 +101,7 @@ def boot_copy(host: Host, site: DrillSite, paths: ClonePaths, params: zone_type.
     text = zone_type.read_config(params) or ""
     existing = zones.list_zones(host.run)
     if name in existing:
-        raise SundogError(f"this host already has a zone {name}")
+        raise SundogError(msg("this host already has a zone {name}", name=name))
     default_brand = existing[params.zone].brand if params.zone in existing else ""
     brand = zone_file.global_properties(text).get("brand", default_brand)
     path = f"{site.directory}/.{name}.cfg"
@@ -96,7 +110,7 @@ def boot_copy(host: Host, site: DrillSite, paths: ClonePaths, params: zone_type.
     zones.configure(host.run, name, path)
     attach_zone(host, name, PERMIT)
     zones.run_zoneadm(host.run, name, "boot", timeout_s=zone_type.BOOT_TIMEOUT_S)
-    return f"zone {params.zone} has booted as {name}, without a network"
+    return msg("zone {zone} has booted as {name}, without a network", zone=params.zone, name=name)
 
 
 def _open_private(path: str, flags: int) -> int:
@@ -108,15 +122,17 @@ def check_copy(host: Host, zone: str) -> str:
     name = copy_name(zone)
     listed = zones.list_zones(host.run).get(name)
     if listed is None or listed.state != "running":
-        raise SundogError(f"the copy of zone {zone} has halted")
+        raise SundogError(msg("the copy of zone {zone} has halted", zone=zone))
     if not get_brand(listed.brand).smf:
-        return "the zone is running"
+        return msg("the zone is running")
     service_control.wait_for_boot(host, name)
     state = services.read_state(host.run, name, zone_type.MULTI_USER)
     if state not in (smf.ONLINE, smf.DEGRADED):
         explanation = services.run_inside(host.run, name, smf.SVCS, ["-x"]).out
-        raise SundogError(f"the copy of zone {zone} has not reached multi-user", said=" ".join(explanation.split()))
-    return "the zone has reached multi-user"
+        raise SundogError(
+            msg("the copy of zone {zone} has not reached multi-user", zone=zone), said=" ".join(explanation.split())
+        )
+    return msg("the zone has reached multi-user")
 
 
 def add_loopback_address(host: Host, zone: str, address: str) -> None:

@@ -29,18 +29,19 @@ from sundog.fence.parts.device import (
     find_executable,
     read_password,
 )
+from sundog.messages import msg
 from sundog.system.run import CommandResult, Run, run
 
-TITLE = "ClusterLabs fence agent"
-EXAMPLE = "{type: agent, agent: fence_ipmilan, options: {ip: 10.9.0.1}, password_file: /etc/sundog/bmc}"
+TITLE = msg("ClusterLabs fence agent")
+EXAMPLE = msg("{type: agent, agent: fence_ipmilan, options: {ip: 10.9.0.1}, password_file: /etc/sundog/bmc}")
 HIDES_REFUSED_LOGIN = True
 Params = Agent
 KEYS = fence_agents.KEYS
 check = fence_agents.check
 
 AGENT_DIRECTORIES = ("/usr/sbin", "/usr/local/sbin", "/opt/local/sbin", "/opt/sundog/sbin")
-_OFF_LINE = "Status: OFF"
-_ALREADY_OFF_LINE = "Success: Already OFF"
+_OFF_LINE = msg("Status: OFF")
+_ALREADY_OFF_LINE = msg("Success: Already OFF")
 #: Errors of the network. "Unable to connect/login" and "Unable to obtain correct plug status" may mean a refused login.
 _UNREACHABLE = re.compile(
     "connection (timed out|refused)|no route to host|network is unreachable|could not resolve host|"
@@ -99,7 +100,7 @@ class AgentDevice(Device):
         if result.rc != 2:
             raise self._to_error(result)
         if _OFF_LINE not in result.out.splitlines():
-            raise self._to_error(result, f" without '{_OFF_LINE}'")
+            raise self._to_error(result, msg(" without '{off_line}'", off_line=_OFF_LINE))
         return OFF
 
     def off(self, timeout_s: float) -> None:
@@ -112,7 +113,11 @@ class AgentDevice(Device):
             raise
         if self.resumes and _ALREADY_OFF_LINE in result.out.splitlines():
             raise FenceFailed(
-                f"{self.name} did not switch {self.node} off: it may just have been suspended or migrated",
+                msg(
+                    "{name} did not switch {node} off: it may just have been suspended or migrated",
+                    name=self.name,
+                    node=self.node,
+                ),
                 self.unproven_off_remedy,
                 _ALREADY_OFF_LINE,
             )
@@ -144,7 +149,9 @@ class AgentDevice(Device):
         result = self.run([tool], timeout_s=timeout_s, input="\n".join(lines) + "\n")
         if result.timed_out:
             raise NoAnswer(
-                f"{self.name} did not end within {result.took_s:.0f} s", self._remedy(action), result.last_line or None
+                msg("{name} did not end within {took_s:.0f} s", name=self.name, took_s=result.took_s),
+                self._remedy(action),
+                result.last_line or None,
             )
         return result
 
@@ -159,22 +166,32 @@ class AgentDevice(Device):
         """
         problem = unsafe_reason(self.params.agent, dict(self.params.options))
         if problem:
-            raise FenceFailed(problem, "replace it with a fence device that cuts the power")
+            raise FenceFailed(problem, msg("replace it with a fence device that cuts the power"))
         tool = find_executable(*(f"{directory}/{self.params.agent}" for directory in AGENT_DIRECTORIES))
         if tool is None:
             raise FenceFailed(
-                f"{self.params.agent} is in none of {', '.join(AGENT_DIRECTORIES)}",
-                "install the package fence-agents, or put the agent into one of them",
+                msg(
+                    "{agent} is in none of {agent_directories}",
+                    agent=self.params.agent,
+                    agent_directories=", ".join(AGENT_DIRECTORIES),
+                ),
+                msg("install the package fence-agents, or put the agent into one of them"),
             )
         return tool
 
     def _to_error(self, result: CommandResult, detail: str = "") -> FenceFailed:
         return FenceFailed(
-            f"{self.name} failed with status {result.rc}{detail}", self._remedy("status"), result.last_line or None
+            msg("{name} failed with status {rc}{detail}", name=self.name, rc=result.rc, detail=detail),
+            self._remedy("status"),
+            result.last_line or None,
         )
 
     def _remedy(self, action: str) -> str:
-        return f"try '{self.params.agent}' by hand with action={action} and the options on its standard input"
+        return msg(
+            "try '{agent}' by hand with action={action} and the options on its standard input",
+            agent=self.params.agent,
+            action=action,
+        )
 
 
 def _quote_value(value: str) -> str:

@@ -14,11 +14,12 @@ from sundog.config.fields import AbsPath, Address, quoted
 from sundog.config.model import FenceLevel
 from sundog.config.schema_shapes import ParsedSection, ProblemCollector
 from sundog.fence.parts.device import OFF, ON, UNKNOWN, Device, FenceFailed, LoginRefused, NoAnswer, read_password
+from sundog.messages import msg
 from sundog.solaris.ipmitool import find_ipmitool, password_file_problem
 from sundog.system.run import CommandResult, Run, run
 
-TITLE = "controller by IPMI"
-EXAMPLE = "{type: ipmi, address: 10.9.0.1, user: sundog, password_file: /etc/sundog/bmc}"
+TITLE = msg("controller by IPMI")
+EXAMPLE = msg("{type: ipmi, address: 10.9.0.1, user: sundog, password_file: /etc/sundog/bmc}")
 
 _MAX_USER_BYTES = 16  # IPMI 2.0, 22.28
 #: How long ipmitool waits for one reply (-N): a part of the level's timeout, but at least these seconds.
@@ -28,13 +29,19 @@ _MIN_REPLY_TIMEOUT_S = 2
 _ATTEMPTS = 2
 #: The key in `Device.memory` for the cipher suite that ipmitool has chosen.
 _CIPHER = "cipher"
-_LOGIN_FAILED_MESSAGE = "Unable to establish"
-_LATE_REPLY_MESSAGES = ("no response from RAKP", "Received an Unexpected")
+_LOGIN_FAILED_MESSAGE = msg("Unable to establish")
+_LATE_REPLY_MESSAGES = (msg("no response from RAKP"), msg("Received an Unexpected"))
 #: The messages of ipmitool for a refused login, and for a BMC that does not even report its login methods.
-_LOGIN_REFUSED_MESSAGES = ("rakp 2 hmac", "rakp 2 message indicates", "rakp 4 message", "unauthorized", "password")
+_LOGIN_REFUSED_MESSAGES = (
+    msg("rakp 2 hmac"),
+    msg("rakp 2 message indicates"),
+    msg("rakp 4 message"),
+    "unauthorized",
+    "password",
+)
 #: The RMCP+ status code 01h. It may come in any step of the login, and says nothing about the password.
-_NO_SESSION_MESSAGE = "insufficient resources"
-_NO_RESPONSE_MESSAGES = ("Get Auth Capabilities error", "Get Channel Authentication Capabilities")
+_NO_SESSION_MESSAGE = msg("insufficient resources")
+_NO_RESPONSE_MESSAGES = (msg("Get Auth Capabilities error"), msg("Get Channel Authentication Capabilities"))
 
 
 class Cipher(int):
@@ -53,8 +60,13 @@ def check(node: str, spec: ParsedSection, report: ProblemCollector) -> None:
     if len(user.encode()) > _MAX_USER_BYTES:
         report.refuse(
             spec["user"].mark,
-            f"fence.{node}: user {quoted(user)} is longer than the {_MAX_USER_BYTES} bytes that IPMI takes",
-            "use a BMC user with a shorter name",
+            msg(
+                "fence.{node}: user {quoted} is longer than the {max_user_bytes} bytes that IPMI takes",
+                node=node,
+                quoted=quoted(user),
+                max_user_bytes=_MAX_USER_BYTES,
+            ),
+            msg("use a BMC user with a shorter name"),
         )
 
 
@@ -140,39 +152,54 @@ class IpmiDevice(Device):
         """Check that ipmitool and the password file are usable, and return the path of ipmitool. Raises FenceFailed."""
         tool = find_ipmitool()
         if tool is None:
-            raise FenceFailed("this host has no ipmitool", "pkg install ipmitool")
+            raise FenceFailed(msg("this host has no ipmitool"), "pkg install ipmitool")
         path = self.params.password_file
         read_password(path)  # checks the file's mode, which ipmitool ignores
         problem = password_file_problem(path)
         if problem:
-            raise FenceFailed(f"password file {path} {problem}", "")
+            raise FenceFailed(msg("password file {path} {problem}", path=path, problem=problem), "")
         return tool
 
     def _to_error(self, result: CommandResult) -> FenceFailed:
         output = result.last_line or None
-        remedy = f"try: {' '.join(result.argv)}"
+        remedy = msg("try: {argv}", argv=" ".join(result.argv))
         if any(phrase in result.said for phrase in _LATE_REPLY_MESSAGES):
-            return NoAnswer(f"{self.name} does not answer the login in time", "raise the level's 'timeout'", output)
+            return NoAnswer(
+                msg("{name} does not answer the login in time", name=self.name),
+                msg("raise the level's 'timeout'"),
+                output,
+            )
         if result.timed_out:
-            return NoAnswer(f"{self.name} did not answer within {result.took_s:.0f} s", remedy, output)
+            return NoAnswer(
+                msg("{name} did not answer within {took_s:.0f} s", name=self.name, took_s=result.took_s), remedy, output
+            )
         if _NO_SESSION_MESSAGE in result.said.lower():
             return FenceFailed(
-                f"{self.name} has no free session",
-                "let other programs query this controller less often, or reset the controller",
+                msg("{name} has no free session", name=self.name),
+                msg("let other programs query this controller less often, or reset the controller"),
                 output,
             )
         refusal = _find_refusal(result)
         if refusal:
             return LoginRefused(
-                f"{self.name} rejects user {self.params.user} or the password in {self.params.password_file}",
+                msg(
+                    "{name} rejects user {user} or the password in {password_file}",
+                    name=self.name,
+                    user=self.params.user,
+                    password_file=self.params.password_file,
+                ),
                 remedy,
                 refusal.strip("> "),
             )
         if any(phrase in result.said for phrase in _NO_RESPONSE_MESSAGES):
-            return NoAnswer(f"{self.name} does not answer", remedy, output)
+            return NoAnswer(msg("{name} does not answer", name=self.name), remedy, output)
         if _LOGIN_FAILED_MESSAGE in result.said:
-            return NoAnswer(f"{self.name} does not answer, or refuses the login of {self.params.user}", remedy, output)
-        return FenceFailed(f"{self.name} refused the command", remedy, output)
+            return NoAnswer(
+                msg("{name} does not answer, or refuses the login of {user}", name=self.name, user=self.params.user),
+                remedy,
+                output,
+            )
+        return FenceFailed(msg("{name} refused the command", name=self.name), remedy, output)
 
 
 def _find_refusal(result: CommandResult) -> str:

@@ -18,11 +18,12 @@ from sundog.errors import ConfigProblem, NoThread, SundogError
 from sundog.fence.parts.device import OFF, ON, Device, FenceFailed, LoginRefused, NoAnswer, find_executable
 from sundog.fence.parts.guest import GuestNotFound, GuestUuid, HypervisorHost, Port
 from sundog.fence.parts.virsh import SSH, LibvirtDomain, Virsh
+from sundog.messages import msg
 from sundog.net.key_files import require_private_file
 from sundog.system.run import Run, run
 
-TITLE = "guest of libvirt"
-EXAMPLE = (
+TITLE = msg("guest of libvirt")
+EXAMPLE = msg(
     "{type: libvirt, hosts: [kvm1, kvm2], uuid: 4214a3c8-7b1e-4f52-9d06-5c2e8f1a7b30, user: fence, "
     "key_file: /etc/sundog/kvm-key, known_hosts: /etc/sundog/kvm-hosts}"
 )
@@ -49,12 +50,12 @@ class SshPath(AbsPath):
 
 
 class LibvirtUri(Field):
-    kind = "a local libvirt URI"
+    kind = msg("a local libvirt URI")
     example = "qemu:///system"
 
     @classmethod
     def objection(cls, text: str) -> str:
-        return "" if re.fullmatch(r"[a-z]+:///(system|session)", text) else "it does not name a local driver"
+        return "" if re.fullmatch(r"[a-z]+:///(system|session)", text) else msg("it does not name a local driver")
 
 
 class Params(NamedTuple):
@@ -72,7 +73,7 @@ def identity(spec: ParsedSection) -> tuple[str, ...]:
 
 
 def label(params: Params) -> str:
-    return f"libvirt {', '.join(params.hosts)}"
+    return msg("libvirt {hosts}", hosts=", ".join(params.hosts))
 
 
 def device(level: FenceLevel, node: str, me: str) -> Device:
@@ -109,15 +110,15 @@ class LibvirtDevice(Device):
 
     def ready(self) -> None:
         if find_executable(SSH) is None:
-            raise FenceFailed(f"this host has no {SSH}", "install the OpenSSH client")
+            raise FenceFailed(msg("this host has no {ssh}", ssh=SSH), msg("install the OpenSSH client"))
         try:
             require_private_file(self.params.key_file)
         except ConfigProblem as error:
             raise FenceFailed(error.what, error.remedy) from None
         if not os.path.isfile(self.params.known_hosts):
             raise FenceFailed(
-                f"host key file {self.params.known_hosts} is missing",
-                "store the output of ssh-keyscan there, for example with 'sundog secret set'",
+                msg("host key file {known_hosts} is missing", known_hosts=self.params.known_hosts),
+                msg("store the output of ssh-keyscan there, for example with 'sundog secret set'"),
             )
 
     def status(self, timeout_s: float) -> str:
@@ -172,8 +173,8 @@ class LibvirtDevice(Device):
         domain = survey.domains.get(host)
         if domain is None or domain.reason != self.memory.get("reason") or survey.with_memory:
             raise FenceFailed(
-                f"{self.name} knows no current definition from which to start {self.node}",
-                "start the guest on its hypervisor",
+                msg("{name} knows no current definition from which to start {node}", name=self.name, node=self.node),
+                msg("start the guest on its hypervisor"),
             )
         self._ended.clear()
         self._clients[host].execute(f"start --force-boot {domain.uuid}", deadline - _now())
@@ -215,8 +216,13 @@ class LibvirtDevice(Device):
             was_discarded = host in self._ended and not self._ended[host].is_active
             if not (domain.has_memory or was_discarded or domain.reason in _ENDED + _INCONCLUSIVE):
                 return FenceFailed(
-                    f"hypervisor {host} shows {self.node} as '{domain.reason}', so its memory may be restored",
-                    "delete the saved memory, then boot the guest there or remove that definition",
+                    msg(
+                        "hypervisor {host} shows {node} as '{reason}', so its memory may be restored",
+                        host=host,
+                        node=self.node,
+                        reason=domain.reason,
+                    ),
+                    msg("delete the saved memory, then boot the guest there or remove that definition"),
                 )
         return None
 
@@ -226,14 +232,17 @@ class LibvirtDevice(Device):
         if not survey.domains:
             return self._not_found()
         return GuestNotFound(
-            f"{self.name} has a definition of {self.node}, but no record that it has stopped",
-            f"if it is neither saved nor on another hypervisor, start it or run 'sundog fence confirm {self.node}'",
+            msg("{name} has a definition of {node}, but no record that it has stopped", name=self.name, node=self.node),
+            msg(
+                "if it is neither saved nor on another hypervisor, start it or run 'sundog fence confirm {node}'",
+                node=self.node,
+            ),
         )
 
     def _not_found(self) -> GuestNotFound:
         return GuestNotFound(
-            f"{self.name} does not find guest {self.params.uuid}",
-            "compare 'uuid' with 'virsh domuuid', and list every hypervisor in 'hosts'",
+            msg("{name} does not find guest {uuid}", name=self.name, uuid=self.params.uuid),
+            msg("compare 'uuid' with 'virsh domuuid', and list every hypervisor in 'hosts'"),
         )
 
     def _call_hosts(self, hosts: Iterable[str], call: Callable[[Virsh], T]) -> tuple[dict[str, T], list[SundogError]]:

@@ -4,9 +4,10 @@ from typing import NamedTuple
 
 from sundog.config.model import FenceLevel
 from sundog.fence.parts.device import UNKNOWN, Device, OperatorNeeded
+from sundog.messages import msg
 
-TITLE = "confirmation by an operator"
-EXAMPLE = "{type: manual}"
+TITLE = msg("confirmation by an operator")
+EXAMPLE = msg("{type: manual}")
 BY_HAND = True
 
 
@@ -24,7 +25,8 @@ class ManualDevice(Device):
 
     def off(self, timeout_s: float) -> None:
         raise OperatorNeeded(
-            f"an operator must make sure that {self.node} is off", f"then: sundog fence confirm {self.node}"
+            msg("an operator must make sure that {node} is off", node=self.node),
+            msg("then: sundog fence confirm {node}", node=self.node),
         )
 
     def on(self, timeout_s: float) -> None:

@@ -21,12 +21,13 @@ from sundog.fence.parts.device import OFF, ON, UNKNOWN, Device, FenceFailed, Log
 from sundog.fence.parts.guest import CertificateFile, GuestLocked, GuestNotFound, GuestUuid, HypervisorHost, Port
 from sundog.fence.parts.https import HttpsServer, check_certificates, find_fastest
 from sundog.fence.parts.proxmox_api import ParameterRefused, ProxmoxApi, read_token_secret
+from sundog.messages import msg
 from sundog.text import clean
 
-TITLE = "guest of Proxmox VE"
-EXAMPLE = (
-    "{type: proxmox, hosts: [pve1, pve2], vmid: 101, token: 'fence@pve!sundog', password_file: /etc/sundog/pve, "
-    "certificate: /etc/sundog/pve.pem}"
+TITLE = msg("guest of Proxmox VE")
+EXAMPLE = msg(
+    "{type: proxmox, hosts: [pve1, pve2], vmid: 101, token: 'fence@pve!sundog', password_file: "
+    "/etc/sundog/pve, certificate: /etc/sundog/pve.pem}"
 )
 HYPERVISOR = True
 
@@ -44,7 +45,7 @@ class VmId(int):
 
 
 class TokenId(Field):
-    kind = "the ID of an API token"
+    kind = msg("the ID of an API token")
     example = "fence@pve!sundog"
 
     @classmethod
@@ -54,9 +55,9 @@ class TokenId(Field):
     @classmethod
     def objection(cls, text: str) -> str:
         if re.search(rf"(^|[=:\s]){_TOKEN_SECRET}\s*$", text):
-            return "the secret belongs in the file that 'password_file' names"
+            return msg("the secret belongs in the file that 'password_file' names")
         is_valid = re.fullmatch(r"(?!PVEAPIToken=)[!-~]+@[\w.-]+![\w.-]+", text, re.ASCII)
-        return "" if is_valid else "it does not have the form USER@REALM!NAME"
+        return "" if is_valid else msg("it does not have the form USER@REALM!NAME")
 
 
 class Params(NamedTuple):
@@ -73,7 +74,7 @@ def device(level: FenceLevel, node: str, me: str) -> Device:
 
 
 def label(params: Params) -> str:
-    return f"proxmox {params.vmid}"
+    return msg("proxmox {vmid}", vmid=params.vmid)
 
 
 def identity(spec: ParsedSection) -> tuple[str, ...]:
@@ -81,7 +82,7 @@ def identity(spec: ParsedSection) -> tuple[str, ...]:
     if "vmid" not in spec:
         return ()
     hosts = sorted({str(host.value).lower() for host in spec.value("hosts", ())})
-    return (f"proxmox {spec.value('vmid')}", str(spec.value("port", _DEFAULT_PORT)), *hosts)
+    return (msg("proxmox {value}", value=spec.value("vmid")), str(spec.value("port", _DEFAULT_PORT)), *hosts)
 
 
 def takes_s(params: Params) -> float:
@@ -108,7 +109,7 @@ class ProxmoxReading(NamedTuple):
 
 
 class ProxmoxDevice(Device):
-    unsaid = "run 'qm status' on the guest's host: it must report running or stopped"
+    unsaid = msg("run 'qm status' on the guest's host: it must report running or stopped")
 
     def __init__(self, level: FenceLevel, node: str) -> None:
         super().__init__(level, node)
@@ -239,13 +240,17 @@ class ProxmoxDevice(Device):
         host = next((str(guest.get("node")) for guest in guests if guest.get("id") == f"qemu/{vmid}"), None)
         if host is None:
             raise GuestNotFound(
-                f"{self.name}: {api.server.host} shows no such virtual machine",
-                f"check 'vmid', and that both the token and its user have VM.Audit on /vms/{vmid}",
+                msg("{name}: {host} shows no such virtual machine", name=self.name, host=api.server.host),
+                msg("check 'vmid', and that both the token and its user have VM.Audit on /vms/{vmid}", vmid=vmid),
             )
         if host not in online:
             raise GuestHostOffline(
-                f"{self.name}: the guest's host {clean(host, 64)} is offline, but may still run the guest",
-                f"if that host has no power, run 'sundog fence confirm {self.node}'",
+                msg(
+                    "{name}: the guest's host {host} is offline, but may still run the guest",
+                    name=self.name,
+                    host=clean(host, 64),
+                ),
+                msg("if that host has no power, run 'sundog fence confirm {node}'", node=self.node),
             )
         return host
 
@@ -256,13 +261,21 @@ class ProxmoxDevice(Device):
         is_standalone = len(entries) == len(hosts) == 1 and not api.get_list("/cluster/config/nodes", deadline)
         if is_standalone and len(self._servers) > 1:
             raise FenceFailed(
-                f"{self.name}: {api.server.host} is not in a Proxmox cluster, so the ID may mean another guest there",
-                "list only the guest's own host in 'hosts'",
+                msg(
+                    "{name}: {host} is not in a Proxmox cluster, so the ID may mean another guest there",
+                    name=self.name,
+                    host=api.server.host,
+                ),
+                msg("list only the guest's own host in 'hosts'"),
             )
         if not is_standalone and not any(entry.get("quorate") == 1 for entry in entries):
             raise FenceFailed(
-                f"{self.name}: {api.server.host} has no quorum in its Proxmox cluster, so it cannot locate the guest",
-                "run 'pvecm status' on that host",
+                msg(
+                    "{name}: {host} has no quorum in its Proxmox cluster, so it cannot locate the guest",
+                    name=self.name,
+                    host=api.server.host,
+                ),
+                msg("run 'pvecm status' on that host"),
             )
         return [str(host.get("name")) for host in hosts if host.get("online") == 1]
 
@@ -276,8 +289,13 @@ class ProxmoxDevice(Device):
             granted = api.get_object(f"/access/permissions?path={path}", deadline).get(path)
         if isinstance(granted, dict) and "VM.Audit" in granted and "VM.PowerMgmt" not in granted:
             raise FenceFailed(
-                f"{self.name}: token {self.params.token} lacks VM.PowerMgmt on {path}",
-                "grant it to both the token and its user",
+                msg(
+                    "{name}: token {token} lacks VM.PowerMgmt on {path}",
+                    name=self.name,
+                    token=self.params.token,
+                    path=path,
+                ),
+                msg("grant it to both the token and its user"),
             )
         self._is_privilege_checked = True
 
@@ -285,13 +303,16 @@ class ProxmoxDevice(Device):
         """Raise GuestLocked for a lock or saved memory. Only root@pam may override a lock, and not with a token."""
         if guest.is_hibernated:
             raise GuestLocked(
-                f"{self.name}: the guest is hibernated on {guest.host}, and could resume",
-                f"discard its memory there: qm set {self.params.vmid} --delete vmstate",
+                msg("{name}: the guest is hibernated on {host}, and could resume", name=self.name, host=guest.host),
+                msg("discard its memory there: qm set {vmid} --delete vmstate", vmid=self.params.vmid),
             )
         if guest.lock:
             raise GuestLocked(
-                f"{self.name}: the guest is locked ({guest.lock}) on {guest.host}",
-                f"wait for that task or stop it; if none is running, run 'qm unlock {self.params.vmid}' there",
+                msg("{name}: the guest is locked ({lock}) on {host}", name=self.name, lock=guest.lock, host=guest.host),
+                msg(
+                    "wait for that task or stop it; if none is running, run 'qm unlock {vmid}' there",
+                    vmid=self.params.vmid,
+                ),
             )
 
     def _stop(self, guest: ProxmoxReading, deadline: float) -> None:
@@ -321,8 +342,8 @@ class ProxmoxDevice(Device):
         outcome = str(task.get("exitstatus"))
         if not re.fullmatch(r"OK|WARNINGS: \d+", outcome):
             raise FenceFailed(
-                f"{self.name}: the task '{action}' failed on {guest.host}",
-                "see the guest's task history in Proxmox",
+                msg("{name}: the task '{action}' failed on {host}", name=self.name, action=action, host=guest.host),
+                msg("see the guest's task history in Proxmox"),
                 clean(outcome, 300),
             )
 

@@ -24,11 +24,12 @@ from urllib.parse import urljoin, urlsplit
 from sundog.config.fields import AbsPath, Address, Field
 from sundog.config.model import FenceLevel
 from sundog.fence.parts.device import OFF, ON, UNKNOWN, Device, FenceFailed, LoginRefused, NoAnswer, read_password
+from sundog.messages import msg
 from sundog.net import pinned_tls
 from sundog.text import clean
 
-TITLE = "controller by Redfish"
-EXAMPLE = (
+TITLE = msg("controller by Redfish")
+EXAMPLE = msg(
     "{type: redfish, address: 10.9.0.1, user: sundog, password_file: /etc/sundog/bmc, certificate: /etc/sundog/bmc.pem}"
 )
 
@@ -53,8 +54,8 @@ _POWERED_CHASSIS = "powered_chassis"
 class Certificate(Field):
     """The path of a PEM file with certificates, or "unchecked" to skip verification."""
 
-    kind = "a certificate"
-    example = "/etc/sundog/bmc.pem, or unchecked"
+    kind = msg("a certificate")
+    example = msg("/etc/sundog/bmc.pem, or unchecked")
 
     @classmethod
     def objection(cls, text: str) -> str:
@@ -64,7 +65,7 @@ class Certificate(Field):
 class ResourcePath(Field):
     """The path of a ComputerSystem (DMTF DSP0266)."""
 
-    kind = "a Redfish path"
+    kind = msg("a Redfish path")
     example = "/redfish/v1/Systems/1"
 
     @classmethod
@@ -72,7 +73,7 @@ class ResourcePath(Field):
         return (
             ""
             if text.startswith("/redfish/") and text.isprintable() and " " not in text
-            else "it does not begin with '/redfish/', or contains a space"
+            else msg("it does not begin with '/redfish/', or contains a space")
         )
 
 
@@ -106,7 +107,7 @@ def device(level: FenceLevel, node: str, me: str) -> Device:
 
 class RedfishDevice(Device):
     resumes = True  # until the service shows that it cannot suspend
-    unsaid = "'system' must be the path of a ComputerSystem; check its PowerState and that of its chassis"
+    unsaid = msg("'system' must be the path of a ComputerSystem; check its PowerState and that of its chassis")
 
     def __init__(self, level: FenceLevel, node: str) -> None:
         super().__init__(level, node)
@@ -140,11 +141,13 @@ class RedfishDevice(Device):
 
     def cross_check_on(self, timeout_s: float) -> None:
         if ON not in self._chassis.values():
-            raise FenceFailed(f"{self.name} does not report that the system's chassis has power", "")
+            raise FenceFailed(msg("{name} does not report that the system's chassis has power", name=self.name), "")
 
     def cross_check_off(self, timeout_s: float) -> None:
         if not any(self._chassis.get(path) == OFF for path in self._powered_chassis()):
-            raise FenceFailed(f"{self.name} reports that the system is off, but not that its chassis lost power", "")
+            raise FenceFailed(
+                msg("{name} reports that the system is off, but not that its chassis lost power", name=self.name), ""
+            )
 
     def off(self, timeout_s: float) -> None:
         self._reset("ForceOff", timeout_s)
@@ -213,8 +216,8 @@ class RedfishDevice(Device):
         )
         if len(paths) != 1 or not isinstance(paths[0], str):
             raise FenceFailed(
-                f"{self.name} has {len(paths)} systems under {SYSTEMS}",
-                "select one with 'system: PATH'",
+                msg("{name} has {count} systems under {systems}", name=self.name, count=len(paths), systems=SYSTEMS),
+                msg("select one with 'system: PATH'"),
                 ", ".join(map(str, paths)) or None,
             )
         return paths[0]
@@ -305,7 +308,11 @@ class RedfishDevice(Device):
         except ValueError:
             is_other_host = True
         if is_other_host:
-            raise FenceFailed(f"{self.name} redirects {method} {path} to another host", self._remedy(path), location)
+            raise FenceFailed(
+                msg("{name} redirects {method} {path} to another host", name=self.name, method=method, path=path),
+                self._remedy(path),
+                location,
+            )
         return target._replace(scheme="", netloc="").geturl()
 
     def _send_request(
@@ -314,13 +321,13 @@ class RedfishDevice(Device):
         params = self.params
         remaining_s = deadline - time.monotonic()
         if remaining_s <= 0:
-            raise NoAnswer(f"{self.name} did not answer in time", self._remedy(path))
+            raise NoAnswer(msg("{name} did not answer in time", name=self.name), self._remedy(path))
         headers = {"Accept": "application/json", "Content-Type": "application/json"}
         if login and self._token:
             headers["X-Auth-Token"] = self._token
         elif login:
             basic = base64.b64encode(f"{params.user}:{read_password(params.password_file)}".encode()).decode()
-            headers["Authorization"] = f"Basic {basic}"
+            headers["Authorization"] = msg("Basic {basic}", basic=basic)
         # getaddrinfo refuses a subclass of int.
         connection = http.client.HTTPSConnection(
             params.address, int(params.port), timeout=remaining_s, context=self._tls_context()
@@ -336,13 +343,25 @@ class RedfishDevice(Device):
             )
         except ssl.SSLCertVerificationError as error:
             raise FenceFailed(
-                f"{self.name} presents a certificate that does not match {params.certificate}",
-                f"if it has a new one: openssl s_client -connect {self._host_and_port()} < /dev/null | "
-                f"openssl x509 > {params.certificate}",
+                msg(
+                    "{name} presents a certificate that does not match {certificate}",
+                    name=self.name,
+                    certificate=params.certificate,
+                ),
+                msg(
+                    "if it has a new one: openssl s_client -connect {host_and_port} < /dev/null | openssl x509 "
+                    "> {certificate}",
+                    host_and_port=self._host_and_port(),
+                    certificate=params.certificate,
+                ),
                 error.verify_message,
             ) from None
         except (OSError, http.client.HTTPException) as error:
-            raise NoAnswer(f"{self.name} does not answer {method} {path}", self._remedy(path), str(error)) from None
+            raise NoAnswer(
+                msg("{name} does not answer {method} {path}", name=self.name, method=method, path=path),
+                self._remedy(path),
+                str(error),
+            ) from None
         finally:
             connection.close()
 
@@ -350,28 +369,50 @@ class RedfishDevice(Device):
         detail = f"status {status} {_error_message(text)}".strip()
         if status == 401:
             raise LoginRefused(
-                f"{self.name} rejects user {self.params.user} or the password in {self.params.password_file}",
+                msg(
+                    "{name} rejects user {user} or the password in {password_file}",
+                    name=self.name,
+                    user=self.params.user,
+                    password_file=self.params.password_file,
+                ),
                 self._remedy(path),
                 detail,
             )
         if status == 403:
             # A password that must be changed first also gives 403. Only the BMC's message shows the difference.
             raise LoginRefused(
-                f"{self.name} does not let user {self.params.user} {method} {path}", self._remedy(path), detail
+                msg(
+                    "{name} does not let user {user} {method} {path}",
+                    name=self.name,
+                    user=self.params.user,
+                    method=method,
+                    path=path,
+                ),
+                self._remedy(path),
+                detail,
             )
         if not 200 <= status < 300:
-            raise FenceFailed(f"{self.name} refused {method} {path}", self._remedy(path), detail)
+            raise FenceFailed(
+                msg("{name} refused {method} {path}", name=self.name, method=method, path=path),
+                self._remedy(path),
+                detail,
+            )
         document = _parse_json(text or b"{}")
         if not isinstance(document, dict):
             raise FenceFailed(
-                f"{self.name} answers {path} with something that is not a JSON object",
-                "check that it is a Redfish service",
+                msg("{name} answers {path} with something that is not a JSON object", name=self.name, path=path),
+                msg("check that it is a Redfish service"),
                 clean(text, 60),
             )
         return document
 
     def _remedy(self, path: str) -> str:
-        return f"try: curl -k -u {self.params.user} https://{self._host_and_port()}{path}"
+        return msg(
+            "try: curl -k -u {user} https://{host_and_port}{path}",
+            user=self.params.user,
+            host_and_port=self._host_and_port(),
+            path=path,
+        )
 
     def _host_and_port(self) -> str:
         address = self.params.address
@@ -382,7 +423,10 @@ class RedfishDevice(Device):
         try:
             return pinned_tls.create_client_context("" if file == "unchecked" else file)
         except (OSError, ssl.SSLError) as error:
-            raise FenceFailed(f"certificate {file}: {error}", "write the BMC's certificate into it, as PEM") from None
+            raise FenceFailed(
+                msg("certificate {file}: {error}", file=file, error=error),
+                msg("write the BMC's certificate into it, as PEM"),
+            ) from None
 
 
 def _parse_json(text: bytes) -> Any:

@@ -11,11 +11,12 @@ from sundog.config.model import FenceLevel
 from sundog.config.sections import scsi_fencing
 from sundog.fence.parts.device import OFF, ON, Device, FenceFailed
 from sundog.fence.parts.scsi_disks import call_on_all_disks, check_no_foreign_keys, seconds_until, with_fence_errors
+from sundog.messages import msg
 from sundog.solaris.sg_persist import ScsiDisk, find_sg_persist
 from sundog.system.run import Run, run
 
-TITLE = "SCSI-3 persistent reservations"
-EXAMPLE = "{type: scsi, disks: [/dev/rdsk/c0t3d0s2]}"
+TITLE = msg("SCSI-3 persistent reservations")
+EXAMPLE = msg("{type: scsi, disks: [/dev/rdsk/c0t3d0s2]}")
 BARS = True
 Params = scsi_fencing.Scsi
 KEYS = scsi_fencing.KEYS
@@ -23,7 +24,7 @@ build = scsi_fencing.build_params
 
 
 def label(params: scsi_fencing.Scsi) -> str:
-    return f"scsi {', '.join(map(scsi_fencing.whole_disk, params.disks or params.devices[0][1]))}"
+    return msg("scsi {disks}", disks=", ".join(map(scsi_fencing.whole_disk, params.disks or params.devices[0][1])))
 
 
 def device(level: FenceLevel, node: str, me: str) -> Device:
@@ -32,8 +33,8 @@ def device(level: FenceLevel, node: str, me: str) -> Device:
 
 class ScsiDevice(Device):
     bars = True
-    found = "has no key of the node on any disk"
-    done = "removed the node's key from every disk"
+    found = msg("has no key of the node on any disk")
+    done = msg("removed the node's key from every disk")
 
     def __init__(self, level: FenceLevel, node: str, me: str, run: Run = run) -> None:
         super().__init__(level, node)
@@ -49,7 +50,9 @@ class ScsiDevice(Device):
         self._require_disks()
         missing = [disk.path for disk in self.disks if not os.path.exists(disk.path)]
         if missing:
-            raise FenceFailed(f"disk {', '.join(missing)} is not on this host", "list its disks: format")
+            raise FenceFailed(
+                msg("disk {missing} is not on this host", missing=", ".join(missing)), msg("list its disks: format")
+            )
 
     def status(self, timeout_s: float) -> str:
         """Return ON if any disk has the node's key, else OFF.
@@ -70,8 +73,11 @@ class ScsiDevice(Device):
         """Raise FenceFailed if there are no disks, because an empty list would look like a fenced node."""
         if not self.disks:
             raise FenceFailed(
-                f"the fence of type scsi has no devices for this host, {self.me or 'which is not a node'}",
-                "add them to its devices in the configuration",
+                msg(
+                    "the fence of type scsi has no devices for this host, {me}",
+                    me=self.me or msg("which is not a node"),
+                ),
+                msg("add them to its devices in the configuration"),
             )
 
     def _has_victim_key(self, disk: ScsiDisk, deadline: float) -> bool:
@@ -80,13 +86,18 @@ class ScsiDevice(Device):
         check_no_foreign_keys(disk, self.params.cluster, keys, reservation)
         if self.own_key not in keys:
             raise FenceFailed(
-                f"disk {disk.path} has no key of this node, {self.me} ({self.own_key:#x})",
-                "the key is registered when no group runs here; 'sundog log' shows what it waits for",
+                msg(
+                    "disk {path} has no key of this node, {me} ({own_key:#x})",
+                    path=disk.path,
+                    me=self.me,
+                    own_key=self.own_key,
+                ),
+                msg("the key is registered when no group runs here; 'sundog log' shows what it waits for"),
             )
         if reservation is None:
             raise FenceFailed(
-                f"disk {disk.path} is not reserved: a node without a key can write to it",
-                "the disk is reserved once every node of the cluster has registered its key",
+                msg("disk {path} is not reserved: a node without a key can write to it", path=disk.path),
+                msg("the disk is reserved once every node of the cluster has registered its key"),
             )
         return self.victim_key in keys
 

@@ -26,12 +26,13 @@ from sundog.fence.parts.guest import (
 )
 from sundog.fence.parts.https import HttpsServer
 from sundog.fence.parts.vsphere_session import ManagedObject, VsphereFault, VsphereSession
+from sundog.messages import msg
 from sundog.text import clean
 
-TITLE = "guest of VMware vSphere"
-EXAMPLE = (
-    "{type: vsphere, hosts: [vcenter], uuid: 4214a3c8-7b1e-4f52-9d06-5c2e8f1a7b30, user: fence@vsphere.local, "
-    "password_file: /etc/sundog/vsphere, certificate: /etc/sundog/vsphere.pem}"
+TITLE = msg("guest of VMware vSphere")
+EXAMPLE = msg(
+    "{type: vsphere, hosts: [vcenter], uuid: 4214a3c8-7b1e-4f52-9d06-5c2e8f1a7b30, user: "
+    "fence@vsphere.local, password_file: /etc/sundog/vsphere, certificate: /etc/sundog/vsphere.pem}"
 )
 HYPERVISOR = True
 
@@ -80,7 +81,7 @@ def identity(spec: ParsedSection) -> tuple[str, ...]:
 
 
 def label(params: Params) -> str:
-    return f"vsphere {', '.join(params.hosts)}"
+    return msg("vsphere {hosts}", hosts=", ".join(params.hosts))
 
 
 class VsphereDevice(Device):
@@ -128,8 +129,10 @@ class VsphereDevice(Device):
             return
         if any(guest.has_memory for guest in guests):
             raise FenceFailed(
-                f"{self.name}: {self.node} is suspended, and would resume with its old memory",
-                "power the guest off in the vSphere Client",
+                msg(
+                    "{name}: {node} is suspended, and would resume with its old memory", name=self.name, node=self.node
+                ),
+                msg("power the guest off in the vSphere Client"),
             )
         guest = self._choose_guest_to_start(guests)
         try:
@@ -166,8 +169,12 @@ class VsphereDevice(Device):
         if len(guests) == 1 and guests[0].session.is_vcenter:
             return guests[0]
         raise FenceFailed(
-            f"{self.name} has not stopped {self.node}, so the guest's registration may be stale",
-            "power the guest on in the vSphere Client",
+            msg(
+                "{name} has not stopped {node}, so the guest's registration may be stale",
+                name=self.name,
+                node=self.node,
+            ),
+            msg("power the guest on in the vSphere Client"),
         )
 
     def _locate(self, deadline: float) -> list[VsphereGuest]:
@@ -191,8 +198,13 @@ class VsphereDevice(Device):
             raise errors[0]
         if not guests:
             raise GuestNotFound(
-                f"{self.name} shows user {self.params.user} no guest with the UUID {self.params.uuid}",
-                "compare 'uuid' with 'smbios -t 1' on the node, and check that the user has a role on the guest",
+                msg(
+                    "{name} shows user {user} no guest with the UUID {uuid}",
+                    name=self.name,
+                    user=self.params.user,
+                    uuid=self.params.uuid,
+                ),
+                msg("compare 'uuid' with 'smbios -t 1' on the node, and check that the user has a role on the guest"),
             )
         return guests
 
@@ -210,7 +222,8 @@ class VsphereDevice(Device):
         answers: dict[VsphereSession, _ServerAnswer] = {}
         for session in self._sessions:
             answers[session] = NoAnswer(
-                f"{self.name}: {session.server.authority} does not answer", "check the hypervisor and the network to it"
+                msg("{name}: {authority} does not answer", name=self.name, authority=session.server.authority),
+                msg("check the hypervisor and the network to it"),
             )
             try:
                 threading.Thread(target=ask, args=(session,), daemon=True, name="vsphere").start()
@@ -235,8 +248,13 @@ class VsphereDevice(Device):
             return None
         if len(found) > 1:
             raise FenceFailed(
-                f"{self.name}: {host} has several guests with the UUID {self.params.uuid}",
-                "give each copy its own UUID, or give the user a role only on the node's guest",
+                msg(
+                    "{name}: {host} has several guests with the UUID {uuid}",
+                    name=self.name,
+                    host=host,
+                    uuid=self.params.uuid,
+                ),
+                msg("give each copy its own UUID, or give the user a role only on the node's guest"),
                 clean(", ".join(sorted(item.id for item in found)), 200),
             )
         reference, uuid = found.popitem()
@@ -245,8 +263,10 @@ class VsphereDevice(Device):
         power, connection, question = (texts.get(path, "") for path in _PROPERTIES)
         if connection != "connected" or power not in ("poweredOn", "suspended", "poweredOff"):
             raise FenceFailed(
-                f"{self.name}: {host} does not know whether {self.node} is running",
-                "check the guest's ESXi host and datastore in the vSphere Client",
+                msg(
+                    "{name}: {host} does not know whether {node} is running", name=self.name, host=host, node=self.node
+                ),
+                msg("check the guest's ESXi host and datastore in the vSphere Client"),
                 clean(f"connectionState={connection} powerState={power}", 200),
             )
         return VsphereGuest(session, reference, uuid, power, clean(question, 400))
@@ -256,8 +276,12 @@ class VsphereDevice(Device):
         host = guest.session.server.host
         if fault.kind == "RestrictedVersion":
             return FenceFailed(
-                f"{self.name}: the licence of {host} does not allow power operations through the API",
-                "assign a paid licence, or use another type of fence device",
+                msg(
+                    "{name}: the licence of {host} does not allow power operations through the API",
+                    name=self.name,
+                    host=host,
+                ),
+                msg("assign a paid licence, or use another type of fence device"),
                 fault.said,
             )
         if fault.kind == "NoPermission":
@@ -266,22 +290,29 @@ class VsphereDevice(Device):
             return self._question_error(fault.details.get("text") or guest.question)
         if fault.kind in ("TaskInProgress", "VAppTaskInProgress", "MethodDisabled"):
             return GuestLocked(
-                f"{self.name}: another task, such as a backup, a snapshot or a migration, blocks {self.node}",
-                "wait for the task, or cancel it in the vSphere Client",
+                msg(
+                    "{name}: another task, such as a backup, a snapshot or a migration, blocks {node}",
+                    name=self.name,
+                    node=self.node,
+                ),
+                msg("wait for the task, or cancel it in the vSphere Client"),
                 fault.said,
             )
         return fault
 
     def _privilege_error(self, host: str, privilege: Optional[str]) -> FenceFailed:
         return FenceFailed(
-            f"{self.name}: user {self.params.user} lacks a privilege on {host}",
-            "grant VirtualMachine.Interact.PowerOff and VirtualMachine.Interact.PowerOn on the guest",
+            msg("{name}: user {user} lacks a privilege on {host}", name=self.name, user=self.params.user, host=host),
+            msg("grant VirtualMachine.Interact.PowerOff and VirtualMachine.Interact.PowerOn on the guest"),
             privilege,
         )
 
     def _question_error(self, question: str) -> GuestLocked:
         return GuestLocked(
-            f"{self.name}: a pending question blocks {self.node}",
-            "answer it in the vSphere Client; if the node's groups have moved, choose the answer that stops the guest",
+            msg("{name}: a pending question blocks {node}", name=self.name, node=self.node),
+            msg(
+                "answer it in the vSphere Client; if the node's groups have moved, choose the answer that "
+                "stops the guest"
+            ),
             question or None,
         )

@@ -7,6 +7,7 @@ from sundog.core.ledger import maintenance, timeouts
 from sundog.health import group_problems, redundancy, replica_problems, unfenced_vms
 from sundog.health.evidence import Evidence
 from sundog.health.problem import Problem, join_names, sort_worst_first
+from sundog.messages import msg
 
 
 class Assessment(NamedTuple):
@@ -48,20 +49,20 @@ def _cluster_problems(evidence: Evidence) -> Iterator[Problem]:
             "cluster-stopped",
             name,
             None,
-            f"cluster {name} was stopped by an operator",
-            "run 'sundog cluster start'",
+            msg("cluster {name} was stopped by an operator", name=name),
+            msg("run 'sundog cluster start'"),
             planned=True,
         )
     if not evidence.has_quorum:
-        detail = evidence.waits or "no leader is elected"
-        remedy = "bring back the missing nodes or quorum devices; see 'sundog quorum status' on each node"
+        detail = evidence.waits or msg("no leader is elected")
+        remedy = msg("bring back the missing nodes or quorum devices; see 'sundog quorum status' on each node")
         if len(evidence.cluster.sites) > 1:
-            remedy += "; if a site is lost, see 'sundog site takeover --help'"
+            remedy += msg("; if a site is lost, see 'sundog site takeover --help'")
         yield Problem(
             "no-quorum",
             name,
             None,
-            f"no quorum: {detail}",
+            msg("no quorum: {detail}", detail=detail),
             remedy,
             planned=is_stopped,
         )
@@ -70,8 +71,8 @@ def _cluster_problems(evidence: Evidence) -> Iterator[Problem]:
             "leader-election",
             name,
             None,
-            "the cluster is electing a leader",
-            "if this lasts, see 'sundog quorum status'",
+            msg("the cluster is electing a leader"),
+            msg("if this lasts, see 'sundog quorum status'"),
         )
 
 
@@ -81,17 +82,23 @@ def _node_problems(evidence: Evidence) -> Iterator[Problem]:
     is_stopped = cluster_stop.is_stopped(ledger)
     for node in evidence.cluster.nodes:
         # A single host, which may run Linux, reports on itself. Its coordinator therefore needs no start.
-        see_log = f"see 'sundog log --local' on {node}"
+        see_log = msg("see 'sundog log --local' on {node}", node=node)
         if node in ledger.detached:
             yield Problem(
                 "node-detached",
                 node,
                 node,
-                f"{node} runs its groups without a coordinator, so they have no health checks and no failover",
+                msg(
+                    "{node} runs its groups without a coordinator, so they have no health checks and no failover",
+                    node=node,
+                ),
                 see_log
                 if evidence.cluster.single
-                else f"run 'svcadm enable -r sundog' on {node}; if you have verified that {node} is powered off, run "
-                f"'sundog fence confirm {node}'",
+                else msg(
+                    "run 'svcadm enable -r sundog' on {node}; if you have verified that {node} is powered off, "
+                    "run 'sundog fence confirm {node}'",
+                    node=node,
+                ),
                 planned=True,
             )
         elif not evidence.is_up(node):
@@ -99,11 +106,13 @@ def _node_problems(evidence: Evidence) -> Iterator[Problem]:
                 "node-down",
                 node,
                 node,
-                f"{node} is down or not in the cluster",
+                msg("{node} is down or not in the cluster", node=node),
                 see_log
                 if evidence.cluster.single
-                else f"boot {node} if it is off, else check the network and run 'svcs -x sundog' there; "
-                "see 'sundog log'",
+                else msg(
+                    "boot {node} if it is off, else check the network and run 'svcs -x sundog' there; see 'sundog log'",
+                    node=node,
+                ),
                 planned=is_stopped or maintenance.find_drain(ledger.maintenance, node) is not None,
             )
         elif node in evidence.older:
@@ -111,8 +120,8 @@ def _node_problems(evidence: Evidence) -> Iterator[Problem]:
                 "report-missing",
                 node,
                 node,
-                f"{node} runs an earlier version of Sundog, which does not exchange health reports",
-                f"upgrade {node}; until then run 'sundog status' there",
+                msg("{node} runs an earlier version of Sundog, which does not exchange health reports", node=node),
+                msg("upgrade {node}; until then run 'sundog status' there", node=node),
                 planned=True,
             )
         elif node not in evidence.reports and evidence.leader in evidence.older:
@@ -120,9 +129,12 @@ def _node_problems(evidence: Evidence) -> Iterator[Problem]:
                 "report-missing",
                 node,
                 node,
-                f"there is no health report from {node}: the leader runs an "
-                "earlier version of Sundog, which does not forward reports",
-                f"upgrade {evidence.leader}",
+                msg(
+                    "there is no health report from {node}: the leader runs an earlier version of Sundog, "
+                    "which does not forward reports",
+                    node=node,
+                ),
+                msg("upgrade {leader}", leader=evidence.leader),
                 planned=True,
             )
         elif node not in evidence.reports or (view is None and node == evidence.leader):
@@ -130,16 +142,20 @@ def _node_problems(evidence: Evidence) -> Iterator[Problem]:
                 "report-missing",
                 node,
                 node,
-                f"there is no current health report from {node}",
-                f"check that the nodes reach each other's TCP port: 'sundog status --from {node}'",
+                msg("there is no current health report from {node}", node=node),
+                msg("check that the nodes reach each other's TCP port: 'sundog status --from {node}'", node=node),
             )
         if view is not None and node in view.old_configuration and evidence.is_up(node):
             yield Problem(
                 "config-not-in-force",
                 node,
                 node,
-                f"{node} does not run configuration {ledger.config_version} yet",
-                f"see 'sundog log --local' on {node}",
+                msg(
+                    "{node} does not run configuration {config_version} yet",
+                    node=node,
+                    config_version=ledger.config_version,
+                ),
+                msg("see 'sundog log --local' on {node}", node=node),
             )
 
 
@@ -147,13 +163,17 @@ def _layout_problems(evidence: Evidence) -> Iterator[Problem]:
     for node in {failure["node"] for failure in evidence.layout_failures}:
         failures = [failure for failure in evidence.layout_failures if failure["node"] == node]
         names = [failure["group"] for failure in failures if failure["group"]]
-        what = f"set up the services of {join_names(names)}" if names else "apply the configuration"
+        what = (
+            msg("set up the services of {join_names}", join_names=join_names(names))
+            if names
+            else msg("apply the configuration")
+        )
         yield Problem(
             "layout-failed",
             node,
             node,
-            f"{node} cannot {what}: {failures[0]['cause']}",
-            f"remove the cause on {node}; the node tries again by itself",
+            msg("{node} cannot {what}: {cause}", node=node, what=what, cause=failures[0]["cause"]),
+            msg("remove the cause on {node}; the node tries again by itself", node=node),
         )
 
 
@@ -167,7 +187,7 @@ def _maintenance_problems(evidence: Evidence) -> Iterator[Problem]:
         if node:
             command = f"sundog node resume {node}"
         elif "." in name:
-            verb = "resource resume" if _is_resource(evidence, name) else "monitor thaw"
+            verb = msg("resource resume") if _is_resource(evidence, name) else msg("monitor thaw")
             command = f"sundog {verb} {name.lstrip('.')}"
         else:
             command = f"sundog group resume {name}" if name else "sundog resume"
@@ -175,8 +195,13 @@ def _maintenance_problems(evidence: Evidence) -> Iterator[Problem]:
             "maintenance",
             subject,
             node,
-            f"{subject} is {maintenance.describe_state(key, owners)}: {entry}",
-            f"to end it, run '{command}'",
+            msg(
+                "{subject} is {state}: {entry}",
+                subject=subject,
+                state=maintenance.describe_state(key, owners),
+                entry=entry,
+            ),
+            msg("to end it, run '{command}'", command=command),
             group,
             planned=True,
         )
@@ -186,8 +211,14 @@ def _maintenance_problems(evidence: Evidence) -> Iterator[Problem]:
             "maintenance",
             subject,
             None,
-            f"{subject} is multiplied by {stretch.factor:g}: {stretch.reason} ({stretch.by})",
-            "to end it, use 'sundog timeouts reset'",
+            msg(
+                "{subject} is multiplied by {factor:g}: {reason} ({by})",
+                subject=subject,
+                factor=stretch.factor,
+                reason=stretch.reason,
+                by=stretch.by,
+            ),
+            msg("to end it, use 'sundog timeouts reset'"),
             group or None,
             planned=True,
         )

@@ -4,6 +4,7 @@ from typing import Iterable, Iterator, Mapping
 
 from sundog.health.evidence import DrillResult
 from sundog.health.problem import Problem
+from sundog.messages import msg
 
 
 def find_drill_problems(
@@ -15,8 +16,8 @@ def find_drill_problems(
                 "drill-failed",
                 group,
                 node,
-                f"the drill of group {group} failed on {node}: {result.text}",
-                f"remove the cause, then run 'sundog drill {group} --node {node}'",
+                msg("the drill of group {group} failed on {node}: {text}", group=group, node=node, text=result.text),
+                msg("remove the cause, then run 'sundog drill {group} --node {node}'", group=group, node=node),
                 group,
             )
     for group in overdue:
@@ -24,8 +25,8 @@ def find_drill_problems(
             "drill-overdue",
             group,
             node,
-            f"the scheduled drill of group {group} is overdue on {node}",
-            f"run 'sundog drill {group} --node {node}'",
+            msg("the scheduled drill of group {group} is overdue on {node}", group=group, node=node),
+            msg("run 'sundog drill {group} --node {node}'", group=group, node=node),
             group,
         )
     if cleanup_error:
@@ -33,6 +34,8 @@ def find_drill_problems(
             "drill-leftovers",
             node,
             node,
-            f"{node} cannot remove the leftovers of a drill: {cleanup_error}",
-            f"remove the cause on {node}; the node tries again by itself",
+            msg(
+                "{node} cannot remove the leftovers of a drill: {cleanup_error}", node=node, cleanup_error=cleanup_error
+            ),
+            msg("remove the cause on {node}; the node tries again by itself", node=node),
         )

@@ -12,6 +12,7 @@ from sundog.core.placement.constraints import violated_constraint
 from sundog.core.placement.node_load import LoadIndex
 from sundog.health.evidence import Evidence
 from sundog.health.problem import Problem, join_names
+from sundog.messages import msg
 
 #: An owner's report of these problems is valid only while the group is online on that node.
 _ONLINE_GROUP_PROBLEMS = (
@@ -103,22 +104,32 @@ def find_unreported_outages(
         is_suspended = maintenance.find_suspension(records, name) or maintenance.suspended_parts(records, name)
         is_known = entry.is_unhealthy or any((one.code, one.group) == ("group-unhealthy", name) for one in known)
         if entry.state == ONLINE and not (is_suspended or is_known):
-            reason = f"health check {min(checks)} has not passed since it failed"
-            message = f"group {name} is unhealthy on {entry.owner}: {reason}"
-            yield Problem("group-unhealthy", name, entry.owner, message, f"see 'sundog explain {name}'", name)
+            reason = msg("health check {checks} has not passed since it failed", checks=min(checks))
+            message = msg("group {name} is unhealthy on {owner}: {reason}", name=name, owner=entry.owner, reason=reason)
+            yield Problem(
+                "group-unhealthy", name, entry.owner, message, msg("see 'sundog explain {name}'", name=name), name
+            )
 
 
 def _find_outage(name: str, entry: GroupEntry, evidence: Evidence) -> Optional[Problem]:
     """Return the problem of a group that should be available and is not."""
     owner = entry.owner
-    explain = f"see 'sundog explain {name}'"
+    explain = msg("see 'sundog explain {name}'", name=name)
     if is_owner_down(entry, evidence):
         return Problem(
             "group-owner-down",
             name,
             owner,
-            f"group {name} may be down: its owner {owner} is down, and the failover is waiting",
-            f"{explain}; if you have verified that {owner} is powered off, run 'sundog fence confirm {owner}'",
+            msg(
+                "group {name} may be down: its owner {owner} is down, and the failover is waiting",
+                name=name,
+                owner=owner,
+            ),
+            msg(
+                "{explain}; if you have verified that {owner} is powered off, run 'sundog fence confirm {owner}'",
+                explain=explain,
+                owner=owner,
+            ),
             name,
         )
     if entry.state == STOP_FAILED:
@@ -126,38 +137,62 @@ def _find_outage(name: str, entry: GroupEntry, evidence: Evidence) -> Optional[P
             "group-stop-failed",
             name,
             owner,
-            f"group {name} is blocked on {owner}: {entry.reason}",
-            f"remove the cause, then run 'sundog group clear {name}'",
+            msg("group {name} is blocked on {owner}: {reason}", name=name, owner=owner, reason=entry.reason),
+            msg("remove the cause, then run 'sundog group clear {name}'", name=name),
             name,
         )
     if entry.state == ONLINE:
         if not entry.is_unhealthy or maintenance.find_suspension(evidence.ledger.maintenance, name) is not None:
             return None
-        return Problem("group-unhealthy", name, owner, f"group {name} is unhealthy: {entry.reason}", explain, name)
+        return Problem(
+            "group-unhealthy",
+            name,
+            owner,
+            msg("group {name} is unhealthy: {reason}", name=name, reason=entry.reason),
+            explain,
+            name,
+        )
     if entry.wanted != ONLINE and not entry.restarter:
         return _find_offline_problem(name, entry)
     node = None if entry.state == OFFLINE else owner
-    state = f"{entry.state} on {node}" if node else entry.state
-    message = f"group {name} is {state}: {entry.reason or 'it has not been started yet'}"
+    state = msg("{state} on {node}", state=entry.state, node=node) if node else entry.state
+    message = msg(
+        "group {name} is {state}: {reason}",
+        name=name,
+        state=state,
+        reason=entry.reason or msg("it has not been started yet"),
+    )
     if _is_planned(entry, evidence.ledger):
-        return Problem("group-in-transition", name, None, message, f"if this lasts, {explain}", name, planned=True)
+        return Problem(
+            "group-in-transition",
+            name,
+            None,
+            message,
+            msg("if this lasts, {explain}", explain=explain),
+            name,
+            planned=True,
+        )
     if entry.state == OFFLINE:
         up = [node for node in evidence.cluster.nodes if evidence.is_up(node)]
         group = evidence.cluster.groups[name]
         takeover = manual_standbys.takeover_remedy(group, entry, up)
         if entry.replica and not entry.replica.source and not manual_standbys.is_home_site_lost(group, entry, up):
             takeover = ""  # the standby may have the oldest copy, or none; `explain` compares them
-        remedy = f"{explain}; {takeover}" if takeover and entry.cause.code == codes.NO_NODE else explain
+        remedy = (
+            msg("{explain}; {takeover}", explain=explain, takeover=takeover)
+            if takeover and entry.cause.code == codes.NO_NODE
+            else explain
+        )
         return Problem("group-down", name, None, message, remedy, name)
-    return Problem("group-recovering", name, None, message, f"if this lasts, {explain}", name)
+    return Problem("group-recovering", name, None, message, msg("if this lasts, {explain}", explain=explain), name)
 
 
 def _find_offline_problem(name: str, entry: GroupEntry) -> Optional[Problem]:
     """Return a problem if the cluster keeps the group offline. A group that an operator took offline has none."""
-    message = f"group {name} is {entry.state}: {entry.reason}"
-    remedy = f"run 'sundog group online {name}'"
+    message = msg("group {name} is {state}: {reason}", name=name, state=entry.state, reason=entry.reason)
+    remedy = msg("run 'sundog group online {name}'", name=name)
     if entry.cause.code in (codes.FINAL_STOP, codes.SPLIT_BRAIN):
-        return Problem("group-down", name, None, message, f"remove the cause, then {remedy}", name)
+        return Problem("group-down", name, None, message, msg("remove the cause, then {remedy}", remedy=remedy), name)
     if entry.cause.code == codes.MANUAL_START:
         return Problem("group-needs-start", name, None, message, remedy, name, planned=entry.epoch == 0)
     return None
@@ -181,8 +216,8 @@ def _placement_problems(group: Group, entry: GroupEntry, evidence: Evidence, loa
             "group-on-drained-node",
             name,
             owner,
-            f"group {name} is still on {owner}, which is being drained",
-            f"see 'sundog explain {name}' before you shut {owner} down",
+            msg("group {name} is still on {owner}, which is being drained", name=name, owner=owner),
+            msg("see 'sundog explain {name}' before you shut {owner} down", name=name, owner=owner),
             name,
             planned=True,
         )
@@ -192,8 +227,8 @@ def _placement_problems(group: Group, entry: GroupEntry, evidence: Evidence, loa
             "group-misplaced",
             name,
             owner,
-            f"group {name} breaks a placement rule: {broken_rule}",
-            "see 'sundog balance'",
+            msg("group {name} breaks a placement rule: {broken_rule}", name=name, broken_rule=broken_rule),
+            msg("see 'sundog balance'"),
             name,
         )
 
@@ -203,13 +238,19 @@ def _recorded_problems(name: str, entry: GroupEntry) -> Iterator[Problem]:
         nodes = [failure.node for failure in entry.failures]
         last = entry.failures[-1]
         count = sum(failure.count for failure in entry.failures)
-        times = f" {count} times" if count > len(nodes) else ""
+        times = msg(" {count} times", count=count) if count > len(nodes) else ""
         yield Problem(
             "failure-recorded",
             name,
             last.node if len(nodes) == 1 else None,
-            f"group {name} failed on {join_names(nodes)}{times}: {last.reason or 'no reason given'}",
-            f"to clear the failure, run 'sundog group clear {name}'",
+            msg(
+                "group {name} failed on {join_names}{times}: {reason}",
+                name=name,
+                join_names=join_names(nodes),
+                times=times,
+                reason=last.reason or msg("no reason given"),
+            ),
+            msg("to clear the failure, run 'sundog group clear {name}'", name=name),
             name,
         )
     for stray in entry.strays:
@@ -217,24 +258,30 @@ def _recorded_problems(name: str, entry: GroupEntry) -> Iterator[Problem]:
             "stray-resource",
             name,
             stray.node,
-            f"group {name} is {stray}",
-            f"stop the resource on {stray.node}; until then the group starts on no other node",
+            msg("group {name} is {stray}", name=name, stray=stray),
+            msg("stop the resource on {node}; until then the group starts on no other node", node=stray.node),
             name,
         )
     for identity, devices in entry.devices.items():
         if devices.stale_since:
             pool = identity.partition(" ")[2]
-            remedy = f"reconnect or replace the device; see 'zpool status {pool}'"
+            remedy = msg("reconnect or replace the device; see 'zpool status {pool}'", pool=pool)
             if devices.accepted:
-                remedy += "; an operator has accepted the loss for the next start"
+                remedy += msg("; an operator has accepted the loss for the next start")
             elif entry.state == OFFLINE:
-                remedy += f"; to start on the stale device, run 'sundog group online {name} --accept-loss'"
+                remedy += msg(
+                    "; to start on the stale device, run 'sundog group online {name} --accept-loss'", name=name
+                )
             yield Problem(
                 "stale-mirror",
                 pool,
                 None,
-                f"pool {pool} of group {name} has a stale device: the group can start only on a node that sees an "
-                "up-to-date device",
+                msg(
+                    "pool {pool} of group {name} has a stale device: the group can start only on a node that "
+                    "sees an up-to-date device",
+                    pool=pool,
+                    name=name,
+                ),
                 remedy,
                 name,
             )

@@ -7,6 +7,7 @@ from sundog.config.model import Cluster, Group, Monitor, Resource
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import Ledger
 from sundog.health.problem import Problem
+from sundog.messages import join, msg
 
 Row = Mapping[str, Any]
 
@@ -36,7 +37,9 @@ def find_group_check_problems(
         name: state for name, state in states.items() if state != "online" and name not in frozen and not is_suspended
     }
     failures = [
-        f"resource {name} is in the state {state}" for name, state in not_online.items() if state in _STOPPED_STATES
+        msg("resource {name} is in the state {state}", name=name, state=state)
+        for name, state in not_online.items()
+        if state in _STOPPED_STATES
     ]
     checks: list[Union[Resource, Monitor]] = [*group.resources, *group.monitors]
     for check in (one for one in checks if one.name in rows):
@@ -44,14 +47,14 @@ def find_group_check_problems(
         name = f"{group.name}.{check.name}"
         is_paused = is_suspended or check.name in frozen or getattr(check, "resource", "") in frozen
         if row["state"] == "bad" and row.get("acts", True) and not is_paused:
-            reason = row["said"] or "no reason given"
-            failures.append(f"health check {check.name} failed: {reason}")
+            reason = row["said"] or msg("no reason given")
+            failures.append(msg("health check {check} failed: {reason}", check=check.name, reason=reason))
             continue
         is_starting = online_s < (check.start_wait_s if isinstance(check, Monitor) else check.startup_timeout_s)
         remedy = (
-            f"run 'sundog monitor test {name}'"
+            msg("run 'sundog monitor test {name}'", name=name)
             if isinstance(check, Monitor)
-            else f"see 'sundog status {group.name}' on {node}"
+            else msg("see 'sundog status {group}' on {node}", group=group.name, node=node)
         )
         problem = _problem_of_result(name, node, check, {**row, "for_s": min(row["for_s"], online_s)}, remedy)
         if problem is not None:
@@ -62,8 +65,13 @@ def find_group_check_problems(
             "group-unhealthy",
             group.name,
             node,
-            f"group {group.name} is unhealthy on {node}: {', '.join(failures) or outage}",
-            f"see 'sundog explain {group.name}'",
+            msg(
+                "group {group} is unhealthy on {node}: {failures}",
+                group=group.name,
+                node=node,
+                failures=", ".join(failures) or outage,
+            ),
+            msg("see 'sundog explain {group}'", group=group.name),
             group.name,
         )
     elif not_online:
@@ -71,8 +79,13 @@ def find_group_check_problems(
             "group-in-transition",
             group.name,
             node,
-            f"the service manager is restarting {', '.join(not_online)} of group {group.name} on {node}",
-            f"if this lasts, see 'sundog explain {group.name}'",
+            msg(
+                "the service manager is restarting {not_online} of group {group} on {node}",
+                not_online=", ".join(not_online),
+                group=group.name,
+                node=node,
+            ),
+            msg("if this lasts, see 'sundog explain {group}'", group=group.name),
             group.name,
         )
 
@@ -86,10 +99,14 @@ def find_host_monitor_problems(
     for monitor in (one for one in cluster.monitors if one.name in rows):
         name = monitor.name
         row = rows[monitor.name]
-        remedy = f"run 'sundog monitor test {name} --node {node}'"
+        remedy = msg("run 'sundog monitor test {name} --node {node}'", name=name, node=node)
         if row["state"] == "bad" and name not in frozen and name not in members:
             yield Problem(
-                "host-monitor-failed", name, node, f"host monitor '{name}' failed on {node}: {row['said']}", remedy
+                "host-monitor-failed",
+                name,
+                node,
+                msg("host monitor '{name}' failed on {node}: {said}", name=name, node=node, said=row["said"]),
+                remedy,
             )
             continue
         problem = _problem_of_result(name, node, monitor, row, remedy)
@@ -103,8 +120,14 @@ def describe_standby_warning(group: str, resource: str, node: str, found: Sequen
     Only its name has the group, because a check's problem with `group` counts only on the group's owner.
     """
     name = f"{group}.{resource}"
-    text = "; ".join(one.what for one in found)
-    return Problem("check-warning", name, node, f"health check {name} on {node} warns: {text}", found[0].remedy)
+    text = join("; ", (one.what for one in found))
+    return Problem(
+        "check-warning",
+        name,
+        node,
+        msg("health check {name} on {node} warns: {text}", name=name, node=node, text=text),
+        found[0].remedy,
+    )
 
 
 def _problem_of_result(
@@ -114,16 +137,34 @@ def _problem_of_result(
 
     A check that is waiting for its first result has no problem yet, because the start has just succeeded.
     """
-    subject = f"health check {name} on {node}"
+    subject = msg("health check {name} on {node}", name=name, node=node)
     state = row["state"]
     if state == "bad":
-        return Problem("check-failed", name, node, f"{subject} fails: {row['said']}", remedy)
+        return Problem(
+            "check-failed", name, node, msg("{subject} fails: {said}", subject=subject, said=row["said"]), remedy
+        )
     if state == "unknown":
         return Problem(
-            "check-unknown", name, node, f"{subject} has no result: {row.get('warning') or row['said']}", remedy
+            "check-unknown",
+            name,
+            node,
+            msg("{subject} has no result: {warning}", subject=subject, warning=row.get("warning") or row["said"]),
+            remedy,
         )
     if state == "waiting" and row["for_s"] > check.watch.every_s + check.watch.within_s + _GRACE_S:
-        return Problem("check-unknown", name, node, f"{subject} has no result: its first check is overdue", remedy)
+        return Problem(
+            "check-unknown",
+            name,
+            node,
+            msg("{subject} has no result: its first check is overdue", subject=subject),
+            remedy,
+        )
     if row.get("warning"):
-        return Problem("check-warning", name, node, f"{subject} warns: {row['warning']}", remedy)
+        return Problem(
+            "check-warning",
+            name,
+            node,
+            msg("{subject} warns: {warning}", subject=subject, warning=row["warning"]),
+            remedy,
+        )
     return None

@@ -3,6 +3,7 @@
 from typing import Any, Iterable, NamedTuple, Optional, Sequence
 
 from sundog.health.problem_codes import CRITICAL, DEGRADED, OK, PROBLEM_TYPES, STOPPED
+from sundog.messages import msg
 
 _RANKS = {code: rank for rank, code in enumerate(PROBLEM_TYPES)}
 _MAX_NAMES = 6
@@ -78,4 +79,4 @@ def join_names(names: Sequence[str]) -> str:
     """Join names for a message. A long list is cut off, and ends with the number of omitted names."""
     if len(names) <= _MAX_NAMES:
         return ", ".join(names)
-    return f"{', '.join(names[: _MAX_NAMES - 1])} and {len(names) - _MAX_NAMES + 1} more"
+    return msg("{names} and {count} more", names=", ".join(names[: _MAX_NAMES - 1]), count=len(names) - _MAX_NAMES + 1)

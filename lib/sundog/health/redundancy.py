@@ -18,19 +18,20 @@ from sundog.health.evidence import (
     NodeReport,
 )
 from sundog.health.problem import Problem, join_names
+from sundog.messages import msg
 
 Reports = Mapping[str, NodeReport]
 
 _DISK = "disk:"  # the prefix of a shared partition in the names of links
 _VOTE_REASONS = {
-    SILENT: "does not answer",
-    DISTRUSTED: "has lost part of its stored cluster state",
-    REINITIALISED: "was re-initialised and is not admitted again yet",
-    NOT_ADMITTED: "is not admitted as a voter yet",
+    SILENT: msg("does not answer"),
+    DISTRUSTED: msg("has lost part of its stored cluster state"),
+    REINITIALISED: msg("was re-initialised and is not admitted again yet"),
+    NOT_ADMITTED: msg("is not admitted as a voter yet"),
 }
 #: These keep every group off a node.
 _HOST_PROBLEMS = ("host-unhealthy", "state-disk-full")
-_KINDS = {"disk": "quorum disk", "witness": "witness", "zookeeper": "ZooKeeper ensemble"}
+_KINDS = {"disk": msg("quorum disk"), "witness": "witness", "zookeeper": msg("ZooKeeper ensemble")}
 
 
 def find_redundancy_problems(evidence: Evidence) -> Iterator[Problem]:
@@ -72,8 +73,8 @@ def _vote_problems(evidence: Evidence, view: ClusterView, reports: Reports) -> I
                 "vote-unreachable",
                 name,
                 node,
-                f"{node} cannot reach {_describe_voter(evidence, name)}",
-                f"check the network or storage connection of {node}; see 'sundog log --local' on {node}",
+                msg("{node} cannot reach {voter}", node=node, voter=_describe_voter(evidence, name)),
+                msg("check the network or storage connection of {node}; see 'sundog log --local' on {node}", node=node),
             )
 
 
@@ -85,8 +86,8 @@ def find_ping_target_problems(node: str, arbiter: Mapping[str, Any]) -> Iterator
                 "ping-target-lost",
                 target,
                 node,
-                f"ping target {target} does not answer {node}",
-                "check the target and the route to it, or replace it in cluster.yaml",
+                msg("ping target {target} does not answer {node}", target=target, node=node),
+                msg("check the target and the route to it, or replace it in cluster.yaml"),
             )
 
 
@@ -96,17 +97,21 @@ def _vote_lost(evidence: Evidence, name: str, reason: str) -> Problem:
         "vote-lost",
         name,
         node,
-        f"{_describe_voter(evidence, name)} has no vote: it {_VOTE_REASONS.get(reason, reason)}",
-        "see 'sundog quorum status'; the next failure may stop every group",
+        msg(
+            "{voter} has no vote: it {vote_reasons}",
+            voter=_describe_voter(evidence, name),
+            vote_reasons=_VOTE_REASONS.get(reason, reason),
+        ),
+        msg("see 'sundog quorum status'; the next failure may stop every group"),
     )
 
 
 def _describe_voter(evidence: Evidence, name: str) -> str:
     if name == voters.ARBITER:
-        return "the ping tie-breaker"
+        return msg("the ping tie-breaker")
     if name in evidence.cluster.holders:
         return f"{_KINDS[evidence.cluster.holders[name].kind]} {name}"
-    return f"node {name}" if name in evidence.cluster.nodes else f"voter {name}"
+    return msg("node {name}", name=name) if name in evidence.cluster.nodes else msg("voter {name}", name=name)
 
 
 def _link_problems(evidence: Evidence, reports: Reports) -> Iterator[Problem]:
@@ -126,13 +131,13 @@ def _link_problems(evidence: Evidence, reports: Reports) -> Iterator[Problem]:
         common = frozenset.intersection(*broken)
         culprit = min(common) if len(common) == 1 else None
         nodes = join_names(sorted(frozenset.union(*broken)))
-        where = f"on {culprit}" if culprit else f"between {nodes}"
+        where = msg("on {culprit}", culprit=culprit) if culprit else msg("between {nodes}", nodes=nodes)
         yield Problem(
             "link-lost",
             link,
             culprit,
-            f"heartbeat link {link} is lost {where}",
-            "check its cables, switch ports and addresses; see 'sundog link list'",
+            msg("heartbeat link {link} is lost {where}", link=link, where=where),
+            msg("check its cables, switch ports and addresses; see 'sundog link list'"),
         )
 
 
@@ -161,16 +166,25 @@ def _fence_device_problems(reports: Reports) -> Iterator[Problem]:
                 "fence-device-failed",
                 device,
                 target,
-                f"fence device {device} of {target} does not work: {tests[failing[0]].error}",
-                f"repair it, then run 'sundog fence test {target}' on {join_names(failing)}",
+                msg(
+                    "fence device {device} of {target} does not work: {error}",
+                    device=device,
+                    target=target,
+                    error=tests[failing[0]].error,
+                ),
+                msg(
+                    "repair it, then run 'sundog fence test {target}' on {join_names}",
+                    target=target,
+                    join_names=join_names(failing),
+                ),
             )
         elif not any(test.is_done for test in tests.values()):
             yield Problem(
                 "fence-device-untested",
                 device,
                 target,
-                f"fence device {device} of {target} has not been tested yet",
-                f"run 'sundog fence test {target}' on another node",
+                msg("fence device {device} of {target} has not been tested yet", device=device, target=target),
+                msg("run 'sundog fence test {target}' on another node", target=target),
             )
 
 
@@ -185,8 +199,8 @@ def _standby_problems(evidence: Evidence, view: ClusterView) -> Iterator[Problem
             "no-standby",
             name,
             None,
-            f"group {name} has no ready standby: {reasons}",
-            f"see 'sundog explain {name}'",
+            msg("group {name} has no ready standby: {reasons}", name=name, reasons=reasons),
+            msg("see 'sundog explain {name}'", name=name),
             name,
             planned=_are_in_maintenance(evidence, standbys) or replica_problems.is_paused(evidence.ledger, name),
         )
@@ -206,8 +220,8 @@ def _unready_standby_problems(evidence: Evidence, view: ClusterView, reports: Re
                     "standby-not-ready",
                     name,
                     node,
-                    f"standby {node} is not ready for group {name}: {reason}",
-                    f"see 'sundog explain {name}'",
+                    msg("standby {node} is not ready for group {name}: {reason}", node=node, name=name, reason=reason),
+                    msg("see 'sundog explain {name}'", name=name),
                     name,
                 )
 

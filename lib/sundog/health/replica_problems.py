@@ -10,6 +10,7 @@ from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, Ledger
 from sundog.health.evidence import Evidence
 from sundog.health.problem import Problem, join_names
+from sundog.messages import msg
 from sundog.text import clean, format_bytes
 
 Replica = Mapping[str, Any]  # as in the status
@@ -36,8 +37,8 @@ def find_pauses(evidence: Evidence) -> Iterator[Problem]:
                 "replica-paused",
                 name,
                 None,
-                f"replication of group {name} is paused",
-                f"to end it, run 'sundog replica resume {name}'",
+                msg("replication of group {name} is paused", name=name),
+                msg("to end it, run 'sundog replica resume {name}'", name=name),
                 name,
                 planned=True,
             )
@@ -63,8 +64,11 @@ def _own_problems(replica: Replica, node: str) -> Iterator[Problem]:
             "replica-unknown",
             group,
             node,
-            f"the state of {replica['dataset']} on {node} is unknown",
-            f"if this lasts, run 'zpool status -x' on {node}, and then 'svcadm restart sundog/replication'",
+            msg("the state of {dataset} on {node} is unknown", dataset=replica["dataset"], node=node),
+            msg(
+                "if this lasts, run 'zpool status -x' on {node}, and then 'svcadm restart sundog/replication'",
+                node=node,
+            ),
             group,
         )
     skipped = copy["skipped_properties"]
@@ -73,7 +77,12 @@ def _own_problems(replica: Replica, node: str) -> Iterator[Problem]:
             "replica-property-skipped",
             group,
             node,
-            f"the replica of group {group} on {node} lacks a property of the source: {skipped['detail']}",
+            msg(
+                "the replica of group {group} on {node} lacks a property of the source: {detail}",
+                group=group,
+                node=node,
+                detail=skipped["detail"],
+            ),
             clean(skipped["remedy"], _MAX_REMEDY_CHARS),
             group,
         )
@@ -83,8 +92,18 @@ def _own_problems(replica: Replica, node: str) -> Iterator[Problem]:
             "replica-kept-data",
             group,
             node,
-            f"{node} keeps data of group {group} that the source does not have: {join_names(names)}",
-            f"copy what you need, then run 'sundog replica discard {group} {names[0]} --node {node}'",
+            msg(
+                "{node} keeps data of group {group} that the source does not have: {join_names}",
+                node=node,
+                group=group,
+                join_names=join_names(names),
+            ),
+            msg(
+                "copy what you need, then run 'sundog replica discard {group} {names} --node {node}'",
+                group=group,
+                names=names[0],
+                node=node,
+            ),
             group,
         )
 
@@ -100,16 +119,22 @@ def _standby_problems(replica: Replica, node: str, ledger: Ledger) -> Iterator[P
         yield _failure_problem(replica, node)
     if copy["in_step"] or copy["condition"] == "following":
         return
-    remedy = f"run 'sundog replica resume {group}'" if replica["paused"] else f"see 'sundog replica list {group}'"
+    remedy = (
+        msg("run 'sundog replica resume {group}'", group=group)
+        if replica["paused"]
+        else msg("see 'sundog replica list {group}'", group=group)
+    )
     record = ledger.groups.get(group, NEW_ENTRY).replica
     if record is not None and record.outdated:
-        remedy = f"if the source was changed on purpose after the stop, run 'sundog replica sync {group}'"
+        remedy = msg(
+            "if the source was changed on purpose after the stop, run 'sundog replica sync {group}'", group=group
+        )
     is_excused = replica["paused"] and (copy["lag_s"] or 0.0) < PLANNED_LAG_S
     yield Problem(
         "replica-behind",
         group,
         node,
-        f"the replica of group {group} on {node} is behind: {_describe_lag(copy)}",
+        msg("the replica of group {group} on {node} is behind: {lag}", group=group, node=node, lag=_describe_lag(copy)),
         remedy,
         group,
         planned=is_excused or maintenance.find_drain(ledger.maintenance, node) is not None,
@@ -130,8 +155,13 @@ def _failure_problem(replica: Replica, node: str) -> Problem:
         "replica-failing",
         group,
         node,
-        f"replication of group {group} fails on {node}: {cause['detail'] or cause['code']}",
-        clean(cause["remedy"], _MAX_REMEDY_CHARS) or f"see 'sundog replica list {group}'",
+        msg(
+            "replication of group {group} fails on {node}: {detail}",
+            group=group,
+            node=node,
+            detail=cause["detail"] or cause["code"],
+        ),
+        clean(cause["remedy"], _MAX_REMEDY_CHARS) or msg("see 'sundog replica list {group}'", group=group),
         group,
     )
 
@@ -141,22 +171,26 @@ def _foreign_data_problem(replica: Replica, node: str) -> Problem:
         "replica-foreign-data",
         replica["group"],
         node,
-        f"{node} has other data under the name {replica['dataset']}, so it cannot receive the replica",
-        f"rename that dataset on {node} with 'zfs rename'",
+        msg(
+            "{node} has other data under the name {dataset}, so it cannot receive the replica",
+            node=node,
+            dataset=replica["dataset"],
+        ),
+        msg("rename that dataset on {node} with 'zfs rename'", node=node),
         replica["group"],
     )
 
 
 def _describe_lag(copy: Mapping[str, Any]) -> str:
     if copy["full_copy"] is not None:
-        return "it is receiving a full copy"
+        return msg("it is receiving a full copy")
     if copy["state"] in ("none", "partial", "foreign"):
-        return "it has no complete copy"
+        return msg("it has no complete copy")
     if copy["lag_s"] is None:
-        return "its lag is unknown"
+        return msg("its lag is unknown")
     unsent: Optional[int] = copy["lag_bytes"]
-    text = f"it lacks at least {_round_duration(copy['lag_s'])} of writes"
-    return f"{text} ({_round_size(unsent)})" if unsent else text
+    text = msg("it lacks at least {round_duration} of writes", round_duration=_round_duration(copy["lag_s"]))
+    return msg("{text} ({round_size})", text=text, round_size=_round_size(unsent)) if unsent else text
 
 
 def _round_duration(seconds: float) -> str:

@@ -7,6 +7,7 @@ from one that an earlier release has made, whose health must not change with an 
 
 from sundog.health.evidence import Evidence
 from sundog.health.problem import Problem
+from sundog.messages import msg
 
 
 def find_warnings(evidence: Evidence) -> list[Problem]:
@@ -29,15 +30,18 @@ def _find_risks(evidence: Evidence) -> list[Problem]:
         return []
     names = ", ".join(nodes)
     if is_required:
-        remedy = "give each a fence device (docs/virtual-machines.md), or set 'unfenced_vms: accept'"
+        remedy = msg("give each a fence device (docs/virtual-machines.md), or set 'unfenced_vms: accept'")
     else:
-        remedy = "set 'recovery.fencing: required' with a fence device for each, or set 'unfenced_vms: accept'"
+        remedy = msg("set 'recovery.fencing: required' with a fence device for each, or set 'unfenced_vms: accept'")
     return [
         Problem(
             "vm-unfenced",
             cluster.name,
             None,
-            f"a pause can corrupt the shared storage of virtual machines without required fencing: {names}",
+            msg(
+                "a pause can corrupt the shared storage of virtual machines without required fencing: {names}",
+                names=names,
+            ),
             remedy,
         )
     ]

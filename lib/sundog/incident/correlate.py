@@ -39,6 +39,7 @@ from sundog.incident.outage_record import REPORTED_AFTER_S, Outage, OutageIndex,
 from sundog.incident.timestamps import Stopwatch
 from sundog.incident.timestamps import format_timestamp as format_timestamp
 from sundog.incident.timestamps import parse_timestamp as parse_timestamp
+from sundog.messages import msg
 
 CORRELATION_WINDOW_S = 60.0
 #: A node whose groups have left for its shutdown is expected to stop its heartbeats within this time.
@@ -277,11 +278,11 @@ class _Correlator:
         cause = str(entry["text"])
         if at < self._expected_until.pop(node, _NEVER) and not planned:
             planned = True
-            cause = f"{node} left the cluster: its coordinator was shut down"
+            cause = msg("{node} left the cluster: its coordinator was shut down", node=node)
         logged_at, final_line = self._final_lines.pop(node, (_NEVER, entry))
         if abs(at - logged_at) < CORRELATION_WINDOW_S:
             planned = False
-            cause = f"{entry['text']}; its last log line: {final_line['text']}"
+            cause = msg("{text}; its last log line: {text2}", text=entry["text"], text2=final_line["text"])
         incident = self._incident_for(node, at, entry, planned, cause)
         incident.node_causes[node] = str(entry["text"]), cause
         incident.add_origin(find_origin(entry, at))

@@ -4,6 +4,7 @@ from typing import Any, Mapping
 
 from sundog.core.cause import codes, legacy, sentences
 from sundog.core.cause.codes import Cause
+from sundog.messages import msg
 
 Entry = Mapping[str, Any]
 
@@ -14,7 +15,7 @@ WARNING_SOURCES = {
     "STANDBY-UNFIT": "standby",
     "PREFLIGHT-FAILED": "preflight",
     "RESOURCE-NOT-ADDED": "apply",
-    "EVENT-FAILED": "cluster link",
+    "EVENT-FAILED": msg("cluster link"),
     "STARTED-AGAIN": "",
     "STRAY-ACTIVE": "standby",
     "STRAY-EXPIRED": "standby",

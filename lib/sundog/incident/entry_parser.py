@@ -13,6 +13,7 @@ from datetime import datetime
 from typing import Any, BinaryIO, Iterator, Optional
 
 from sundog.errors import SundogError
+from sundog.messages import join, msg
 
 LONGEST_LINE = 256 << 10
 MAX_DEPTH = 32
@@ -46,17 +47,22 @@ class SkippedData:
         parts = []
         if self.lines:
             which = (
-                f"line {self.first_line} is"
+                msg("line {first_line} is", first_line=self.first_line)
                 if self.lines == 1
-                else f"{self.lines} lines, from line {self.first_line} on, are"
+                else msg("{lines} lines, from line {first_line} on, are", lines=self.lines, first_line=self.first_line)
             )
             parts.append(
-                f"{which} skipped: no journal entry, longer than {LONGEST_LINE >> 10} KiB, or nested deeper "
-                f"than {MAX_DEPTH} levels"
+                msg(
+                    "{which} skipped: no journal entry, longer than {longest_line} KiB, or nested deeper than "
+                    "{max_depth} levels",
+                    which=which,
+                    longest_line=LONGEST_LINE >> 10,
+                    max_depth=MAX_DEPTH,
+                )
             )
         if self.cut_off:
-            parts.append(f"reading ends after {self.cut_off}")
-        return "; ".join(parts)
+            parts.append(msg("reading ends after {cut_off}", cut_off=self.cut_off))
+        return join("; ", parts)
 
 
 def stream_entries(path: str, damage: Optional[SkippedData] = None) -> Iterator[dict[str, Any]]:
@@ -88,11 +94,13 @@ def _entries(file: BinaryIO, damage: SkippedData) -> Iterator[dict[str, Any]]:
                 damage.first_line = damage.first_line or number
         is_continued = not piece.endswith(b"\n")
         if skipped_bytes > MAX_SKIPPED_BYTES:
-            damage.cut_off = f"{MAX_SKIPPED_BYTES >> 20} MiB without an entry"
+            damage.cut_off = msg("{max_skipped_bytes} MiB without an entry", max_skipped_bytes=MAX_SKIPPED_BYTES >> 20)
         elif skipped_lines >= MAX_SKIPPED_LINES:
-            damage.cut_off = f"{MAX_SKIPPED_LINES} lines without an entry"
+            damage.cut_off = msg("{max_skipped_lines} lines without an entry", max_skipped_lines=MAX_SKIPPED_LINES)
         elif is_stream and total_bytes > LONGEST_STREAM:
-            damage.cut_off = f"{LONGEST_STREAM >> 20} MiB, the limit for a pipe or a device"
+            damage.cut_off = msg(
+                "{longest_stream} MiB, the limit for a pipe or a device", longest_stream=LONGEST_STREAM >> 20
+            )
 
 
 def last_lines(path: str, most_bytes: int) -> tuple[list[bytes], bool]:
@@ -107,13 +115,13 @@ def last_lines(path: str, most_bytes: int) -> tuple[list[bytes], bool]:
 def _finite(number: str) -> float:
     value = float(number)
     if not math.isfinite(value):
-        raise ValueError(f"{number} is not a finite number")
+        raise ValueError(msg("{number} is not a finite number", number=number))
     return value
 
 
 def _integer(number: str) -> int:
     if len(number) > 20:
-        raise ValueError("a number has more than 20 digits")
+        raise ValueError(msg("a number has more than 20 digits"))
     return int(number)
 
 

@@ -8,12 +8,13 @@ from typing import Any, Iterable, Mapping, NamedTuple, Optional, Sequence
 from sundog.core.cause import codes
 from sundog.incident import entry_fields, timestamps
 from sundog.incident.outage_record import Outage, OutageIndex, find_outages
+from sundog.messages import msg
 
 NOTICED = "noticed"
 STOPPED = "stopped"
-PASSED_ON = "passed on"
+PASSED_ON = msg("passed on")
 STARTED = "started"
-ANSWERED = "first answer"
+ANSWERED = msg("first answer")
 PHASE_KINDS = (NOTICED, STOPPED, PASSED_ON, STARTED, ANSWERED)
 #: A node's failure explains a group's start on another node for at most this many seconds.
 _RECENT_S = 600.0
@@ -222,7 +223,10 @@ def _with_outage(move: GroupMove, outage: Outage) -> GroupMove:
     lacks_beginning = move.source and move.source == outage.source and phases[0].kind == STARTED
     # The time of day may have been set meanwhile, but the downtime is from a monotonic clock.
     if lacks_beginning and not outage.is_lower_bound and 0 < round(phases[0].begin - began, 2) <= outage.downtime_s:
-        phases = (TimelinePhase(NOTICED, f"no service on {move.source}", began, phases[0].begin), *phases)
+        phases = (
+            TimelinePhase(NOTICED, msg("no service on {source}", source=move.source), began, phases[0].begin),
+            *phases,
+        )
     return move._replace(phases=phases, away_s=outage.known_s, at_least=outage.is_lower_bound)
 
 
@@ -318,7 +322,9 @@ class _MoveBuilder:
 
     def on_unhealthy(self, at: float, node: str, entry: Entry) -> None:
         if self._unhealthy_step is None:
-            self._unhealthy_step = TimelineStep(f"unhealthy on {node}", at - entry_fields.silent_s(entry), at)
+            self._unhealthy_step = TimelineStep(
+                msg("unhealthy on {node}", node=node), at - entry_fields.silent_s(entry), at
+            )
 
     def on_healthy(self, at: float, node: str, entry: Entry) -> None:
         self._unhealthy_step = None
@@ -329,7 +335,7 @@ class _MoveBuilder:
         if self._unhealthy_step is not None and not self._phases:
             self._open(NOTICED, self._unhealthy_step.text, self._unhealthy_step.begin, entry_fields.entry_reason(entry))
         if not self._is_in_phase(STOPPED):
-            self._open(STOPPED, f"stops on {node}", at, entry_fields.entry_reason(entry), node)
+            self._open(STOPPED, msg("stops on {node}", node=node), at, entry_fields.entry_reason(entry), node)
         self._source = self._source or node
 
     def on_stopped(self, at: float, node: str, entry: Entry) -> None:
@@ -353,8 +359,8 @@ class _MoveBuilder:
         if gone in self._silent and not self._phases and at - self._silent[gone][1] < _RECENT_S:
             heard_at, given_up_at = self._silent[gone]
             self._owner = gone
-            self._open(NOTICED, f"no heartbeat from {gone}", heard_at, entry_fields.entry_reason(entry))
-            self._open(PASSED_ON, f"failover from {gone}", given_up_at)
+            self._open(NOTICED, msg("no heartbeat from {gone}", gone=gone), heard_at, entry_fields.entry_reason(entry))
+            self._open(PASSED_ON, msg("failover from {gone}", gone=gone), given_up_at)
         self.on_starting(at, node, entry)
 
     def on_starting(self, at: float, node: str, entry: Entry) -> None:
@@ -362,7 +368,7 @@ class _MoveBuilder:
         if self._is_in_phase(STARTED) and self._starts_on == node:
             self._phases.pop()
         self._starts_on = node
-        self._open(STARTED, f"starts on {node}", at, entry_fields.entry_reason(entry), node)
+        self._open(STARTED, msg("starts on {node}", node=node), at, entry_fields.entry_reason(entry), node)
 
     def on_online(self, at: float, node: str, entry: Entry) -> None:
         self._close(at, entry)

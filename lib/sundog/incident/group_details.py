@@ -8,6 +8,7 @@ from sundog.incident import entry_fields
 from sundog.incident.double_runs import DoubleRunEvidence, find_double_runs
 from sundog.incident.model import OFF, SERVES, Entry, Incident, NodeFinding
 from sundog.incident.timestamps import parse_timestamp
+from sundog.messages import msg
 
 #: An incident keeps this many excerpts of each group's logs. The first ones are the closest to the cause.
 MAX_EXCERPTS = 4
@@ -79,10 +80,10 @@ def _name_change(entry: Optional[Entry], why: str) -> str:
         return why
     version = entry.get("fields", {}).get("config_version")
     if isinstance(version, int):
-        return f"after the change to configuration {version}: {why}"
+        return msg("after the change to configuration {version}: {why}", version=version, why=why)
     cause = entry_fields.entry_cause(entry)
     if cause.code == codes.RESTART_REQUESTED and cause.node:
-        return f"after a change of the configuration: {why}"
+        return msg("after a change of the configuration: {why}", why=why)
     return why
 
 
@@ -139,14 +140,16 @@ def _build_incident(evidence: DoubleRunEvidence) -> Incident:
         ended=run.until,
         changed=max(run.until, entries[-1]["time"]),
         asked=False,
-        cause=entries[0]["text"] if is_reported else "quorum was forced, but the other nodes continued on their own",
+        cause=entries[0]["text"]
+        if is_reported
+        else msg("quorum was forced, but the other nodes continued on their own"),
         groups=(),
         nodes=(),
         leaderless="",
         late=False,
         own=False,
         entries=entries,
-        finding=NodeFinding("", run.group, "split brain", False),
+        finding=NodeFinding("", run.group, msg("split brain"), False),
         lasted_s=round(max(parse_timestamp(run.until) - parse_timestamp(run.since), 0.0), 3),
         double_run=run,
     )

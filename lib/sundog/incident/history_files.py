@@ -8,6 +8,7 @@ from sundog.errors import ConfigProblem
 from sundog.incident import cluster_clock, entry_parser, history_merge
 from sundog.incident.entry_fields import WARNING_SOURCES as WARNING_SOURCES
 from sundog.incident.timestamps import ClusterClockReading
+from sundog.messages import msg
 
 #: The changes that this node saw itself. The file's modification time also changes when HISTORY gets a record from
 #: another node.
@@ -46,7 +47,7 @@ def read_history(folder: str = DIRECTORY) -> History:
     elif history.local or os.path.lexists(path):
         history += history.local
     else:
-        raise ConfigProblem(f"there is no {path}", "the coordinator creates it at its first start")
+        raise ConfigProblem(msg("there is no {path}", path=path), msg("the coordinator creates it at its first start"))
     return history
 
 
@@ -62,13 +63,13 @@ def read_history_file(path: str, skipped: list[str]) -> Iterator[dict[str, Any]]
         if stat.S_ISREG(os.stat(path).st_mode):
             yield from iter_valid_entries(path, skipped)
         else:
-            skipped.append(f"{path} is skipped: it is not a regular file")
+            skipped.append(msg("{path} is skipped: it is not a regular file", path=path))
     except (FileNotFoundError, NotADirectoryError):
         return
     except PermissionError as error:
-        raise ConfigProblem(f"{path}: permission denied", "run it as root") from error
+        raise ConfigProblem(msg("{path}: permission denied", path=path), msg("run it as root")) from error
     except OSError as error:
-        skipped.append(f"{path} is skipped: {error.strerror}")
+        skipped.append(msg("{path} is skipped: {error}", path=path, error=error.strerror))
 
 
 def iter_valid_entries(path: str, skipped: list[str]) -> Iterator[dict[str, Any]]:
@@ -83,4 +84,4 @@ def iter_valid_entries(path: str, skipped: list[str]) -> Iterator[dict[str, Any]
     if damage:
         skipped.append(f"{path}: {damage}")
     if invalid:
-        skipped.append(f"{path}: entries with an invalid field are skipped: {invalid}")
+        skipped.append(msg("{path}: entries with an invalid field are skipped: {invalid}", path=path, invalid=invalid))

@@ -13,6 +13,7 @@ from sundog.incident import journal_order
 from sundog.incident.audit_files import merge_audit_files
 from sundog.incident.entry_parser import NoJournal as NoJournal
 from sundog.incident.entry_parser import SkippedData, stream_entries
+from sundog.messages import msg
 from sundog.records import dataclass
 from sundog.text import shorten_message
 
@@ -28,7 +29,7 @@ MAX_LINES = 10000
 #: Clocks that differ by less than this count as equal, because one node may reply this much later than another.
 OTHER_CLOCK_S = 60.0
 SEVERITIES = ("notice", "warning", "error")
-TIME_EXAMPLES = "2h (that long ago), 14:30 or '2026-12-21 14:30'"
+TIME_EXAMPLES = msg("2h (that long ago), 14:30 or '2026-12-21 14:30'")
 
 Entry = Mapping[str, Any]
 
@@ -123,7 +124,9 @@ def parse_time_argument(text: str, now: datetime) -> str:
     try:
         return at.astimezone(timezone.utc).isoformat(timespec="milliseconds").replace("+00:00", "Z")
     except OverflowError:
-        raise BadValue(f"{word!r} is not a valid time: use {TIME_EXAMPLES}") from None
+        raise BadValue(
+            msg("{word!r} is not a valid time: use {time_examples}", word=word, time_examples=TIME_EXAMPLES)
+        ) from None
 
 
 def _parse_clock_time(word: str, now: datetime) -> datetime:
@@ -138,7 +141,9 @@ def _parse_clock_time(word: str, now: datetime) -> datetime:
     try:
         return datetime.fromisoformat(word.replace("Z", "+00:00")).astimezone()
     except (ValueError, OverflowError, OSError):
-        raise BadValue(f"{word!r} is not a valid time: use {TIME_EXAMPLES}") from None
+        raise BadValue(
+            msg("{word!r} is not a valid time: use {time_examples}", word=word, time_examples=TIME_EXAMPLES)
+        ) from None
 
 
 def read_journal_file(path: str) -> list[Entry]:
@@ -158,11 +163,11 @@ def iter_journal_file(path: str, damage: Optional[SkippedData] = None) -> Iterat
             is_journal = True
             yield entry
     except OSError as error:
-        raise NoJournal(f"{path}: {error.strerror}") from error
+        raise NoJournal(msg("{path}: {error}", path=path, error=error.strerror)) from error
     if damage and not is_journal:
         raise NoJournal(
-            f"{path} contains no journal entries ({damage})",
-            "specify a copy of /var/sundog/journal, or the output of 'sundog log --json'",
+            msg("{path} contains no journal entries ({damage})", path=path, damage=damage),
+            msg("specify a copy of /var/sundog/journal, or the output of 'sundog log --json'"),
         )
 
 
@@ -265,7 +270,7 @@ def iter_local_journal(path: str = "") -> Iterator[Entry]:
     try:
         yield from stream_entries(path)
     except OSError as error:
-        raise NoJournal(f"{path}: {error.strerror}") from error
+        raise NoJournal(msg("{path}: {error}", path=path, error=error.strerror)) from error
 
 
 def iter_journal_with_audit(path: str = "") -> Iterator[Entry]:

@@ -2,13 +2,14 @@
 
 from typing import Any, Callable, Mapping
 
+from sundog.messages import msg
 from sundog.text import printable
 
 _TITLES = {
-    "start": "{resource} failed to start on {node}",
-    "stop": "{resource} failed to stop on {node}",
-    "process": "{resource} ended unexpectedly on {node}",
-    "output": "last output of {resource} on {node}",
+    "start": msg("{resource} failed to start on {node}"),
+    "stop": msg("{resource} failed to stop on {node}"),
+    "process": msg("{resource} ended unexpectedly on {node}"),
+    "output": msg("last output of {resource} on {node}"),
 }
 
 

@@ -11,6 +11,7 @@ from sundog.incident import entry_fields
 from sundog.incident.entry_fields import WARNING_SOURCES
 from sundog.incident.model import Entry, Incident, NodeFinding
 from sundog.incident.timestamps import format_timestamp, parse_timestamp
+from sundog.messages import msg
 
 #: An end time may be this much earlier than expected before the clock counts as set back.
 _CLOCK_SLACK_S = 1.0
@@ -79,7 +80,7 @@ class NodeIncidents:
             name = result.resource
             reason = sentences.render_check_result(result)
         else:
-            name = f"monitor {result.monitor}"
+            name = msg("monitor {monitor}", monitor=result.monitor)
             reason = result.detail
         if not is_over:
             monitors[monitor] = len(self.found)

@@ -18,6 +18,7 @@ from sundog.incident.journal_entries import Entry, EntryFilter
 from sundog.incident.model import Incident
 from sundog.incident.outage_record import find_outages
 from sundog.json_types import Answer
+from sundog.messages import msg
 
 #: A timeline uses at most this many of the latest entries about its group from each journal file.
 _MAX_ENTRIES = 100_000
@@ -51,7 +52,8 @@ def incidents(
     ]
     if wanted and not found:
         raise ConfigProblem(
-            f"incident {quoted(wanted)} is not about group {group}", "'sundog incident list' shows all incidents"
+            msg("incident {quoted} is not about group {group}", quoted=quoted(wanted), group=group),
+            msg("'sundog incident list' shows all incidents"),
         )
     return {
         "incidents": [
@@ -90,10 +92,11 @@ def _find_by_id(
         restrict_to_groups(correlate.build_incidents(history.local, now, warnings=True), visible), wanted
     )
     if found is None:
-        latest = f"the latest is {listed[-1].id}; " if listed else ""
+        latest = msg("the latest is {id}; ", id=listed[-1].id) if listed else ""
         damage = "".join(f"; {one}" for one in history.skipped)
         raise ConfigProblem(
-            f"there is no incident {quoted(wanted)}", f"{latest}'sundog incident list' shows all incidents{damage}"
+            msg("there is no incident {quoted}", quoted=quoted(wanted)),
+            msg("{latest}'sundog incident list' shows all incidents{damage}", latest=latest, damage=damage),
         )
     return found
 
@@ -162,4 +165,4 @@ def _read_journal_copy(group: str, path: str, skipped: list[str]) -> Sequence[En
     try:
         return _entries_about(group, history_files.iter_valid_entries(path, skipped))
     except OSError as error:
-        raise NoJournal(f"{path}: {error.strerror}") from error
+        raise NoJournal(msg("{path}: {error}", path=path, error=error.strerror)) from error

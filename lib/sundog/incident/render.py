@@ -25,20 +25,21 @@ from sundog.incident.model import (
     LostNode,
 )
 from sundog.incident.timestamps import parse_timestamp
+from sundog.messages import join, msg
 
 #: The kinds of message that an alert can select with `when`.
 MOVED, AWAY, WELL, HOST_LOST, NO_HOST, WARNING = KINDS = ("moved", "down", "well", "host-lost", "no-host", "warning")
 _MAX_NAMES = 4
 _MAX_ENTRIES = 40
 _STATE_PHRASES = {
-    STARTING: "is starting on {node}",
-    STOPPING: "is stopping on {node}",
-    DOWN: "is down",
-    NOWHERE: "is down: no node can run it",
-    WAITS: "is down: failover waits for fencing of {node}",
-    BLOCKED: "failed to stop on {node}",
-    ILL: "is unhealthy on {node}",
-    OFF: "is offline as requested",
+    STARTING: msg("is starting on {node}"),
+    STOPPING: msg("is stopping on {node}"),
+    DOWN: msg("is down"),
+    NOWHERE: msg("is down: no node can run it"),
+    WAITS: msg("is down: failover waits for fencing of {node}"),
+    BLOCKED: msg("failed to stop on {node}"),
+    ILL: msg("is unhealthy on {node}"),
+    OFF: msg("is offline as requested"),
 }
 #: Causes which mean that a group has left a node, or is leaving it, because it failed there.
 _FAILURES = (codes.FAILED, codes.FAILOVER, codes.FINAL_STOP, codes.FINAL_RESET)
@@ -98,26 +99,50 @@ def incident_severity(incident: Incident) -> str:
 def render_headline(incident: Incident) -> str:
     """Return a one-line summary: the first failure, then the groups in order of severity, then the nodes."""
     if incident.double_run:
-        return f"{incident.double_run.group} ran on several nodes at once: {', '.join(incident.double_run.nodes)}"
+        return msg(
+            "{group} ran on several nodes at once: {nodes}",
+            group=incident.double_run.group,
+            nodes=", ".join(incident.double_run.nodes),
+        )
     if incident.finding:
         node, group, name, warning = incident.finding
         if warning:
             outcome = "warns"
         elif incident.ended:
-            outcome = "recovered from"
+            outcome = msg("recovered from")
         else:
             outcome = "failed"
-        return f"{name}{' of ' if group else ''}{group} on {node} {outcome}: {incident.cause}"
+        return msg(
+            "{name}{value}{group} on {node} {outcome}: {cause}",
+            name=name,
+            value=msg(" of ") if group else "",
+            group=group,
+            node=node,
+            outcome=outcome,
+            cause=incident.cause,
+        )
     if incident.by and not incident.groups:
-        return f"{incident.by} has no quorum" if incident.leaderless else f"{incident.by} had lost quorum"
-    parts = [f"{incident.leaderless} has no quorum"] if incident.leaderless else _first_failure(incident)
+        return (
+            msg("{by} has no quorum", by=incident.by)
+            if incident.leaderless
+            else msg("{by} had lost quorum", by=incident.by)
+        )
+    parts = (
+        [msg("{leaderless} has no quorum", leaderless=incident.leaderless)]
+        if incident.leaderless
+        else _first_failure(incident)
+    )
     for state in () if incident.leaderless else _WORST_FIRST:
         names_by_phrase: dict[str, list[str]] = {}
         for item in incident.groups:
             if item.state == state:
                 names_by_phrase.setdefault(_describe_outcome(item, incident.asked), []).append(item.group)
         parts += [
-            f"{_join_names(names)} {phrase if len(names) == 1 else _pluralize(phrase)}"
+            msg(
+                "{join_names} {phrase}",
+                join_names=_join_names(names),
+                phrase=phrase if len(names) == 1 else _pluralize(phrase),
+            )
             for phrase, names in names_by_phrase.items()
         ]
     nodes: dict[str, list[str]] = {}
@@ -126,8 +151,8 @@ def render_headline(incident: Incident) -> str:
     parts += [f"{_join_names(names)} {'is' if len(names) == 1 else 'are'} {state}" for state, names in nodes.items()]
     with_loss = [item.group for item in incident.groups if item.lost_writes]
     if with_loss:
-        parts.append(f"{_join_names(with_loss)} may have lost writes")
-    return "; ".join(parts)
+        parts.append(msg("{join_names} may have lost writes", join_names=_join_names(with_loss)))
+    return join("; ", parts)
 
 
 def _first_failure(incident: Incident) -> list[str]:
@@ -140,10 +165,24 @@ def _first_failure(incident: Incident) -> list[str]:
             continue
         if failure.monitor or failure.resource:
             if failure.monitor:
-                return [f"health check {group}.{failure.monitor} failed on {failure.node}"]
-            return [f"resource {failure.resource} of {group} failed on {failure.node}"]
+                return [
+                    msg(
+                        "health check {group}.{monitor} failed on {node}",
+                        group=group,
+                        monitor=failure.monitor,
+                        node=failure.node,
+                    )
+                ]
+            return [
+                msg(
+                    "resource {resource} of {group} failed on {node}",
+                    resource=failure.resource,
+                    group=group,
+                    node=failure.node,
+                )
+            ]
         if places.get(str(group)) != failure.node:
-            return [f"{group} failed on {failure.node}"]
+            return [msg("{group} failed on {node}", group=group, node=failure.node)]
     return []
 
 
@@ -160,7 +199,7 @@ def _failure_of_entry(entry: Entry) -> Optional[Cause]:
 def _node_state(lost: LostNode, planned: bool) -> str:
     if lost.back:
         return "removed" if lost.removed else "back"
-    return "shut down" if planned else "lost"
+    return msg("shut down") if planned else "lost"
 
 
 def render_text(incident: Incident) -> str:
@@ -180,12 +219,29 @@ def render_report(
     planned = incident_json["asked"]
     lines = []
     if incident_json["leaderless"]:
-        heading = ". Last known state:" if incident_json["groups"] or incident_json["nodes"] else ""
-        lines.append(translate(f"{incident_json['leaderless']} has no quorum, and its groups have stopped{heading}"))
+        heading = msg(". Last known state:") if incident_json["groups"] or incident_json["nodes"] else ""
+        lines.append(
+            translate(
+                msg(
+                    "{leaderless} has no quorum, and its groups have stopped{heading}",
+                    leaderless=incident_json["leaderless"],
+                    heading=heading,
+                )
+            )
+        )
     lines += [
-        f"{translate(f'{item.group} {_describe_outcome_before_reason(item, planned)}')}, "
-        f"{translate(_describe_downtime(item))}"
-        + (f": {translate(item.why)}" if item.why and item.state != SERVES else "")
+        msg(
+            "{translate}, {translate2}",
+            translate=translate(
+                msg(
+                    "{group} {outcome_before_reason}",
+                    group=item.group,
+                    outcome_before_reason=_describe_outcome_before_reason(item, planned),
+                )
+            ),
+            translate2=translate(_describe_downtime(item)),
+        )
+        + (msg(": {translate}", translate=translate(item.why)) if item.why and item.state != SERVES else "")
         for item in (GroupOutcome(**group) for group in incident_json["groups"])
     ]
     lines += [translate(_describe_node_loss(LostNode(**item), planned)) for item in incident_json["nodes"]]
@@ -201,7 +257,12 @@ def render_report(
         for log in group.get("output", ()):
             lines += ["", format_excerpt({**log, "resource": f"{group['group']}.{log['resource']}"}, translate)]
     entries = [
-        f"{format_local_time(str(item['time']))}  {item['code']:<16}  {entry_text(item)}"
+        msg(
+            "{local_time}  {code:<16}  {entry_text}",
+            local_time=format_local_time(str(item["time"])),
+            code=item["code"],
+            entry_text=entry_text(item),
+        )
         for item in incident_json["entries"][-_MAX_ENTRIES:]
     ]
     return "\n".join([*lines, "", *entries]).lstrip()
@@ -215,20 +276,44 @@ def _iter_data_risks(incident: Incident) -> Iterator[str]:
         for loss in outcome.lost_writes:
             node = loss["node"]
             if loss["max_s"] is None:
-                yield f"an operator accepted that {outcome.group} loses all writes that had not reached {node}"
+                yield msg(
+                    "an operator accepted that {group} loses all writes that had not reached {node}",
+                    group=outcome.group,
+                    node=node,
+                )
             else:
-                yield f"{outcome.group} may have lost up to {loss['max_s']:g} s of writes that had not reached {node}"
+                yield msg(
+                    "{group} may have lost up to {max_s:g} s of writes that had not reached {node}",
+                    group=outcome.group,
+                    max_s=loss["max_s"],
+                    node=node,
+                )
     for run in runs:
         since = format_local_time(run["since"])
         until = format_local_time(run["until"])
-        yield f"{run['group']} ran on {', '.join(run['nodes'])} at once, from {since} until at least {until}"
+        yield msg(
+            "{group} ran on {nodes} at once, from {since} until at least {until}",
+            group=run["group"],
+            nodes=", ".join(run["nodes"]),
+            since=since,
+            until=until,
+        )
 
 
 def _describe_node_loss(lost: LostNode, planned: bool) -> str:
-    gone = f"{lost.node} was {'shut down' if planned else 'lost'} at {format_local_time(lost.since)}"
+    gone = msg(
+        "{node} was {value} at {local_time}",
+        node=lost.node,
+        value=msg("shut down") if planned else "lost",
+        local_time=format_local_time(lost.since),
+    )
     if lost.removed:
-        return f"{gone}; {lost.node} is removed"
-    return f"{gone} and rejoined at {format_local_time(lost.back)}" if lost.back else gone
+        return msg("{gone}; {node} is removed", gone=gone, node=lost.node)
+    return (
+        msg("{gone} and rejoined at {local_time}", gone=gone, local_time=format_local_time(lost.back))
+        if lost.back
+        else gone
+    )
 
 
 def next_steps(incident: Incident) -> list[str]:
@@ -238,10 +323,12 @@ def next_steps(incident: Incident) -> list[str]:
 
 def _iter_next_steps(incident: Incident) -> Iterator[str]:
     if incident.double_run:
-        yield f"check the data of {incident.double_run.group}, because each copy may have accepted writes"
+        yield msg(
+            "check the data of {group}, because each copy may have accepted writes", group=incident.double_run.group
+        )
     if any(entry.get("manager") for entry in incident.entries):
         # The remedies of a coordinator's codes do not apply to the cluster of another manager.
-        yield from () if incident.asked else ("see 'sundog health'",)
+        yield from () if incident.asked else (msg("see 'sundog health'"),)
         return
     if incident.finding and (incident.finding.warning or not incident.ended):
         name = incident.finding.name.rpartition(" ")[2]
@@ -256,9 +343,9 @@ def _iter_next_steps(incident: Incident) -> Iterator[str]:
     unhealthy = {group: failure for group, failure in failures if failure.code == codes.UNHEALTHY}
     for outcome in incident.groups:
         if outcome.state == NOWHERE:
-            yield f"run 'sundog explain {outcome.group}' to see why no node can run it"
+            yield msg("run 'sundog explain {group}' to see why no node can run it", group=outcome.group)
         elif outcome.state == WAITS:
-            yield f"make sure that {outcome.node} is powered off, then run 'sundog fence confirm {outcome.node}'"
+            yield msg("make sure that {node} is powered off, then run 'sundog fence confirm {node}'", node=outcome.node)
         elif outcome.state not in (SERVES, OFF, STARTING, STOPPING):
             yield from _advice_for_group(outcome, unhealthy.get(outcome.group) if outcome.state == ILL else None)
     if any(outcome.lost_writes for outcome in incident.groups):
@@ -282,15 +369,18 @@ def _advice_for_group(outcome: GroupOutcome, failure: Optional[Cause]) -> Iterat
 def _advice_for_failure(group: str, failure: Cause) -> str:
     """Return the command that shows more about a failure. The results of monitors are not in any SMF log."""
     if failure.monitor:
-        return (
-            f"repeat the health check: 'sundog monitor test {group}.{failure.monitor} --node {failure.node}'; see "
-            f"its earlier results: 'sundog monitor answers {group}.{failure.monitor}'"
+        return msg(
+            "repeat the health check: 'sundog monitor test {group}.{monitor} --node {node}'; see its "
+            "earlier results: 'sundog monitor answers {group}.{monitor}'",
+            group=group,
+            monitor=failure.monitor,
+            node=failure.node,
         )
     return platforms.current().commands.describe_resource_log(failure.node, group, failure.resource or "*")
 
 
 def _remedy(code: str) -> str:
-    return find_remedy(code) or "see 'sundog status'"
+    return find_remedy(code) or msg("see 'sundog status'")
 
 
 def as_json(incident: Incident) -> dict[str, Any]:
@@ -335,12 +425,20 @@ def _describe_outcome(outcome: GroupOutcome, planned: bool) -> str:
     if outcome.state != SERVES:
         return _STATE_PHRASES[outcome.state].format(node=outcome.node)
     if _has_stayed_online(outcome):
-        return f"stayed online on {outcome.node}"
+        return msg("stayed online on {node}", node=outcome.node)
     if not outcome.was:
-        return f"is online on {outcome.node}"
+        return msg("is online on {node}", node=outcome.node)
     if outcome.node != outcome.was:
-        return f"switched over to {outcome.node}" if planned else f"failed over to {outcome.node}"
-    return f"is online again on {outcome.node}" if planned else f"recovered on {outcome.node}"
+        return (
+            msg("switched over to {node}", node=outcome.node)
+            if planned
+            else msg("failed over to {node}", node=outcome.node)
+        )
+    return (
+        msg("is online again on {node}", node=outcome.node)
+        if planned
+        else msg("recovered on {node}", node=outcome.node)
+    )
 
 
 def _describe_outcome_before_reason(outcome: GroupOutcome, planned: bool) -> str:
@@ -352,18 +450,25 @@ def _describe_outcome_before_reason(outcome: GroupOutcome, planned: bool) -> str
 
 def _describe_downtime(outcome: GroupOutcome) -> str:
     if outcome.state == OFF:
-        return f"since {format_local_time(outcome.since)}"
+        return msg("since {local_time}", local_time=format_local_time(outcome.since))
     if _has_stayed_online(outcome):
-        return "no downtime"
+        return msg("no downtime")
     if outcome.away_s is None:
-        return f"downtime unknown (the reporting node was out of the cluster until {format_local_time(outcome.since)})"
+        return msg(
+            "downtime unknown (the reporting node was out of the cluster until {local_time})",
+            local_time=format_local_time(outcome.since),
+        )
     since = format_local_time(outcome.since)
     age = format_duration(outcome.away_s)
     if outcome.state != SERVES:
-        return f"downtime at least {age} so far" if outcome.at_least else f"downtime {age} so far"
+        return (
+            msg("downtime at least {age} so far", age=age)
+            if outcome.at_least
+            else msg("downtime {age} so far", age=age)
+        )
     if outcome.at_least:
-        return f"available since {since}, downtime at least {age}"
-    return f"available since {since}, downtime {age}"
+        return msg("available since {since}, downtime at least {age}", since=since, age=age)
+    return msg("available since {since}, downtime {age}", since=since, age=age)
 
 
 def describe_duration(incident: Incident) -> str:
@@ -380,15 +485,23 @@ def format_duration(duration_s: float) -> str:
     whole = int(duration_s)
     if whole < 120:
         return f"{duration_s:.1f} s" if duration_s < 10 else f"{whole} s"
-    return f"{whole // 60} min" if whole < 7200 else f"{whole // 3600} h {whole % 3600 // 60} min"
+    return (
+        msg("{whole} min", whole=whole // 60)
+        if whole < 7200
+        else msg("{whole} h {whole2} min", whole=whole // 3600, whole2=whole % 3600 // 60)
+    )
 
 
 def _join_names(names: list[str]) -> str:
     more = len(names) - _MAX_NAMES
-    return ", ".join(names) if more <= 1 else f"{', '.join(names[:_MAX_NAMES])} and {more} more"
+    return (
+        ", ".join(names)
+        if more <= 1
+        else msg("{names} and {more} more", names=", ".join(names[:_MAX_NAMES]), more=more)
+    )
 
 
 def _pluralize(phrase: str) -> str:
     if not phrase.startswith("is "):
         return phrase  # The other phrases are in the past tense.
-    return "are " + phrase.removeprefix("is ").replace("run it", "run them")
+    return msg("are ") + phrase.removeprefix("is ").replace("run it", "run them")

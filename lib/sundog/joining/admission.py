@@ -11,6 +11,7 @@ from sundog.config.model import Cluster, LanLink, WitnessHolder
 from sundog.config.new_node import NewNode, sites_in_subnet
 from sundog.config.sections.heartbeat_links import is_in_subnets
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.records import dataclass
 
 #: The cluster does not depend on wall clocks, but an operator who compares two journals does.
@@ -71,8 +72,8 @@ def parse_joining_host(plain: Any) -> JoiningHost:
         raise NotAdmitted(error.what, error.remedy) from None
     except (TypeError, ValueError, KeyError, AttributeError, OverflowError):
         raise NotAdmitted(
-            "the host did not send its name, addresses, hostid and time",
-            "install the same version of Sundog on both hosts",
+            msg("the host did not send its name, addresses, hostid and time"),
+            msg("install the same version of Sundog on both hosts"),
         ) from None
 
 
@@ -93,9 +94,13 @@ def check_clock(joiner: JoiningHost, now: float) -> None:
     ahead = joiner.clock - now
     if not abs(ahead) <= MAX_CLOCK_SKEW_S:
         raise NotAdmitted(
-            f"the clock of {joiner.name} is {_format_duration(abs(ahead))} {'ahead of' if ahead > 0 else 'behind'} "
-            "this cluster's",
-            "synchronise both hosts with NTP: svcadm enable network/ntp",
+            msg(
+                "the clock of {joiner} is {duration} {value} this cluster's",
+                joiner=joiner.name,
+                duration=_format_duration(abs(ahead)),
+                value=msg("ahead of") if ahead > 0 else "behind",
+            ),
+            msg("synchronise both hosts with NTP: svcadm enable network/ntp"),
         )
 
 
@@ -108,8 +113,13 @@ def choose_addresses(joiner: JoiningHost, cluster: Cluster, known_nodes: KnownNo
     is_rejoining = existing == joiner.name and existing not in known_nodes.up and not missing_addresses(joiner, cluster)
     if existing is not None and not is_rejoining:
         raise NotAdmitted(
-            f"there is a node {existing} in cluster {cluster.name}, at {', '.join(cluster.nodes[existing].addresses)}",
-            "give this host a unique name; to replace that node, use 'sundog node replace'",
+            msg(
+                "there is a node {existing} in cluster {cluster}, at {addresses}",
+                existing=existing,
+                cluster=cluster.name,
+                addresses=", ".join(cluster.nodes[existing].addresses),
+            ),
+            msg("give this host a unique name; to replace that node, use 'sundog node replace'"),
         )
     _check_hostid(joiner, known_nodes)
     return () if is_rejoining else _choose_new_addresses(joiner, cluster)
@@ -122,8 +132,8 @@ def plan_node(joiner: JoiningHost, cluster: Cluster, known_nodes: KnownNodes, ho
         listed = cluster.nodes[joiner.name]
         if joiner.site not in ("", listed.site) or joiner.votes not in (None, listed.votes):
             raise NotAdmitted(
-                f"the configuration lists {joiner.name} with another site or other votes",
-                "leave out --site and --votes, or apply the change first",
+                msg("the configuration lists {joiner} with another site or other votes", joiner=joiner.name),
+                msg("leave out --site and --votes, or apply the change first"),
             )
         return None
     link = _link_to_extend(joiner, cluster)
@@ -170,8 +180,13 @@ def _check_hostid(joiner: JoiningHost, known_nodes: KnownNodes) -> None:
     )
     if duplicate:
         raise NotAdmitted(
-            f"{joiner.name} has the hostid of {duplicate}, {joiner.hostid}: ZFS could not tell them apart",
-            "one host may be a clone of the other; give one of them another hostid",
+            msg(
+                "{joiner} has the hostid of {duplicate}, {hostid}: ZFS could not tell them apart",
+                joiner=joiner.name,
+                duplicate=duplicate,
+                hostid=joiner.hostid,
+            ),
+            msg("one host may be a clone of the other; give one of them another hostid"),
         )
 
 
@@ -191,16 +206,25 @@ def _choose_new_addresses(joiner: JoiningHost, cluster: Cluster) -> tuple[str, .
         ipaddress.ip_address(address) in ipaddress.ip_network(network) for address in chosen for network in links
     ):
         raise NotAdmitted(
-            f"{joiner.name} ({', '.join(joiner.addresses) or 'no address'}) is not in any heartbeat network of the "
-            f"cluster: {', '.join(links)}",
-            "give it an address there: ipadm create-addr; a host at another site joins with --site",
+            msg(
+                "{joiner} ({addresses}) is not in any heartbeat network of the cluster: {links}",
+                joiner=joiner.name,
+                addresses=", ".join(joiner.addresses) or msg("no address"),
+                links=", ".join(links),
+            ),
+            msg("give it an address there: ipadm create-addr; a host at another site joins with --site"),
         )
     for address in chosen:
         owner = _address_owner(address, cluster)
         if owner:
             raise NotAdmitted(
-                f"address {address} of {joiner.name} is taken: it is {owner}",
-                "give this host an address of its own: ipadm create-addr",
+                msg(
+                    "address {address} of {joiner} is taken: it is {owner}",
+                    address=address,
+                    joiner=joiner.name,
+                    owner=owner,
+                ),
+                msg("give this host an address of its own: ipadm create-addr"),
             )
     return tuple(chosen)
 
@@ -209,16 +233,16 @@ def _address_owner(address: str, cluster: Cluster) -> Optional[str]:
     """Describe what the cluster uses an address for, or return None if it is unused."""
     for node in cluster.nodes.values():
         if address in _normalize_addresses(node.addresses):
-            return f"that of node {node.name}"
+            return msg("that of node {node}", node=node.name)
     for group in cluster.groups.values():
         if f"address {address}" in group.holds:
-            return f"the floating address of group {group.name}"
+            return msg("the floating address of group {group}", group=group.name)
     for device in cluster.holders.values():
         if isinstance(device, WitnessHolder) and address in _normalize_addresses([device.address]):
-            return f"that of witness {device.name}"
+            return msg("that of witness {device}", device=device.name)
     for node_name, levels in cluster.fence.items():
         if address in _normalize_addresses([getattr(level.params, "address", "") for level in levels]):
-            return f"that of the controller of node {node_name}"
+            return msg("that of the controller of node {node_name}", node_name=node_name)
     return None
 
 

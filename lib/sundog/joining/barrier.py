@@ -5,6 +5,7 @@ import time
 from typing import Callable, Optional
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 
 _POLL_INTERVAL_S = 0.5
 
@@ -13,7 +14,7 @@ class JoinersMissing(SundogError):
     """Not all invited hosts have reached the barrier."""
 
     def __init__(self) -> None:
-        super().__init__("not all hosts that were invited with this code have joined", "join again")
+        super().__init__(msg("not all hosts that were invited with this code have joined"), msg("join again"))
 
 
 class JoinBarrier:

@@ -9,6 +9,7 @@ from sundog.errors import SundogError
 from sundog.joining.config_install import StagedInstall
 from sundog.joining.initial_config import InitialConfig
 from sundog.joining.node_paths import NodePaths
+from sundog.messages import msg
 from sundog.net.key_files import KEY_BYTES, load_key
 from sundog.resource import parameters
 
@@ -42,10 +43,12 @@ def _load_or_create_key(draft: InitialConfig) -> tuple[bytes, bool]:
     except FileNotFoundError:
         return base64.b64encode(secrets.token_bytes(KEY_BYTES)) + b"\n", True
     except OSError as error:
-        raise SundogError(f"{draft.key_file}: {error.strerror}", "run it as root") from None
+        raise SundogError(
+            msg("{key_file}: {error}", key_file=draft.key_file, error=error.strerror), msg("run it as root")
+        ) from None
     load_key(draft.key_file)
     return existing, False
 
 
 def _refuse_fetch(file: str) -> str:
-    raise SundogError(f"{file}: a new configuration names no files")
+    raise SundogError(msg("{file}: a new configuration names no files", file=file))

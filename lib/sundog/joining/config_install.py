@@ -20,6 +20,7 @@ from sundog.config.install import (
 )
 from sundog.config.script_files import file_bytes
 from sundog.errors import SundogError
+from sundog.messages import msg
 
 
 class StagedInstall:
@@ -37,7 +38,8 @@ class StagedInstall:
         except OSError as error:
             self.abort()
             raise SundogError(
-                f"{error.filename}: {error.strerror}", f"run it as root; is {directory} writable?"
+                msg("{filename}: {error}", filename=error.filename, error=error.strerror),
+                msg("run it as root; is {directory} writable?", directory=directory),
             ) from None
 
     def commit(self) -> None:
@@ -52,8 +54,8 @@ class StagedInstall:
         except OSError as error:
             self.abort()
             raise SundogError(
-                f"{error.filename2 or error.filename}: {error.strerror}",
-                "check the file and which program writes it, then try again",
+                msg("{filename2}: {error}", filename2=error.filename2 or error.filename, error=error.strerror),
+                msg("check the file and which program writes it, then try again"),
             ) from None
 
     def abort(self) -> None:
@@ -70,10 +72,10 @@ def _has_key(path: str, key: bytes) -> bool:
     except FileNotFoundError:
         return False
     except OSError as error:
-        raise SundogError(f"{path}: {error.strerror}", "run it as root") from None
+        raise SundogError(msg("{path}: {error}", path=path, error=error.strerror), msg("run it as root")) from None
     if existing.strip() != key.strip():
         raise SundogError(
-            f"this host has a key of another cluster: {path}",
-            f"if that cluster is no longer used, move the key away: mv {path} {path}.old",
+            msg("this host has a key of another cluster: {path}", path=path),
+            msg("if that cluster is no longer used, move the key away: mv {path} {path}.old", path=path),
         )
     return True

@@ -10,6 +10,7 @@ from typing import NamedTuple
 from sundog import platforms
 from sundog.config.fields import BadValue, Name
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.quorum.disk import signatures
 from sundog.solaris import smf
 from sundog.solaris.bmc_address import find_bmc_address as find_bmc_address
@@ -47,8 +48,8 @@ def local_node_name() -> str:
         return str(Name.parse(name))
     except BadValue as error:
         raise SundogError(
-            f"the host name is not a valid node name: {error.what}",
-            "rename the host: svccfg -s system/identity:node, or hostname(1)",
+            msg("the host name is not a valid node name: {what}", what=error.what),
+            msg("rename the host: svccfg -s system/identity:node, or hostname(1)"),
         ) from None
 
 
@@ -66,8 +67,14 @@ def find_primary_addresses(run: Run) -> list[HostAddress]:
             continue
         if entry.is_duplicate:
             raise SundogError(
-                f"address {entry.address} of {entry.interface} is taken: another machine in its network has it as well",
-                f"give this host another address; 'arp {entry.address}' may show the other machine",
+                msg(
+                    "address {address} of {interface} is taken: another machine in its network has it as well",
+                    address=entry.address,
+                    interface=entry.interface,
+                ),
+                msg(
+                    "give this host another address; 'arp {address}' may show the other machine", address=entry.address
+                ),
             )
         if entry.is_up and not any(
             ipaddress.ip_network(chosen.network).overlaps(interface.network) for chosen in by_interface.values()

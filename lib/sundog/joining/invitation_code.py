@@ -7,6 +7,7 @@ from typing import Optional
 
 from sundog.errors import ConfigProblem
 from sundog.joining.wordlist import WORDS
+from sundog.messages import msg
 
 WORD_COUNT = 6
 _WORD_BITS = 11
@@ -34,18 +35,24 @@ def parse_code(text: str) -> str:
     """Return the canonical form of a typed code, which may have any case and any separators. Raises BadCode."""
     typed = re.findall(r"[^\W\d_]+", text.lower())
     if len(typed) != WORD_COUNT:
-        raise BadCode(f"a code has {WORD_COUNT} words, not {len(typed)}", "type it as 'sundog invite' shows it")
+        raise BadCode(
+            msg("a code has {word_count} words, not {count}", word_count=WORD_COUNT, count=len(typed)),
+            msg("type it as 'sundog invite' shows it"),
+        )
     bits = 0
     for position, word in enumerate(typed, 1):
         index = _word_index(word)
         if index is None:
-            raise BadCode(f"word {position} is not a valid code word", "compare it with what 'sundog invite' shows")
+            raise BadCode(
+                msg("word {position} is not a valid code word", position=position),
+                msg("compare it with what 'sundog invite' shows"),
+            )
         bits = bits << _WORD_BITS | index
     number = bits >> _CHECK_BITS
     if bits & (1 << _CHECK_BITS) - 1 != _checksum(number):
         raise BadCode(
-            "these words are not a valid code: one is wrong, or two are swapped",
-            "compare them with what 'sundog invite' shows",
+            msg("these words are not a valid code: one is wrong, or two are swapped"),
+            msg("compare them with what 'sundog invite' shows"),
         )
     return encode_code(number)
 

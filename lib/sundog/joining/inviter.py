@@ -13,6 +13,7 @@ from sundog.joining.admission import JoiningHost, check_clock, parse_joining_hos
 from sundog.joining.barrier import JoinBarrier
 from sundog.joining.inviter_cluster_access import InvitingCluster
 from sundog.joining.json_connection import MAX_SHORT_MESSAGE_BYTES, JoinConnection, JoinConnectionLost
+from sundog.messages import msg
 from sundog.net.key_files import load_key
 
 _HELLO_TIMEOUT_S = 60.0
@@ -50,19 +51,21 @@ class Inviter:
         if not self._slots.acquire(blocking=False):
             connection.send(
                 ok=False,
-                error="another host is joining with this code",
-                remedy="run 'sundog invite' once for each host",
+                error=msg("another host is joining with this code"),
+                remedy=msg("run 'sundog invite' once for each host"),
             )
             return
         try:
             if not self.finished.is_set():
                 self._negotiate(connection, address)
         except JoinConnectionLost as error:
-            self.report(f"{address} has the code, but did not join: {error}")
+            self.report(msg("{address} has the code, but did not join: {error}", address=address, error=error))
         except SundogError as error:
-            self.report(f"{address} is refused: {error}")
+            self.report(msg("{address} is refused: {error}", address=address, error=error))
             connection.send(
-                ok=False, error=error.what + (f" (output: {error.said})" if error.said else ""), remedy=error.remedy
+                ok=False,
+                error=error.what + (msg(" (output: {said})", said=error.said) if error.said else ""),
+                remedy=error.remedy,
             )
         finally:
             self._slots.release()
@@ -90,7 +93,7 @@ class Inviter:
                 site=new.nodes[joiner.name].site,
             )
             if connection.receive(_CONFIRM_TIMEOUT_S, MAX_SHORT_MESSAGE_BYTES).get("joins") is not True:
-                raise JoinConnectionLost(f"{joiner.name} cancelled the join")
+                raise JoinConnectionLost(msg("{joiner} cancelled the join", joiner=joiner.name))
             self._admit(connection, joiner, load_key_text(old.key_file))
         finally:
             with self._lock:
@@ -99,7 +102,9 @@ class Inviter:
     def _admit(self, connection: JoinConnection, joiner: JoiningHost, key: str) -> None:
         missing = self._confirm_barrier.missing
         if missing:
-            self.report(f"{joiner.name} has connected; waiting for {missing} more host(s)")
+            self.report(
+                msg("{joiner} has connected; waiting for {missing} more host(s)", joiner=joiner.name, missing=missing)
+            )
             connection.send(waits=missing)
         self._confirm_barrier.wait(_CONFIRM_TIMEOUT_S, connection.check_alive)
         new = self._new
@@ -112,7 +117,7 @@ class Inviter:
                 **secrets_and_pools_transfer.collect_state(self.home.places),
             )
             if connection.receive(_STAGE_TIMEOUT_S, MAX_SHORT_MESSAGE_BYTES).get("ok") is not True:
-                raise JoinConnectionLost(f"{joiner.name} cannot store the files")
+                raise JoinConnectionLost(msg("{joiner} cannot store the files", joiner=joiner.name))
         except JoinConnectionLost:
             self._stage_barrier.abort()
             raise
@@ -121,8 +126,8 @@ class Inviter:
             connection.send(ok=True, text=self._result_text)
         except JoinConnectionLost:
             raise JoinConnectionLost(
-                f"it disconnected before it received the result: {self._result_text}",
-                "join it again with the same code",
+                msg("it disconnected before it received the result: {result_text}", result_text=self._result_text),
+                msg("join it again with the same code"),
             ) from None
         with self._lock:
             self.joined.append(joiner)

@@ -21,6 +21,7 @@ from sundog.joining.admission import JoiningHost, KnownNodes, NotAdmitted, plan_
 from sundog.joining.host_discovery import local_node_name
 from sundog.joining.initial_config import bmc_comment
 from sundog.joining.node_paths import LocalCoordinator, NodePaths
+from sundog.messages import msg
 from sundog.resource import parameters
 from sundog.solaris.host import Host
 
@@ -42,14 +43,14 @@ class InvitingCluster:
         """Return the current configuration. Raises ConfigError, SundogError."""
         if not os.path.exists(self.places.file):
             raise SundogError(
-                f"this host is in no cluster: there is no {self.places.file}",
-                "'sundog init' creates a cluster, and 'sundog join HOST' joins an existing one",
+                msg("this host is in no cluster: there is no {file}", file=self.places.file),
+                msg("'sundog init' creates a cluster, and 'sundog join HOST' joins an existing one"),
             )
         loaded = load(self.places.file, parameters())
         if self.coordinator.running() is not None and self.coordinator.quorum()["config_digest"] != loaded.digest:
             raise SundogError(
-                f"{self.places.file} is not the active configuration",
-                "run 'sundog apply' first, or undo the changes to the file",
+                msg("{file} is not the active configuration", file=self.places.file),
+                msg("run 'sundog apply' first, or undo the changes to the file"),
             )
         return loaded
 
@@ -78,9 +79,12 @@ class InvitingCluster:
         others = [name for name in old.nodes if name != local_node_name()]
         if others and new is not old and self.coordinator.running() is None:
             raise NotAdmitted(
-                f"no coordinator runs on the inviting host, so {', '.join(others)} would not learn of "
-                f"{joiners[-1].name}",
-                "start the coordinator there, and on the other nodes",
+                msg(
+                    "no coordinator runs on the inviting host, so {others} would not learn of {joiners}",
+                    others=", ".join(others),
+                    joiners=joiners[-1].name,
+                ),
+                msg("start the coordinator there, and on the other nodes"),
             )
         return old, new
 
@@ -88,7 +92,7 @@ class InvitingCluster:
         addresses = ", ".join(f'"{address}"' if ":" in address else address for address in node.addresses)
         text = with_new_node(cluster, node, bmc_comment(joiner.controller))
         if size_of(text) > MAX_FILE_BYTES:
-            raise NotAdmitted(larger_than_limit(f"with {joiner.name}, cluster.yaml"), SHRINK_REMEDY)
+            raise NotAdmitted(larger_than_limit(msg("with {joiner}, cluster.yaml", joiner=joiner.name)), SHRINK_REMEDY)
         reading = validate(
             text,
             name="cluster.yaml",
@@ -98,22 +102,28 @@ class InvitingCluster:
         if reading.cluster is None or set(reading.cluster.nodes) != {*cluster.nodes, joiner.name}:
             errors = [problem for problem in reading.problems if problem.severity == ERROR]
             raise NotAdmitted(
-                f"{joiner.name} cannot be added to the configuration automatically: "
-                f"{errors[0].text if errors else 'its nodes are written in an unusual way'}",
-                f"add {joiner.name} by hand ({errors[0].remedy if errors else addresses}), sundog apply it, "
-                "and join again",
+                msg(
+                    "{joiner} cannot be added to the configuration automatically: {text}",
+                    joiner=joiner.name,
+                    text=errors[0].text if errors else msg("its nodes are written in an unusual way"),
+                ),
+                msg(
+                    "add {joiner} by hand ({remedy}), sundog apply it, and join again",
+                    joiner=joiner.name,
+                    remedy=errors[0].remedy if errors else addresses,
+                ),
             )
         return reading.cluster
 
     def apply(self, old: Cluster, new: Cluster) -> str:
         """Activate the configuration `new`, and return a message for the operator. Raises SundogError."""
         if self.cluster().digest != old.digest:
-            raise SundogError("the configuration was changed meanwhile", "join again")
+            raise SundogError(msg("the configuration was changed meanwhile"), msg("join again"))
         if new.digest == old.digest:
-            return "the configuration names it already"
+            return msg("the configuration names it already")
         if self.coordinator.running() is not None:
             require_coordinator_accepts(new.source, new.files, self.coordinator.quorum)
             text, version = self.coordinator.apply(new.source, dict(new.files))
-            return text or f"configuration {version} is in effect"
+            return text or msg("configuration {version} is in effect", version=version)
         install(new.source, new.files, self.places.etc)
-        return f"{self.places.file} names it"
+        return msg("{file} names it", file=self.places.file)

@@ -12,6 +12,7 @@ from sundog.joining.admission import JoiningHost
 from sundog.joining.config_install import StagedInstall
 from sundog.joining.json_connection import JoinConnection, JoinConnectionLost, printable_field
 from sundog.joining.node_paths import NodePaths
+from sundog.messages import msg
 from sundog.records import dataclass
 from sundog.resource import parameters
 
@@ -56,14 +57,23 @@ def join_cluster(
     )
     if (joiner.site or joiner.votes is not None) and "site" not in reply:
         connection.send(joins=False)
-        raise NotJoined("the inviting host knows neither --site nor --votes", "install the same version on both hosts")
+        raise NotJoined(
+            msg("the inviting host knows neither --site nor --votes"), msg("install the same version on both hosts")
+        )
     if not confirm(offer):
         connection.send(joins=False)
-        raise NotJoined(f"this host has not joined cluster {offer.cluster}, and nothing was written")
+        raise NotJoined(
+            msg("this host has not joined cluster {cluster}, and nothing was written", cluster=offer.cluster)
+        )
     connection.send(joins=True)
     payload = connection.receive(_REPLY_TIMEOUT_S)
     if "waits" in payload:
-        report(f"Waiting for {printable_field(payload, 'waits')} more host(s) to join with this code; Ctrl-C cancels.")
+        report(
+            msg(
+                "Waiting for {printable_field} more host(s) to join with this code; Ctrl-C cancels.",
+                printable_field=printable_field(payload, "waits"),
+            )
+        )
         payload = connection.receive(_OTHER_JOINERS_TIMEOUT_S)
     if "source" not in payload:
         _require_ok(payload)
@@ -73,7 +83,7 @@ def join_cluster(
         key_file = str(payload["key_file"])
         key = str(payload["key"]).encode("ascii")
     except (KeyError, AttributeError, UnicodeEncodeError):
-        raise JoinConnectionLost("the other host does not follow Sundog's join protocol") from None
+        raise JoinConnectionLost(msg("the other host does not follow Sundog's join protocol")) from None
     cluster = parse(source, name="cluster.yaml", types=parameters(), files=files)
     try:
         staged = StagedInstall(key_file, key, source, files, places.etc)
@@ -86,8 +96,8 @@ def join_cluster(
     except JoinConnectionLost as error:
         staged.abort()
         raise JoinConnectionLost(
-            f"{error.what}; nothing was written here, but the cluster may already list this host",
-            "join again; an existing entry does not prevent that",
+            msg("{what}; nothing was written here, but the cluster may already list this host", what=error.what),
+            msg("join again; an existing entry does not prevent that"),
         ) from None
     except BaseException:
         staged.abort()
@@ -100,7 +110,7 @@ def join_cluster(
 def _require_ok(reply: dict[str, Any]) -> dict[str, Any]:
     if reply.get("ok") is not True:
         raise NotJoined(
-            printable_field(reply, "error") or "the other host gave no reason", printable_field(reply, "remedy")
+            printable_field(reply, "error") or msg("the other host gave no reason"), printable_field(reply, "remedy")
         )
     return reply
 

@@ -9,6 +9,7 @@ from sundog.errors import SundogError
 from sundog.joining import authentication
 from sundog.joining.json_connection import MAX_SHORT_MESSAGE_BYTES, JoinConnection, printable_field
 from sundog.joining.listener import VERSION, parse_hex
+from sundog.messages import msg
 from sundog.net.tcp.certificate import unverified_client_context
 
 _CONNECT_TIMEOUT_S = 10.0
@@ -25,20 +26,29 @@ def connect_to_inviter(host: str, port: int, code: str) -> JoinConnection:
         sock = socket.create_connection((host, port), timeout=_CONNECT_TIMEOUT_S)
     except socket.gaierror as error:
         raise JoinHandshakeFailed(
-            f"{host}: {error.strerror}", "type the address that 'sundog invite' shows there"
+            msg("{host}: {error}", host=host, error=error.strerror),
+            msg("type the address that 'sundog invite' shows there"),
         ) from None
     except OSError as error:
         raise JoinHandshakeFailed(
-            f"{host} port {port}: {error.strerror or 'no answer'}",
-            f"check that 'sundog invite' is still waiting there, and that no firewall blocks TCP port {port}",
+            msg("{host} port {port}: {error}", host=host, port=port, error=error.strerror or msg("no answer")),
+            msg(
+                "check that 'sundog invite' is still waiting there, and that no firewall blocks TCP port {port}",
+                port=port,
+            ),
         ) from None
     try:
         connection = JoinConnection(unverified_client_context().wrap_socket(sock, server_hostname=None))
     except OSError as error:
         sock.close()
         raise JoinHandshakeFailed(
-            f"{host} port {port}: it does not answer as 'sundog invite' does ({error.strerror or error})",
-            "check the host and the port",
+            msg(
+                "{host} port {port}: it does not answer as 'sundog invite' does ({error})",
+                host=host,
+                port=port,
+                error=error.strerror or error,
+            ),
+            msg("check the host and the port"),
         ) from None
     try:
         _authenticate(connection, host, code)
@@ -53,8 +63,8 @@ def _authenticate(connection: JoinConnection, host: str, code: str) -> None:
     challenge = connection.receive(_REPLY_TIMEOUT_S, MAX_SHORT_MESSAGE_BYTES)
     if challenge.get("sundog") != VERSION or certificate is None:
         raise JoinHandshakeFailed(
-            f"{host} runs another version of Sundog, with a different join protocol",
-            "install the same version on both hosts",
+            msg("{host} runs another version of Sundog, with a different join protocol", host=host),
+            msg("install the same version on both hosts"),
         )
     salt = parse_hex(challenge.get("salt"))
     nonce = authentication.random_bytes()
@@ -66,10 +76,18 @@ def _authenticate(connection: JoinConnection, host: str, code: str) -> None:
     reply = connection.receive(_REPLY_TIMEOUT_S, MAX_SHORT_MESSAGE_BYTES)
     if reply.get("ok") is not True:
         raise JoinHandshakeFailed(
-            f"{host} refuses this host: {printable_field(reply, 'error')}", printable_field(reply, "remedy")
+            msg(
+                "{host} refuses this host: {printable_field}",
+                host=host,
+                printable_field=printable_field(reply, "error"),
+            ),
+            printable_field(reply, "remedy"),
         )
     if not authentication.is_valid_proof(parse_hex(reply.get("proof")), key, authentication.INVITER_ROLE, *transcript):
         raise JoinHandshakeFailed(
-            f"the peer at {host} does not have the code: it is another host, or the connection is being intercepted",
-            "nothing was sent to it or written here; check the address and the route to it",
+            msg(
+                "the peer at {host} does not have the code: it is another host, or the connection is being intercepted",
+                host=host,
+            ),
+            msg("nothing was sent to it or written here; check the address and the route to it"),
         )

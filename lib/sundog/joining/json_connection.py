@@ -12,6 +12,7 @@ from typing import Any
 
 from sundog.config.size_limits import MAX_MESSAGE_BYTES
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.text import printable, shorten_message
 
 PORT = 3123  # TCP; open only while 'sundog invite' runs
@@ -48,9 +49,9 @@ class JoinConnection:
             searched = len(self._buffer)
             remaining_s = deadline - time.monotonic()
             if remaining_s <= 0:
-                raise JoinConnectionLost(f"the other host has sent nothing for {within_s:.0f} s")
+                raise JoinConnectionLost(msg("the other host has sent nothing for {within_s:.0f} s", within_s=within_s))
             if len(self._buffer) > max_bytes:
-                raise JoinConnectionLost("the other host does not follow Sundog's join protocol")
+                raise JoinConnectionLost(msg("the other host does not follow Sundog's join protocol"))
             self.sock.settimeout(remaining_s)
             try:
                 chunk = self.sock.recv(65536)
@@ -59,7 +60,7 @@ class JoinConnection:
             except OSError as error:
                 raise _connection_error(error) from None
             if not chunk:
-                raise JoinConnectionLost("the other host has ended the connection")
+                raise JoinConnectionLost(msg("the other host has ended the connection"))
             self._buffer += chunk
         raw, _, self._buffer = self._buffer.partition(b"\n")
         try:
@@ -67,14 +68,14 @@ class JoinConnection:
         except (ValueError, RecursionError):
             message = None
         if not isinstance(message, dict):
-            raise JoinConnectionLost("the other host does not follow Sundog's join protocol")
+            raise JoinConnectionLost(msg("the other host does not follow Sundog's join protocol"))
         return message
 
     def check_alive(self) -> None:
         """Check that a peer that should be waiting has neither disconnected nor sent anything."""
         if select.select([self.sock], [], [], 0)[0]:
             self.receive(_SEND_TIMEOUT_S, MAX_SHORT_MESSAGE_BYTES)
-            raise JoinConnectionLost("the other host sent an unexpected message")
+            raise JoinConnectionLost(msg("the other host sent an unexpected message"))
 
     def close(self) -> None:
         self.sock.close()
@@ -86,4 +87,4 @@ def printable_field(message: JoinMessage, key: str) -> str:
 
 
 def _connection_error(error: OSError) -> JoinConnectionLost:
-    return JoinConnectionLost(f"the connection to the other host broke: {error.strerror or error}")
+    return JoinConnectionLost(msg("the connection to the other host broke: {error}", error=error.strerror or error))

@@ -13,6 +13,7 @@ from typing import Any, Callable, Sequence, Union
 from sundog.errors import SundogError
 from sundog.joining import authentication
 from sundog.joining.json_connection import MAX_SHORT_MESSAGE_BYTES, JoinConnection, JoinConnectionLost
+from sundog.messages import msg
 from sundog.net.tcp.certificate import TemporaryCertificate
 
 VERSION = 1
@@ -50,7 +51,7 @@ class InvitationListener:
 
         Raises SundogError if there is none.
         """
-        problem = "it has no address in the cluster"
+        problem = msg("it has no address in the cluster")
         for address in addresses:
             family = socket.AF_INET6 if ":" in address else socket.AF_INET
             try:
@@ -60,14 +61,14 @@ class InvitationListener:
                     self.close()
                     self._listening = []
                     raise PortInUse(
-                        f"port {port} of {address} is in use on this host",
-                        "check whether another 'sundog invite' runs here, or choose a port with --port",
+                        msg("port {port} of {address} is in use on this host", port=port, address=address),
+                        msg("check whether another 'sundog invite' runs here, or choose a port with --port"),
                     ) from None
-                problem = f"{address}: {error.strerror}"
+                problem = msg("{address}: {error}", address=address, error=error.strerror)
         if not self._listening:
             raise SundogError(
-                f"other hosts cannot reach this host: {problem}",
-                "compare the addresses in cluster.yaml with 'ipadm show-addr'",
+                msg("other hosts cannot reach this host: {problem}", problem=problem),
+                msg("compare the addresses in cluster.yaml with 'ipadm show-addr'"),
             )
         for sock in self._listening:
             _start_thread(self._accept, sock)
@@ -132,11 +133,11 @@ class InvitationListener:
             )
             return True
         time.sleep(_FAILURE_DELAY_S)
-        self.report(f"{address} has tried a wrong code")
+        self.report(msg("{address} has tried a wrong code", address=address))
         connection.send(
             ok=False,
-            error="the code does not match the current invitation",
-            remedy="earlier codes are no longer valid; type the one that 'sundog invite' shows",
+            error=msg("the code does not match the current invitation"),
+            remedy=msg("earlier codes are no longer valid; type the one that 'sundog invite' shows"),
         )
         return False
 
@@ -148,7 +149,7 @@ def parse_hex(text: Any) -> bytes:
     except (TypeError, ValueError):
         raw = b""
     if len(raw) != authentication.SIZE:
-        raise JoinConnectionLost("the other host does not follow Sundog's join protocol")
+        raise JoinConnectionLost(msg("the other host does not follow Sundog's join protocol"))
     return raw
 
 

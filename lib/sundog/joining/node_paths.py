@@ -8,6 +8,7 @@ from sundog.config.install import DIRECTORY, FILE
 from sundog.config.load import validate_file
 from sundog.control.client import STOP_COMMAND
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.records import dataclass
 
 
@@ -45,32 +46,41 @@ class NodePaths:
     def check_not_in_cluster(self, coordinator: LocalCoordinator) -> None:
         """Raise `AlreadyInCluster` if this host has a configuration, a running coordinator or a ledger."""
         if os.path.isdir(self.etc) and not os.access(self.etc, os.W_OK):
-            raise SundogError(f"{self.etc} cannot be written", "run it as root")
+            raise SundogError(msg("{etc} cannot be written", etc=self.etc), msg("run it as root"))
         if os.path.exists(self.file) and not platforms.current().has_cluster_mode:
             raise AlreadyInCluster(
-                f"{self.file} is the configuration of a cluster, and cluster mode needs Solaris or illumos",
-                "move the file away",
+                msg(
+                    "{file} is the configuration of a cluster, and cluster mode needs Solaris or illumos",
+                    file=self.file,
+                ),
+                msg("move the file away"),
             )
         if os.path.exists(self.file):
             raise AlreadyInCluster(
-                f"this host is in {self._describe_cluster()} already: {self.file}",
-                f"'sundog invite' adds other hosts. If this host has left that cluster permanently: {STOP_COMMAND}; "
-                f"then remove the contents of {self.etc} and {self.var}",
+                msg("this host is in {cluster} already: {file}", cluster=self._describe_cluster(), file=self.file),
+                msg(
+                    "'sundog invite' adds other hosts. If this host has left that cluster permanently: "
+                    "{stop_command}; then remove the contents of {etc} and {var}",
+                    stop_command=STOP_COMMAND,
+                    etc=self.etc,
+                    var=self.var,
+                ),
             )
         status = coordinator.running()
         if status is not None:
             raise AlreadyInCluster(
-                f"this host is in cluster {status['cluster']}: its coordinator runs", "sundog status"
+                msg("this host is in cluster {cluster}: its coordinator runs", cluster=status["cluster"]),
+                "sundog status",
             )
         ledger = os.path.join(self.var, "ledger")
         if os.path.exists(ledger) and os.path.getsize(ledger):
             raise AlreadyInCluster(
-                f"this host was in a cluster, and still has its ledger: {ledger}",
-                f"if it will not rejoin that cluster, remove the contents of {self.var}",
+                msg("this host was in a cluster, and still has its ledger: {ledger}", ledger=ledger),
+                msg("if it will not rejoin that cluster, remove the contents of {var}", var=self.var),
             )
 
     def _describe_cluster(self) -> str:
         from sundog.resource import parameters
 
         cluster = validate_file(self.file, parameters()).cluster
-        return f"cluster {cluster.name}" if cluster else "a cluster"
+        return msg("cluster {cluster}", cluster=cluster.name) if cluster else msg("a cluster")

@@ -7,6 +7,7 @@ from sundog.errors import SundogError
 from sundog.joining.admission import JoiningHost, NotAdmitted, missing_addresses
 from sundog.joining.inviter_cluster_access import InvitingCluster
 from sundog.joining.node_paths import LocalCoordinator, NodePaths
+from sundog.messages import msg
 from sundog.solaris.host import Host
 
 
@@ -24,18 +25,27 @@ class ReplacingCluster(InvitingCluster):
     def with_joiners(self, joiners: Sequence[JoiningHost]) -> tuple[Cluster, Cluster]:
         cluster = self.cluster()
         if self.node not in cluster.nodes:
-            raise NotAdmitted(f"{self.node} has been removed from the cluster meanwhile", "'sundog invite' adds it")
+            raise NotAdmitted(
+                msg("{node} has been removed from the cluster meanwhile", node=self.node),
+                msg("'sundog invite' adds it"),
+            )
         for joiner in joiners:
             if joiner.name != self.node:
                 raise NotAdmitted(
-                    f"this code is for {self.node}, and the host is called {joiner.name}",
-                    f"give the host the name {self.node}; 'sundog invite' adds a host of another name",
+                    msg("this code is for {node}, and the host is called {joiner}", node=self.node, joiner=joiner.name),
+                    msg("give the host the name {node}; 'sundog invite' adds a host of another name", node=self.node),
                 )
             missing = missing_addresses(joiner, cluster)
             if missing:
                 raise NotAdmitted(
-                    f"the host does not have the address {', '.join(missing)} of node {self.node}",
-                    f"create it with 'ipadm create-addr', or apply other addresses for {self.node} first",
+                    msg(
+                        "the host does not have the address {missing} of node {node}",
+                        missing=", ".join(missing),
+                        node=self.node,
+                    ),
+                    msg(
+                        "create it with 'ipadm create-addr', or apply other addresses for {node} first", node=self.node
+                    ),
                 )
         return super().with_joiners(joiners)
 
@@ -45,7 +55,7 @@ class ReplacingCluster(InvitingCluster):
         A second attempt with the same code creates no second version.
         """
         if self.cluster().digest != old.digest:
-            raise SundogError("the configuration was changed meanwhile", "join again")
+            raise SundogError(msg("the configuration was changed meanwhile"), msg("join again"))
         if self.version is None:
             self.version = self._revoke()
-        return f"node {self.node} is replaced"
+        return msg("node {node} is replaced", node=self.node)

@@ -6,6 +6,7 @@ from typing import Any
 
 from sundog.errors import SundogError
 from sundog.joining.node_paths import NodePaths
+from sundog.messages import msg
 from sundog.resource.parts import first_import_after_restore
 from sundog.secret.store import SecretStore, parse_updates
 
@@ -26,4 +27,6 @@ def store_state(payload: dict[str, Any], places: NodePaths) -> None:
             {str(pool): str(guid) for pool, guid in payload.get("restored", {}).items()}
         )
     except OSError as error:
-        raise SundogError(f"{error.filename}: {error.strerror}", "run it as root") from None
+        raise SundogError(
+            msg("{filename}: {error}", filename=error.filename, error=error.strerror), msg("run it as root")
+        ) from None

@@ -10,6 +10,7 @@ from sundog.config.model import Cluster
 from sundog.config.validation_errors import ConfigError
 from sundog.errors import SundogError
 from sundog.joining.node_paths import LocalCoordinator, NodePaths
+from sundog.messages import msg
 from sundog.resource import parameters
 
 TEMPLATE = """\
@@ -54,7 +55,8 @@ def ensure_single_config(name: Optional[str], places: NodePaths, coordinator: Lo
         places.check_not_in_cluster(coordinator)  # raises, because the file exists
     if name not in (None, reading.cluster.name):
         raise SundogError(
-            f"this host is set up as {reading.cluster.name} already: {places.file}", "repeat the command without --name"
+            msg("this host is set up as {cluster} already: {file}", cluster=reading.cluster.name, file=places.file),
+            msg("repeat the command without --name"),
         )
     return SingleConfig(reading.cluster, is_new)
 
@@ -63,4 +65,6 @@ def _name_of_host() -> str:
     try:
         return str(Name.parse(os.uname().nodename.split(".")[0]))
     except BadValue as error:
-        raise SundogError(f"the host name is not a valid node name: {error.what}", "choose one with --name") from None
+        raise SundogError(
+            msg("the host name is not a valid node name: {what}", what=error.what), msg("choose one with --name")
+        ) from None

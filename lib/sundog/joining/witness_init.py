@@ -14,10 +14,11 @@ from sundog.directories import make_directory
 from sundog.errors import ConfigProblem, SundogError
 from sundog.joining import host_discovery
 from sundog.joining.node_paths import NodePaths
+from sundog.messages import msg
 from sundog.net.key_files import format_key_file, load_key
 from sundog.system.run import Run
 
-_KEY_REMEDY = "create it on a node with 'sundog key witness', and copy it here with 'scp -p'"
+_KEY_REMEDY = msg("create it on a node with 'sundog key witness', and copy it here with 'scp -p'")
 TEMPLATE = """\
 # The witness on this host. After a change, run 'sundog init --as-witness'.
 listen: "{listen}"
@@ -45,14 +46,22 @@ def choose_listen(run: Run, given: Optional[Server]) -> Server:
     """Return `given` if this host has that address, or else the host's only address. Raises SundogError."""
     addresses = host_discovery.find_all_addresses(run)
     if not addresses:
-        raise SundogError("this host has no address at which other nodes could reach it", "give the host an address")
+        raise SundogError(
+            msg("this host has no address at which other nodes could reach it"), msg("give the host an address")
+        )
     if given is None and len(addresses) == 1:
         return parse_listen(addresses[0])
     if given is None:
-        raise ConfigProblem(f"this host has several addresses: {', '.join(addresses)}", "choose one with --listen")
+        raise ConfigProblem(
+            msg("this host has several addresses: {addresses}", addresses=", ".join(addresses)),
+            msg("choose one with --listen"),
+        )
     address = ipaddress.ip_address(given.address)
     if not address.is_unspecified and address not in map(ipaddress.ip_address, addresses):
-        raise ConfigProblem(f"this host does not have the address {address}", f"choose one of {', '.join(addresses)}")
+        raise ConfigProblem(
+            msg("this host does not have the address {address}", address=address),
+            msg("choose one of {addresses}", addresses=", ".join(addresses)),
+        )
     return given
 
 
@@ -69,7 +78,7 @@ def write_first_config(places: NodePaths, cluster: str, key_source: str, listen:
 def install_key(source: str, target: str) -> list[str]:
     """Copy the key to `target`, unless it is there. Return the paths written. Another key is never overwritten."""
     if not os.path.exists(source):
-        raise ConfigProblem(f"{source} does not exist", _KEY_REMEDY)
+        raise ConfigProblem(msg("{source} does not exist", source=source), _KEY_REMEDY)
     try:
         key = load_key(source)
     except ConfigProblem as error:
@@ -77,7 +86,10 @@ def install_key(source: str, target: str) -> list[str]:
         raise ConfigProblem(error.what, _KEY_REMEDY) from None
     if os.path.lexists(target):
         if load_key(target) != key:
-            raise SundogError(f"{target} holds another key", "to change the key, see docs/reference/witness.md")
+            raise SundogError(
+                msg("{target} holds another key", target=target),
+                msg("to change the key, see docs/reference/witness.md"),
+            )
         return []
     for directory in (Path(target).parents[1], Path(target).parent):
         if not directory.exists():
@@ -90,9 +102,11 @@ def load_existing(places: NodePaths, cluster: Optional[str], listen: Optional[Se
     """Load witness.yaml, which must agree with the options that were given. Raises ConfigError, ConfigProblem."""
     path = config_path(places)
     settings = witness_config.load(path)
-    remedy = "edit that file, then repeat the command"
+    remedy = msg("edit that file, then repeat the command")
     if cluster is not None and cluster not in settings.key_files:
-        raise ConfigProblem(f"{path} exists, and does not list the cluster {cluster}", remedy)
+        raise ConfigProblem(
+            msg("{path} exists, and does not list the cluster {cluster}", path=path, cluster=cluster), remedy
+        )
     if listen is not None and (listen.address, listen.port) != (settings.address, settings.port):
-        raise ConfigProblem(f"{path} exists, and has another value of 'listen'", remedy)
+        raise ConfigProblem(msg("{path} exists, and has another value of 'listen'", path=path), remedy)
     return settings

@@ -9,6 +9,7 @@ from typing import Iterable, Sequence
 from sundog.control.operation_table import MANAGE
 from sundog.control.rights import AUTHORISATIONS
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.platforms.accounts import Accounts
 from sundog.system.run import CommandFailed, Run
 
@@ -53,7 +54,8 @@ class UnixGroupAccounts(Accounts):
         for unix_group in dict.fromkeys(map(self.name_right, names)):
             if not _to_authorisation(unix_group):
                 raise SundogError(
-                    f"no Unix group stands for {unix_group}", f"grant the rights with 'sundog allow {user}'"
+                    msg("no Unix group stands for {unix_group}", unix_group=unix_group),
+                    msg("grant the rights with 'sundog allow {user}'", user=user),
                 )
             try:
                 is_member = user in grp.getgrnam(unix_group).gr_mem
@@ -76,12 +78,18 @@ class UnixGroupAccounts(Accounts):
 
     def add_profiles(self, run: Run, user: str, names: Sequence[str]) -> bool:
         if names:
-            raise SundogError("Linux has no rights profiles", f"grant the rights with 'sundog allow {user}'")
+            raise SundogError(
+                msg("Linux has no rights profiles"), msg("grant the rights with 'sundog allow {user}'", user=user)
+            )
         return False
 
     def grant_by_hand(self, user: str, authorisations: Sequence[str], profiles: Sequence[str]) -> str:
         groups = " ".join(name for name in map(self.name_right, authorisations) if _to_authorisation(name))
-        return f"for group in {groups}; do groupadd -f --system $group; gpasswd --add {user} $group; done"
+        return msg(
+            "for group in {groups}; do groupadd -f --system $group; gpasswd --add {user} $group; done",
+            groups=groups,
+            user=user,
+        )
 
     def name_right(self, authorisation: str) -> str:
         """Return the Unix group whose members have this authorisation."""
@@ -89,7 +97,7 @@ class UnixGroupAccounts(Accounts):
         return _ONE_GROUP_PREFIX + _shorten(group) if slash else _UNIX_GROUPS.get(authorisation, authorisation)
 
     def show_rights(self, user: str) -> str:
-        return f"id {user}"
+        return msg("id {user}", user=user)
 
     def prepare_console(self, run: Run) -> None:
         from sundog.linux import console_setup
@@ -118,4 +126,6 @@ def _to_authorisation(unix_group: str) -> str:
 def _change(run: Run, *argv: str) -> None:
     result = run(argv, timeout_s=COMMAND_TIMEOUT_S)
     if not result.ok:
-        raise CommandFailed(result, f"if the group {argv[-1]} comes from a name service, change its members there")
+        raise CommandFailed(
+            result, msg("if the group {argv} comes from a name service, change its members there", argv=argv[-1])
+        )

@@ -8,6 +8,7 @@ import socket
 from typing import Any
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.platforms.addresses import AddressSource, OwnAddress
 from sundog.system.run import ENVIRONMENT, CommandFailed, Run
 
@@ -44,7 +45,8 @@ def read_with_ip(run: Run) -> list[OwnAddress]:
     program = shutil.which("ip", path=f"{ENVIRONMENT['PATH']}:/bin")
     if program is None:
         raise SundogError(
-            "the addresses of this host cannot be listed", "install iproute2, or the Python package netifaces-plus"
+            msg("the addresses of this host cannot be listed"),
+            msg("install iproute2, or the Python package netifaces-plus"),
         )
     result = run([program, "-json", "address", "show"], timeout_s=_COMMAND_TIMEOUT_S)
     if not result.ok:

@@ -8,6 +8,7 @@ import os
 from typing import Collection, Iterator, Mapping, Sequence
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.platforms.processes import ProcessTracker
 from sundog.system.run import Run
 
@@ -119,4 +120,7 @@ def _read_process_file(pid: int, name: str) -> str:
 
 
 def _describe_error(error: OSError) -> SundogError:
-    return SundogError(f"cannot read the control group {error.filename}: {error.strerror}", "systemd-cgls")
+    return SundogError(
+        msg("cannot read the control group {filename}: {error}", filename=error.filename, error=error.strerror),
+        "systemd-cgls",
+    )

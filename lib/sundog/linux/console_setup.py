@@ -7,6 +7,7 @@ from typing import Sequence
 from sundog.config.install import write_atomically
 from sundog.control.rights import CONSOLE_USER
 from sundog.errors import ConfigProblem
+from sundog.messages import msg
 from sundog.system.run import CommandFailed, Run
 
 USERADD = "/usr/sbin/useradd"
@@ -34,9 +35,11 @@ def create_account(run: Run) -> None:
         pwd.getpwnam(CONSOLE_USER)
     except KeyError:
         options = ["--system", "--user-group", "--no-create-home", "--home-dir", "/", "--shell", "/usr/sbin/nologin"]
-        result = run([USERADD, *options, "--comment", "Sundog console", CONSOLE_USER], timeout_s=COMMAND_TIMEOUT_S)
+        result = run([USERADD, *options, "--comment", msg("Sundog console"), CONSOLE_USER], timeout_s=COMMAND_TIMEOUT_S)
         if not result.ok:
-            raise CommandFailed(result, f"create the system account {CONSOLE_USER} by hand") from None
+            raise CommandFailed(
+                result, msg("create the system account {console_user} by hand", console_user=CONSOLE_USER)
+            ) from None
 
 
 def write_pam_service(directories: Sequence[str] = PAM_DIRECTORIES) -> None:
@@ -51,7 +54,10 @@ def write_pam_service(directories: Sequence[str] = PAM_DIRECTORIES) -> None:
     stack = next((names for names in _PAM_STACKS if all(map(exists, names))), None)
     if stack is None:
         raise ConfigProblem(
-            f"{directories[0]} has no password-auth, common-auth or system-auth, so logins cannot be checked",
-            f"write the rules 'auth' and 'account' of the console to {path}",
+            msg(
+                "{directories} has no password-auth, common-auth or system-auth, so logins cannot be checked",
+                directories=directories[0],
+            ),
+            msg("write the rules 'auth' and 'account' of the console to {path}", path=path),
         )
     write_atomically(path, _PAM_TEXT.format(*stack).encode(), 0o644)

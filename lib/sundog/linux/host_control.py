@@ -5,6 +5,7 @@ import zlib
 from sundog.errors import SundogError
 from sundog.failfast import linux_reset
 from sundog.linux.systemctl import run_systemctl
+from sundog.messages import msg
 from sundog.platforms.host_control import HostControl
 from sundog.system.run import Run
 
@@ -22,7 +23,7 @@ class LinuxHostControl(HostControl):
 
     def shut_down(self, run: Run, is_reboot: bool) -> None:
         if not linux_reset.is_own_unit():
-            raise SundogError("only a coordinator that systemd has started may shut this host down")
+            raise SundogError(msg("only a coordinator that systemd has started may shut this host down"))
         run_systemctl(run, "--no-block", "reboot" if is_reboot else "poweroff")
 
     def reset(self, how: str) -> None:

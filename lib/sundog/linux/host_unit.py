@@ -9,6 +9,7 @@ from sundog.linux import hold_drop_ins, systemctl
 from sundog.linux.cgroups import CgroupTracker
 from sundog.linux.service_commands import SystemdCommands
 from sundog.linux.systemctl import ACTIVE_STATES, STOPPED_STATES, Properties
+from sundog.messages import msg
 from sundog.platforms.hold_files import HoldFiles
 from sundog.platforms.processes import STOPPED, describe_stopped
 from sundog.system.log import log
@@ -29,18 +30,23 @@ def read_unit(run: Run, name: str) -> Properties:
 def find_defect(name: str, unit: Properties) -> Optional[Problem]:
     """Return the reason why the unit cannot be a resource on this host, if there is one."""
     if unit["LoadState"] == "not-found":
-        return Problem(f"there is no unit {name} on this host", "install it, or correct its name")
+        return Problem(msg("there is no unit {name} on this host", name=name), msg("install it, or correct its name"))
     if unit["LoadState"] == "masked":
-        return Problem(f"unit {name} is masked", f"systemctl unmask {name}")
+        return Problem(msg("unit {name} is masked", name=name), f"systemctl unmask {name}")
     if unit["LoadState"] != "loaded":
-        return Problem(f"systemd cannot load unit {name} ({unit['LoadState']})", f"systemctl status {name}")
+        return Problem(
+            msg("systemd cannot load unit {name} ({loadstate})", name=name, loadstate=unit["LoadState"]),
+            f"systemctl status {name}",
+        )
     if unit["Id"] != name:
         # Two resources could otherwise manage one unit, and `systemctl disable` removes most aliases.
-        return Problem(f"unit {name} is an alias of {unit['Id']}", f"write 'unit: {unit['Id']}'")
+        return Problem(
+            msg("unit {name} is an alias of {id}", name=name, id=unit["Id"]), msg("write 'unit: {id}'", id=unit["Id"])
+        )
     if unit.get("Type") == "oneshot" and unit.get("RemainAfterExit") != "yes":
         return Problem(
-            f"unit {name} is a one-shot without RemainAfterExit=yes, so it is never active",
-            "add that setting, or use a resource of type exec with oneshot: true",
+            msg("unit {name} is a one-shot without RemainAfterExit=yes, so it is never active", name=name),
+            msg("add that setting, or use a resource of type exec with oneshot: true"),
         )
     return None
 
@@ -56,8 +62,8 @@ def describe_state(unit: Properties) -> str:
     """Return text such as "failed (start-limit-hit)" or "active (running)"."""
     detail = unit.get("Result") if unit["ActiveState"] == "failed" else unit["SubState"]
     if unit["ActiveState"] == "inactive" and unit.get("ConditionTimestamp") and unit.get("ConditionResult") == "no":
-        detail = "condition failed"
-    return f"{unit['ActiveState']} ({detail})"
+        detail = msg("condition failed")
+    return msg("{activestate} ({detail})", activestate=unit["ActiveState"], detail=detail)
 
 
 def start(run: Run, name: str) -> None:
@@ -79,7 +85,11 @@ def _prepare_for_suspension(run: Run, name: str, unit: Properties) -> None:
         if hold_drop_ins.update(name, unit):
             systemctl.reload_units(run)
     except (OSError, SundogError) as error:
-        log(f"sundog: systemd may restart {name} for a moment while it is suspended: {error}")
+        log(
+            msg(
+                "sundog: systemd may restart {name} for a moment while it is suspended: {error}", name=name, error=error
+            )
+        )
 
 
 def stop(run: Run, name: str) -> None:
@@ -121,7 +131,9 @@ def _change_state(run: Run, verb: str, names: list[str], wanted: tuple[str, ...]
         # Of a failed unit, systemctl only repeats the state in many more words.
         said = "" if unit["ActiveState"] == "failed" else "".join(result.err.strip().splitlines()[:1])
         raise SundogError(
-            f"unit {name} is {describe_state(unit)}, not {wanted[0]}", f"journalctl -u {name}", said or None
+            msg("unit {name} is {state}, not {wanted}", name=name, state=describe_state(unit), wanted=wanted[0]),
+            f"journalctl -u {name}",
+            said or None,
         )
 
 
@@ -131,7 +143,7 @@ def check(run: Run, name: str, is_second_look: bool) -> State:
     systemd enforces the timeouts of a start or stop, but nothing limits the wait for a restart.
     """
     unit = read_unit(run, name)
-    detail = f"{name} is {describe_state(unit)}"
+    detail = msg("{name} is {state}", name=name, state=describe_state(unit))
     suspicious = Condition.FAILED if is_second_look else Condition.UNKNOWN
     if unit["ActiveState"] in STOPPED_STATES:
         defect = find_defect(name, unit)
@@ -153,7 +165,11 @@ def find_activity(run: Run, name: str) -> Optional[Activity]:
         return None
     is_enabled = is_started_at_boot(unit)
     remedy = f"systemctl disable --now {name}" if is_enabled else f"systemctl stop {name}"
-    return Activity(f"service {name} is {unit['ActiveState']}", remedy, adoptable=not is_enabled)
+    return Activity(
+        msg("service {name} is {activestate}", name=name, activestate=unit["ActiveState"]),
+        remedy,
+        adoptable=not is_enabled,
+    )
 
 
 def preflight(run: Run, name: str) -> list[Problem]:
@@ -165,13 +181,15 @@ def preflight(run: Run, name: str) -> list[Problem]:
     problems = []
     if is_started_at_boot(unit):
         is_in_fstab = name.endswith(".mount") and unit["UnitFileState"] == "generated"
-        remedy = "give it the option noauto in /etc/fstab" if is_in_fstab else f"systemctl disable {name}"
-        problems.append(Problem(f"unit {name} is enabled, so it starts at boot without its group", remedy))
+        remedy = msg("give it the option noauto in /etc/fstab") if is_in_fstab else f"systemctl disable {name}"
+        problems.append(
+            Problem(msg("unit {name} is enabled, so it starts at boot without its group", name=name), remedy)
+        )
     triggers = systemctl.show(run, systemctl.split_names(unit.get("TriggeredBy", "")), _PROPERTIES)
     for trigger in filter(is_started_at_boot, triggers):
         problems.append(
             Problem(
-                f"unit {trigger['Id']} is enabled, and starts {name} without its group",
+                msg("unit {id} is enabled, and starts {name} without its group", id=trigger["Id"], name=name),
                 f"systemctl disable --now {trigger['Id']}",
             )
         )

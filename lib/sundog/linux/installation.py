@@ -13,6 +13,7 @@ from sundog.errors import SundogError
 from sundog.linux import python_environment, service_units, unit_files
 from sundog.linux.service_units import CONSOLE, NODE_UNITS, WITNESS, ServiceUnit
 from sundog.linux.systemctl import run_systemctl
+from sundog.messages import msg
 from sundog.platforms.installation import ServiceChanges
 from sundog.system.run import CommandFailed, Run
 from sundog.system.run_as_user import run_as
@@ -29,8 +30,8 @@ _START_TIMEOUT_S = 300.0
 def require_systemd() -> None:
     if not os.path.isdir(SYSTEMD_RUNS):
         raise SundogError(
-            "this host does not run systemd, which Sundog needs on Linux",
-            "use a host whose process 1 is systemd; 'sundog check FILE' and 'sundog rehearse' work without it",
+            msg("this host does not run systemd, which Sundog needs on Linux"),
+            msg("use a host whose process 1 is systemd; 'sundog check FILE' and 'sundog rehearse' work without it"),
             code="no-service-manager",
         )
 
@@ -39,7 +40,7 @@ def require_installable(run: Run, units: Sequence[ServiceUnit] = ()) -> None:
     """Raise SundogError if `units` cannot be installed. Call this before any other file is written."""
     require_systemd()
     if os.geteuid() != 0:
-        raise SundogError("only root can install Sundog's services", "run it as root")
+        raise SundogError(msg("only root can install Sundog's services"), msg("run it as root"))
     python_environment.require_usable(run)
     for unit in units:
         unit_files.read_own_file(unit)
@@ -66,7 +67,11 @@ def warn_of_foreign_owner() -> ServiceChanges:
 
 
 def _warn(text: str) -> ServiceChanges:
-    return ServiceChanges(warnings=(f"{text}; {python_environment.REINSTALL_REMEDY}",) if text else ())
+    return ServiceChanges(
+        warnings=(msg("{text}; {reinstall_remedy}", text=text, reinstall_remedy=python_environment.REINSTALL_REMEDY),)
+        if text
+        else ()
+    )
 
 
 def require_node_running(run: Run) -> None:
@@ -113,19 +118,23 @@ def install_witness(run: Run, config_file: str, directory: str, key_files: Seque
     if not os.path.isdir(directory):
         make_directory(directory, 0o700)
         os.chown(directory, user.pw_uid, user.pw_gid)
-    _require_access(user, "-r", config_file, f"run 'chmod 644 {config_file}'")
+    _require_access(user, "-r", config_file, msg("run 'chmod 644 {config_file}'", config_file=config_file))
     _require_access(
         user,
         "-w",
         directory,
-        f"give the directory to that user with 'chown -R', or set 'directory: {WITNESS_DIRECTORY}' in {config_file}",
+        msg(
+            "give the directory to that user with 'chown -R', or set 'directory: {witness_directory}' in {config_file}",
+            witness_directory=WITNESS_DIRECTORY,
+            config_file=config_file,
+        ),
     )
     versions = [f"{path} {os.stat(path).st_mtime_ns}" for path in (config_file, *key_files)]
     for path in key_files:
         # Other files, such as the cluster key of a node, keep their owner.
         if os.path.dirname(path) == os.path.join(os.path.dirname(config_file), "keys"):
             os.chown(path, user.pw_uid, user.pw_gid, follow_symlinks=False)
-        _require_access(user, "-r", path, f"move the key to {os.path.dirname(config_file)}/keys")
+        _require_access(user, "-r", path, msg("move the key to {dirname}/keys", dirname=os.path.dirname(config_file)))
     return install_service(run, service_units.witness_unit(directory), "\n".join(versions))
 
 
@@ -143,7 +152,10 @@ def _ensure_account(run: Run, name: str) -> pwd.struct_passwd:
 
 def _require_access(user: pwd.struct_passwd, test: str, path: str, remedy: str) -> None:
     if not run_as(user, ["/usr/bin/test", test, path], timeout_s=_COMMAND_TIMEOUT_S).ok:
-        raise SundogError(f"the witness runs as user {user.pw_name}, who has no access to {path}", remedy)
+        raise SundogError(
+            msg("the witness runs as user {pw_name}, who has no access to {path}", pw_name=user.pw_name, path=path),
+            remedy,
+        )
 
 
 def _install(

@@ -10,12 +10,13 @@ from pathlib import Path
 from typing import Optional
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.system.run import Run
 
 PACKAGE = Path(__file__).resolve().parents[1]
-REINSTALL_REMEDY = "as root and with umask 022, install Sundog into a virtual environment such as /opt/sundog"
+REINSTALL_REMEDY = msg("as root and with umask 022, install Sundog into a virtual environment such as /opt/sundog")
 _PROBE_TIMEOUT_S = 60.0
-_FIND_PACKAGE = "import os, click, yaml, sundog.version as v; print(os.path.dirname(os.path.realpath(v.__file__)))"
+_FIND_PACKAGE = msg("import os, click, yaml, sundog.version as v; print(os.path.dirname(os.path.realpath(v.__file__)))")
 
 
 @lru_cache(maxsize=None)
@@ -31,13 +32,20 @@ def require_usable(run: Run) -> None:
     """Raise SundogError unless the units can start this Python, and it then finds this installation."""
     if not sys.executable.isprintable() or any(character in sys.executable for character in "\"'\\$"):
         raise SundogError(
-            f"systemd cannot run {sys.executable}, because the path has a quote, a backslash or a dollar sign",
+            msg(
+                "systemd cannot run {executable}, because the path has a quote, a backslash or a dollar sign",
+                executable=sys.executable,
+            ),
             REINSTALL_REMEDY,
         )
     result = run([sys.executable, "-I", "-c", _FIND_PACKAGE], timeout_s=_PROBE_TIMEOUT_S)
     if result.out.strip() != str(PACKAGE):
         raise SundogError(
-            f"the services would not find Sundog in {PACKAGE}, because they ignore PYTHONPATH and 'pip install --user'",
+            msg(
+                "the services would not find Sundog in {package}, because they ignore PYTHONPATH and 'pip "
+                "install --user'",
+                package=PACKAGE,
+            ),
             REINSTALL_REMEDY,
         )
 
@@ -53,7 +61,12 @@ def find_closed_path() -> Optional[str]:
 
 
 def describe_closed_path(path: str, user: str) -> str:
-    return f"user {user} cannot run Sundog from {sys.prefix}, because {path} is closed to other users"
+    return msg(
+        "user {user} cannot run Sundog from {prefix}, because {path} is closed to other users",
+        user=user,
+        prefix=sys.prefix,
+        path=path,
+    )
 
 
 def require_readable_by(user: str) -> None:
@@ -69,11 +82,13 @@ def describe_foreign_owner() -> str:
         status = path.stat()
         if status.st_uid != 0:
             user = _user_name(status.st_uid)
-            return f"{path} belongs to user {user}, who can change the code that Sundog runs as root"
+            return msg(
+                "{path} belongs to user {user}, who can change the code that Sundog runs as root", path=path, user=user
+            )
         is_shared = status.st_mode & stat.S_IWOTH or status.st_mode & stat.S_IWGRP and status.st_gid != 0
         # In a sticky directory, others can only add files. Inside the environment that is enough to add code.
         if is_shared and (not status.st_mode & stat.S_ISVTX or path.is_relative_to(sys.prefix)):
-            return f"{path} is writable by other users, who can change the code that Sundog runs as root"
+            return msg("{path} is writable by other users, who can change the code that Sundog runs as root", path=path)
     return ""
 
 

@@ -2,6 +2,7 @@
 
 import os
 
+from sundog.messages import msg
 from sundog.platforms.commands import ServiceCommands
 
 #: Where `sundog init` writes the units of Sundog's own services.
@@ -25,16 +26,21 @@ class SystemdCommands(ServiceCommands):
         return f"systemctl status {name}"
 
     def describe_failed(self, subject: str, name: str) -> str:
-        return f"{subject} has failed (systemctl status {name})"
+        return msg("{subject} has failed (systemctl status {name})", subject=subject, name=name)
 
     def describe_missing(self, name: str) -> str:
-        return f"systemd has no unit {name}"
+        return msg("systemd has no unit {name}", name=name)
 
     def show_log(self, name: str) -> str:
         return f"journalctl -u {name}"
 
     def describe_resource_log(self, node: str, group: str, resource: str) -> str:
-        return f"on {node}, read the resource's log: 'journalctl -u \"sundog-resource-*:{group}.{resource}.service\"'"
+        return msg(
+            "on {node}, read the resource's log: 'journalctl -u \"sundog-resource-*:{group}.{resource}.service\"'",
+            node=node,
+            group=group,
+            resource=resource,
+        )
 
     def show_processes(self, name: str) -> str:
         return f"systemctl status {name}"
@@ -52,7 +58,7 @@ class SystemdCommands(ServiceCommands):
         return f"systemctl restart {name}"
 
     def clear(self, name: str) -> str:
-        return f"systemctl reset-failed {name} && systemctl start {name}"
+        return msg("systemctl reset-failed {name} && systemctl start {name}", name=name)
 
     def enable_sundog(self) -> str:
         return "systemctl enable --now sundog" if _is_installed("sundog") else "sundog init --single"
@@ -62,21 +68,26 @@ class SystemdCommands(ServiceCommands):
 
     def describe_start(self, is_configured: bool) -> str:
         if _is_installed("sundog-pacemaker") and not is_configured:
-            return "see 'systemctl status sundog-pacemaker'; start it with 'systemctl enable --now sundog-pacemaker'"
+            return msg(
+                "see 'systemctl status sundog-pacemaker'; start it with 'systemctl enable --now sundog-pacemaker'"
+            )
         if not is_configured and os.path.exists(PACEMAKER_CIB):
-            return "on a Pacemaker cluster, use the node that runs the agent, or run 'sundog init --pacemaker'"
+            return msg("on a Pacemaker cluster, use the node that runs the agent, or run 'sundog init --pacemaker'")
         if not is_configured or not _is_installed("sundog"):
-            return "this host is not set up yet: run 'sundog init --single'"
-        return f"see 'systemctl status sundog-coordinator'; start it with '{self.enable_sundog()}'"
+            return msg("this host is not set up yet: run 'sundog init --single'")
+        return msg(
+            "see 'systemctl status sundog-coordinator'; start it with '{enable_sundog}'",
+            enable_sundog=self.enable_sundog(),
+        )
 
     def show_stack(self, pid: int) -> str:
-        return f"cat /proc/{pid}/stack"
+        return msg("cat /proc/{pid}/stack", pid=pid)
 
     def show_open_files(self, pid: int) -> str:
         return f"ls -l /proc/{pid}/fd"
 
     def show_memory(self) -> str:
-        return "free -m"
+        return msg("free -m")
 
     def program(self) -> str:
         return "systemctl"

@@ -14,6 +14,7 @@ from sundog.linux.python_environment import package_digest
 from sundog.linux.service_commands import UNIT_DIRECTORY
 from sundog.linux.service_units import FINGERPRINT_VARIABLE, MARKER, ServiceUnit, render_unit
 from sundog.linux.systemctl import reload_units, show
+from sundog.messages import msg
 from sundog.system.run import Run
 
 JOURNALCTL = "/bin/journalctl"
@@ -65,14 +66,18 @@ def read_own_file(unit: ServiceUnit) -> Optional[str]:
     """Return the text of the unit's file, or None. Raises SundogError if it is masked, or is the operator's file."""
     path = unit_path(unit)
     if os.path.realpath(path) == os.devnull:
-        raise SundogError(f"{unit.name} is masked", f"to use it again, run 'systemctl unmask {unit.name}'")
+        raise SundogError(
+            msg("{unit} is masked", unit=unit.name),
+            msg("to use it again, run 'systemctl unmask {unit}'", unit=unit.name),
+        )
     try:
         text = Path(path).read_text(encoding="utf-8", errors="replace")
     except FileNotFoundError:
         return None
     if not text.startswith(MARKER.partition(",")[0]):
         raise SundogError(
-            f"{path} was not written by 'sundog init'", "move the file away, and keep your settings in a drop-in file"
+            msg("{path} was not written by 'sundog init'", path=path),
+            msg("move the file away, and keep your settings in a drop-in file"),
         )
     return text
 
@@ -86,7 +91,9 @@ def write_units(run: Run, units: Sequence[ServiceUnit], settings: str = "") -> l
             write_atomically(path, texts[path][1].encode(), 0o644)
             os.chmod(path, 0o644)
         except OSError as error:
-            raise SundogError(f"{path}: {error.strerror}", "correct that, then repeat the command") from None
+            raise SundogError(
+                msg("{path}: {error}", path=path, error=error.strerror), msg("correct that, then repeat the command")
+            ) from None
     if changed or any(status.needs_reload for status in read_statuses(run, units).values()):
         reload_units(run)
     return changed
@@ -110,5 +117,7 @@ def failure_of(run: Run, unit: ServiceUnit, status: ServiceStatus) -> SundogErro
         argv = [JOURNALCTL, "--quiet", "--output=cat", "--lines=1", f"_SYSTEMD_INVOCATION_ID={status.invocation}"]
         said = run(argv, timeout_s=_JOURNAL_TIMEOUT_S).out.strip() or None
     return SundogError(
-        f"{unit.name} has not started", f"see 'journalctl -u {unit.name}', then repeat the command", said
+        msg("{unit} has not started", unit=unit.name),
+        msg("see 'journalctl -u {unit}', then repeat the command", unit=unit.name),
+        said,
     )

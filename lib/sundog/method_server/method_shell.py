@@ -10,6 +10,7 @@ import threading
 import time
 from typing import Mapping, Optional, Sequence
 
+from sundog.messages import msg
 from sundog.method_files import FAILED
 from sundog.system import process
 
@@ -82,11 +83,11 @@ class MethodShell:
         """Start a command as system/process.py does, and return its pid. Raises OSError."""
         stdin, output, error = streams
         if user is not None or stdin is not None or output not in self._fifo_paths or error not in self._fifo_paths:
-            raise OSError(errno.ENOTSUP, "the method server runs commands only as root and without input")
+            raise OSError(errno.ENOTSUP, msg("the method server runs commands only as root and without input"))
         paths = [self._fifo_paths.pop(output), self._fifo_paths.pop(error)]
         try:
             if "=" in argv[0]:  # env(1) would set a variable, and run the first argument instead
-                raise OSError(errno.ENOTSUP, "the method server runs no command with '=' in its path")
+                raise OSError(errno.ENOTSUP, msg("the method server runs no command with '=' in its path"))
             os.stat(argv[0])
             if not os.access(argv[0], os.X_OK):
                 raise OSError(errno.EACCES, os.strerror(errno.EACCES))
@@ -99,7 +100,12 @@ class MethodShell:
     def _run(self, arguments: Sequence[str], output: str, error: str) -> int:
         number = self._take_number()
         orders = [order for argument in arguments for order in encode_argument(argument)]
-        self.send(*orders, os.fsencode(f"output {output}"), os.fsencode(f"error {error}"), b"run %d" % number)
+        self.send(
+            *orders,
+            os.fsencode(msg("output {output}", output=output)),
+            os.fsencode(msg("error {error}", error=error)),
+            b"run %d" % number,
+        )
         sent_at = time.monotonic()
         while number not in self._pids:
             waited_s = time.monotonic() - sent_at
@@ -164,6 +170,6 @@ class MethodShell:
 def encode_argument(argument: str) -> list[bytes]:
     """Return the orders that pass any text as one argument. Raises ValueError for NUL, as exec(2) cannot pass it."""
     if "\0" in argument:
-        raise ValueError("embedded null byte")
+        raise ValueError(msg("embedded null byte"))
     *lines, last = os.fsencode(argument).split(b"\n")
     return [*(b"line " + line for line in lines), b"argument " + last]

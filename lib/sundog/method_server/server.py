@@ -9,6 +9,7 @@ import sys
 import time
 from typing import NoReturn, Optional, Sequence
 
+from sundog.messages import msg
 from sundog.method_files import REQUESTS
 from sundog.system.log import log
 
@@ -139,7 +140,7 @@ class MethodServer:
         except (EOFError, BrokenPipeError):
             pass  # the method has ended, or has started its own interpreter
         except Exception as error:  # noqa: BLE001  # a worker must never return to the server's loop
-            log(f"sundog: a worker of the method server has failed: {error!r}")
+            log(msg("sundog: a worker of the method server has failed: {error!r}", error=error))
         finally:
             os._exit(0)
 

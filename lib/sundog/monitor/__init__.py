@@ -32,6 +32,7 @@ from sundog import platforms
 from sundog.config.monitor_fields import PasswordFile
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import MONITORS, Condition, Problem, State
+from sundog.messages import msg
 from sundog.monitor.parts.check_errors import (
     CertificateUntrusted,
     CheckFailed,
@@ -119,12 +120,20 @@ def list_unsupported(monitor: "Monitor", platform: str) -> list[Problem]:
 
 def _list_unsupported(type_name: str, params: Any, zone: str, platform: str) -> list[Problem]:
     if platform not in (MONITORS.hook(type_name, "PLATFORMS") or (platform,)):
-        return [Problem(f"monitor type {type_name} needs Solaris or illumos", "use a monitor of type command")]
+        return [
+            Problem(
+                msg("monitor type {type_name} needs Solaris or illumos", type_name=type_name),
+                msg("use a monitor of type command"),
+            )
+        ]
     if platform == SOLARIS:
         return []
     keys = [key for key in MONITORS.hook(type_name, "SOLARIS_KEYS") or () if getattr(params, key) is not None]
     return [
-        Problem(f"the key '{key}' of monitor type {type_name} needs Solaris or illumos", "remove the key")
+        Problem(
+            msg("the key '{key}' of monitor type {type_name} needs Solaris or illumos", key=key, type_name=type_name),
+            msg("remove the key"),
+        )
         for key in (["zone"] if zone else []) + keys
     ]
 
@@ -140,5 +149,5 @@ def lacks(monitor: "Monitor") -> list[str]:
             try:
                 read_password(value)
             except ConfigProblem as error:
-                missing.append(f"monitor {monitor.name}: {error}")
+                missing.append(msg("monitor {monitor}: {error}", monitor=monitor.name, error=error))
     return missing

@@ -7,9 +7,10 @@ from typing import Annotated, NamedTuple
 
 from sundog.config.fields import Name
 from sundog.config.monitor_fields import Count
+from sundog.messages import msg
 
-TITLE = "any of several monitors"
-EXAMPLE = "{type: any, of: [page, port]}"
+TITLE = msg("any of several monitors")
+EXAMPLE = msg("{type: any, of: [page, port]}")
 
 
 class Params(NamedTuple):
@@ -24,5 +25,7 @@ def needed(params: Params) -> int:
 
 def objection(params: Params, zone: str) -> str:
     return (
-        "" if 1 <= int(params.least) <= len(params.of) else "'least' must be from 1 to the number of monitors in 'of'"
+        ""
+        if 1 <= int(params.least) <= len(params.of)
+        else msg("'least' must be from 1 to the number of monitors in 'of'")
     )

@@ -8,12 +8,13 @@ from typing import Annotated, NamedTuple, Optional
 from sundog.config.fields import Boolean
 from sundog.config.monitor_fields import User
 from sundog.config.script_files import ScriptCommand, ScriptEnvironment
+from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, ResponseStalled, quote_output
 from sundog.monitor.parts.connection import CheckContext
 from sundog.scripts.shell_line import shell_line
 
-TITLE = "custom command"
-EXAMPLE = "{type: command, run: /opt/app/bin/ask --deep, user: app}"
+TITLE = msg("custom command")
+EXAMPLE = msg("{type: command, run: /opt/app/bin/ask --deep, user: app}")
 SHELL = "/bin/sh"
 RUNS_COMMANDS = True
 NEWER_KEYS = ("good_statuses", "background", "environment")
@@ -44,8 +45,8 @@ class Params(NamedTuple):
 
 def objection(p: Params, zone: str) -> str:
     if p.background == "true" and zone:
-        return "a background command cannot run in a zone"
-    return "good_statuses is empty" if p.good_statuses == () else ""
+        return msg("a background command cannot run in a zone")
+    return msg("good_statuses is empty") if p.good_statuses == () else ""
 
 
 def ask(p: Params, call: CheckContext) -> str:
@@ -53,23 +54,37 @@ def ask(p: Params, call: CheckContext) -> str:
     if p.background == "true":
         status = call.run_in_background(argv, p.user or "")
         if status is not None:
-            ending = f"was killed by signal {-status}" if status < 0 else f"exited with status {status}"
-            raise CheckFailed(f"{p.run.split()[0]}, which must keep running, {ending}")
-        return f"{p.run.split()[0]} is running"
+            ending = (
+                msg("was killed by signal {value}", value=-status)
+                if status < 0
+                else msg("exited with status {status}", status=status)
+            )
+            raise CheckFailed(msg("{split}, which must keep running, {ending}", split=p.run.split()[0], ending=ending))
+        return msg("{split} is running", split=p.run.split()[0])
     if p.good_statuses is not None and not call.zone:
         argv[-1] += _REPORT_STATUS
     result = call.run(argv, p.user or "")
     first = next((line.strip() for line in result.out.splitlines() if line.strip()), "") or result.last_line
-    summary = f"output: {quote_output(first)}" if first else "no output"
+    summary = msg("output: {quote_output}", quote_output=quote_output(first)) if first else msg("no output")
     if result.timed_out:
-        raise ResponseStalled(f"{p.run.split()[0]} did not finish within {call.within_s:g} s; {summary}")
+        raise ResponseStalled(
+            msg(
+                "{split} did not finish within {within_s:g} s; {summary}",
+                split=p.run.split()[0],
+                within_s=call.within_s,
+                summary=summary,
+            )
+        )
     if result.rc < 0 or result.rc >= 126 and p.good_statuses is None:
         raise CheckInconclusive(
-            f"{p.run.split()[0]} exited with status {result.rc}; {summary}", tells=result.rc in (126, 127)
+            msg("{split} exited with status {rc}; {summary}", split=p.run.split()[0], rc=result.rc, summary=summary),
+            tells=result.rc in (126, 127),
         )
     # zlogin(1) runs the command through su(8), which exits with status 1 for an unknown user.
     if call.zone and result.rc and result.err.startswith(("zlogin: ", "su: Unknown id")):
-        raise CheckInconclusive(f"zone {call.zone} cannot be entered: {result.last_line}", tells=True)
+        raise CheckInconclusive(
+            msg("zone {zone} cannot be entered: {last_line}", zone=call.zone, last_line=result.last_line), tells=True
+        )
     if result.rc not in (p.good_statuses or (0,)):
-        raise CheckFailed(f"{summary} (status {result.rc})")
+        raise CheckFailed(msg("{summary} (status {rc})", summary=summary, rc=result.rc))
     return summary

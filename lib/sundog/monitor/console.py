@@ -11,13 +11,14 @@ import time
 from typing import Annotated, Any, NamedTuple
 
 from sundog.config.fields import Field
+from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, quote_output
 from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.zone_shell import ZLOGIN, reap
 from sundog.system.run import spawn
 
-TITLE = "login prompt of a zone"
-EXAMPLE = "{type: console, zone: web1}"
+TITLE = msg("login prompt of a zone")
+EXAMPLE = msg("{type: console, zone: web1}")
 PLATFORMS = ("solaris",)
 NEEDS = ("pexpect",)
 EVERY_S = 60.0
@@ -44,18 +45,24 @@ def ask(p: Params, call: CheckContext) -> str:
     try:
         terminal, pid = _start_zlogin(call.zone)
     except OSError as error:
-        raise CheckInconclusive(f"zlogin cannot be run: {error}", tells=True) from None
+        raise CheckInconclusive(msg("zlogin cannot be run: {error}", error=error), tells=True) from None
     try:
         console = fdspawn(terminal, use_poll=True)
-        console.expect(rb"\[Connected to zone .*?\]", timeout=call.left_s("zlogin -C", True))
+        console.expect(rb"\[Connected to zone .*?\]", timeout=call.left_s(msg("zlogin -C"), True))
         time.sleep(RAW_AFTER_S)
         return _wait_for_prompt(p, call, console)
     except pexpect.EOF:
         raise CheckInconclusive(
-            f"the console of {call.zone} is not available: {quote_output(console.before)}"
+            msg(
+                "the console of {zone} is not available: {quote_output}",
+                zone=call.zone,
+                quote_output=quote_output(console.before),
+            )
         ) from None
     except pexpect.TIMEOUT:
-        raise CheckInconclusive(f"zlogin -C {call.zone} did not connect within {call.within_s:g} s") from None
+        raise CheckInconclusive(
+            msg("zlogin -C {zone} did not connect within {within_s:g} s", zone=call.zone, within_s=call.within_s)
+        ) from None
     finally:
         os.close(terminal)
         with contextlib.suppress(ProcessLookupError):
@@ -81,7 +88,7 @@ def _start_zlogin(zone: str) -> tuple[int, int]:
 def _wait_for_prompt(params: Params, call: CheckContext, console: Any) -> str:
     import pexpect
 
-    where = f"the console of {call.zone}"
+    where = msg("the console of {zone}", zone=call.zone)
     received = b""
     console.send(WAKE_UP_KEYS)
     while len(received) < MAX_OUTPUT_BYTES:
@@ -93,14 +100,21 @@ def _wait_for_prompt(params: Params, call: CheckContext, console: Any) -> str:
             if not alive:
                 console.send(WAKE_UP_KEYS)  # zlogin discards input until its terminal is raw
         if params.prompt.encode() in received:
-            return f"{where} shows its login prompt"
+            return msg("{where} shows its login prompt", where=where)
         if SULOGIN in received:
-            raise CheckFailed(f"zone {call.zone} is in system maintenance mode")
+            raise CheckFailed(msg("zone {zone} is in system maintenance mode", zone=call.zone))
         if re.search(SHELL, received):
-            call.warn(f"a login session was left open on {where}")
-            return f"a shell answers on {where}"
-    raise CheckInconclusive(f"{where} prints more than {MAX_OUTPUT_BYTES >> 10} KiB and no prompt", tells=True)
+            call.warn(msg("a login session was left open on {where}", where=where))
+            return msg("a shell answers on {where}", where=where)
+    raise CheckInconclusive(
+        msg(
+            "{where} prints more than {max_output_bytes} KiB and no prompt",
+            where=where,
+            max_output_bytes=MAX_OUTPUT_BYTES >> 10,
+        ),
+        tells=True,
+    )
 
 
 def objection(params: Params, zone: str) -> str:
-    return "" if zone else "'zone: NAME' is required"
+    return "" if zone else msg("'zone: NAME' is required")

@@ -7,13 +7,14 @@ import os
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.monitor_fields import Count
+from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckInconclusive
 from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.host_checks import ProgramName, apply_thresholds, list_pids
 from sundog.monitor.parts.linux_checks import list_linux_pids
 
-TITLE = "open file descriptors"
-EXAMPLE = "{type: descriptors, name: java, warn: 50000, bad: 65000}"
+TITLE = msg("open file descriptors")
+EXAMPLE = msg("{type: descriptors, name: java, warn: 50000, bad: 65000}")
 EVERY_S = 60.0
 WITHIN_S = 20.0
 
@@ -40,6 +41,6 @@ def _judge(p: Params, call: CheckContext, pids: list[str]) -> str:
         except OSError:
             continue  # the process has exited
     if not counts:
-        raise CheckInconclusive(f"no process {p.name or 'at all'} can be examined")
+        raise CheckInconclusive(msg("no process {p} can be examined", p=p.name or msg("at all")))
     most, pid = max(counts)
-    return apply_thresholds(call, f"process {pid} has {most} open files", most, p.warn, p.bad)
+    return apply_thresholds(call, msg("process {pid} has {most} open files", pid=pid, most=most), most, p.warn, p.bad)

@@ -3,11 +3,12 @@
 from typing import Annotated, Callable, NamedTuple, Optional
 
 from sundog.config.fields import AbsPath, Duration, RawPartition
+from sundog.messages import join, msg
 from sundog.monitor.parts import disk_io
 from sundog.monitor.parts.connection import CheckContext
 
-TITLE = "disk read and write"
-EXAMPLE = "{type: disk, read: /dev/rdsk/c0t1d0s0, write: /data, slow: 500ms}"
+TITLE = msg("disk read and write")
+EXAMPLE = msg("{type: disk, read: /dev/rdsk/c0t1d0s0, write: /data, slow: 500ms}")
 WITHIN_S = 20.0
 RESTARTS = 0
 HAS_NO_SERVER = True
@@ -32,10 +33,11 @@ def ask_on_linux(p: Params, call: CheckContext) -> str:
 
 
 def _read_and_write(p: Params, call: CheckContext, read: Callable[[CheckContext, str, Duration], str]) -> str:
-    return "; ".join(
-        probe(call, path, p.slow) for probe, path in ((read, p.read), (disk_io.write, p.write)) if path is not None
+    return join(
+        "; ",
+        (probe(call, path, p.slow) for probe, path in ((read, p.read), (disk_io.write, p.write)) if path is not None),
     )
 
 
 def objection(params: Params, zone: str) -> str:
-    return "" if params.read or params.write else "'read: DEVICE', 'write: DIRECTORY' or both are required"
+    return "" if params.read or params.write else msg("'read: DEVICE', 'write: DIRECTORY' or both are required")

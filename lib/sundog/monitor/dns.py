@@ -8,18 +8,22 @@ from typing import Annotated, Iterator, NamedTuple, Optional
 
 from sundog.config.fields import Address
 from sundog.config.monitor_fields import Port, ServerHost
+from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, TargetMissing
 from sundog.monitor.parts.connection import CheckContext
 
-TITLE = "name server (DNS)"
-EXAMPLE = "{type: dns, host: 10.0.0.100, name: www.example.com, expect: 10.0.0.80}"
+TITLE = msg("name server (DNS)")
+EXAMPLE = msg("{type: dns, host: 10.0.0.100, name: www.example.com, expect: 10.0.0.80}")
 NEEDS = ("dns",)
 _A = 1
 _AAAA = 28
 #: Response codes (RFC 1035, 4.1.1). An authoritative server refuses a query for a zone that it does not have.
 _FORMAT_ERROR = 1
-_MISSING = {3: "the server has no such name", 5: "the server does not have the zone, or refuses to answer this host"}
-_REMEDY = "correct the monitor's name, or the server's data"
+_MISSING = {
+    3: msg("the server has no such name"),
+    5: msg("the server does not have the zone, or refuses to answer this host"),
+}
+_REMEDY = msg("correct the monitor's name, or the server's data")
 
 
 class Params(NamedTuple):
@@ -41,7 +45,7 @@ def ask(p: Params, call: CheckContext) -> str:
     header = dns_messages.parse_header(reply)
     if header.is_truncated and not header.rcode:
         if p.expect is None:
-            return f"the server answers for {p.name}"
+            return msg("the server answers for {p}", p=p.name)
         reply = query_over_tcp(p, call, query)
     code = dns_messages.parse_header(reply).rcode
     if code in _MISSING:
@@ -49,25 +53,39 @@ def ask(p: Params, call: CheckContext) -> str:
     if code == _FORMAT_ERROR:
         raise _format_error(p)
     if code:
-        raise CheckFailed(f"the server returns error {code}" + (", server failure" if code == 2 else ""))
+        raise CheckFailed(
+            msg("the server returns error {code}", code=code) + (msg(", server failure") if code == 2 else "")
+        )
     try:
         resolved = list(iter_addresses(reply))
         refers = dns_messages.is_referral(reply)
     except dns_messages.MalformedMessage:
-        raise CheckInconclusive("the server's answer is incomplete", tells=True) from None
+        raise CheckInconclusive(msg("the server's answer is incomplete"), tells=True) from None
     if p.expect is not None and p.expect.identity not in resolved:
-        raise CheckFailed(f"{p.name} has {', '.join(resolved[:5]) or 'no address'}, and not {p.expect}")
+        raise CheckFailed(
+            msg(
+                "{p} has {resolved}, and not {expect}",
+                p=p.name,
+                resolved=", ".join(resolved[:5]) or msg("no address"),
+                expect=p.expect,
+            )
+        )
     if refers:
-        raise TargetMissing(f"the server does not have {p.name}, and refers to another server", _REMEDY)
+        raise TargetMissing(msg("the server does not have {p}, and refers to another server", p=p.name), _REMEDY)
     if not resolved:
         call.warn(
-            f"the answer has no IPv4 address for {p.name}; query a name that has one, or set expect to its IPv6 address"
+            msg(
+                "the answer has no IPv4 address for {p}; query a name that has one, or set expect to its IPv6 address",
+                p=p.name,
+            )
         )
-    return f"{p.name} has {', '.join(resolved[:5]) or 'no address'}"
+    return msg("{p} has {resolved}", p=p.name, resolved=", ".join(resolved[:5]) or msg("no address"))
 
 
 def _format_error(params: Params) -> CheckInconclusive:
-    return CheckInconclusive(f"the server does not understand the query: {params.name}", _REMEDY, tells=True)
+    return CheckInconclusive(
+        msg("the server does not understand the query: {params}", params=params.name), _REMEDY, tells=True
+    )
 
 
 def is_reply_to(query: bytes, said: bytes) -> bool:
@@ -86,12 +104,12 @@ def query_over_tcp(params: Params, call: CheckContext, query: bytes) -> bytes:
             reply = conn.exactly(int.from_bytes(conn.exactly(2), "big"))
         if is_reply_to(query, reply) and not dns_messages.parse_header(reply).is_truncated:
             return reply
-        problem = "no complete answer arrives"
+        problem = msg("no complete answer arrives")
     except (CheckFailed, CheckInconclusive) as error:
         problem = error.what
     raise CheckInconclusive(
-        f"the answer is truncated, and over TCP {problem}",
-        "allow queries over TCP, or query a name with fewer addresses",
+        msg("the answer is truncated, and over TCP {problem}", problem=problem),
+        msg("allow queries over TCP, or query a name with fewer addresses"),
         tells=True,
     )
 

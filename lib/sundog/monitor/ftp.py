@@ -4,6 +4,7 @@ from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
 from sundog.config.monitor_fields import CertificatePolicy, PasswordFile, Port, ServerHost, TlsMode
+from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckInconclusive, TargetMissing, quote_output
 from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.line_protocols import (
@@ -16,8 +17,8 @@ from sundog.monitor.parts.line_protocols import (
 )
 from sundog.net.key_files import read_password
 
-TITLE = "file server (FTP)"
-EXAMPLE = "{type: ftp, host: 10.0.0.100, user: monitor, password_file: /etc/sundog/ftp-password}"
+TITLE = msg("file server (FTP)")
+EXAMPLE = msg("{type: ftp, host: 10.0.0.100, user: monitor, password_file: /etc/sundog/ftp-password}")
 FTP = LineProtocol(
     "FTP",
     (21, 990),
@@ -43,7 +44,7 @@ class Params(NamedTuple):
 
 
 def objection(params: Params, zone: str) -> str:
-    return "'directory' needs 'user'" if params.directory is not None and params.user is None else ""
+    return msg("'directory' needs 'user'") if params.directory is not None and params.user is None else ""
 
 
 def ask(p: Params, call: CheckContext) -> str:
@@ -55,7 +56,9 @@ def ask(p: Params, call: CheckContext) -> str:
         entered = b"2" if p.directory is None else send_command(conn, FTP, f"CWD {p.directory}", b"2", b"5")
         log_out(conn, FTP)
     if entered.startswith(b"5"):
-        what = f"{p.directory} cannot be entered: {quote_output(entered)}"
-        remedy = "correct directory and user"
+        what = msg(
+            "{directory} cannot be entered: {quote_output}", directory=p.directory, quote_output=quote_output(entered)
+        )
+        remedy = msg("correct directory and user")
         raise TargetMissing(what, remedy) if entered.startswith(b"550") else CheckInconclusive(what, remedy, tells=True)
-    return f"login as {p.user} succeeded" if p.user else "the server sent its greeting"
+    return msg("login as {user} succeeded", user=p.user) if p.user else msg("the server sent its greeting")

@@ -5,12 +5,13 @@ from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
 from sundog.config.monitor_fields import CertificatePolicy, HttpStatus, PasswordFile, ServerHost, TextPattern, Url
+from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, TargetMissing, quote_output
 from sundog.monitor.parts.connection import MAX_REPLY_BYTES, CheckContext
 from sundog.monitor.parts.http_client import REFUSALS, HttpPage, get_page, refuses_logins_with_401
 
-TITLE = "web page"
-EXAMPLE = "{type: http, url: 'https://10.0.0.100/shop', name: shop.example.com, expect: Welcome}"
+TITLE = msg("web page")
+EXAMPLE = msg("{type: http, url: 'https://10.0.0.100/shop', name: shop.example.com, expect: Welcome}")
 #: The request is at fault: plain HTTP on a TLS port, a missing client certificate, or another site's name.
 MISDIRECTED = (400, 421, 426)
 
@@ -59,7 +60,11 @@ def evaluate_page(params: Params, call: CheckContext, page: HttpPage, host_heade
     summary = page.status_text
     expects_success = int(params.status or 200) < 400
     if status in MISDIRECTED and expects_success:
-        raise CheckInconclusive(f"the server returns {summary}", "correct url (http or https) and name", tells=True)
+        raise CheckInconclusive(
+            msg("the server returns {summary}", summary=summary),
+            msg("correct url (http or https) and name"),
+            tells=True,
+        )
     # nginx and Apache answer 403 for an empty document root, and some applications for a wrong password.
     if (
         status == 403
@@ -67,29 +72,45 @@ def evaluate_page(params: Params, call: CheckContext, page: HttpPage, host_heade
         and (params.user is None or (call.verified and refuses_logins_with_401(call, params, params.url, host_header)))
     ):
         raise TargetMissing(
-            f"the server returns {summary}",
-            "check that the page exists and that this host may read it; if it needs "
-            "a login, set user and password_file",
+            msg("the server returns {summary}", summary=summary),
+            msg(
+                "check that the page exists and that this host may read it; if it needs a login, set user and "
+                "password_file"
+            ),
         )
     if status in REFUSALS and expects_success:
         raise CheckInconclusive(
-            f"the server returns {summary}",
-            "correct user and password_file, or set status to the expected value",
+            msg("the server returns {summary}", summary=summary),
+            msg("correct user and password_file, or set status to the expected value"),
             tells=True,
         )
     if status != int(params.status or status) or params.status is None and status >= 400:
-        raise CheckFailed(f"the server returns {summary}")
+        raise CheckFailed(msg("the server returns {summary}", summary=summary))
     # Also search the raw bytes, because a page in UTF-8 may declare another character set.
     if params.expect is not None and not params.expect.fits(page.body) and not params.expect.fits(page.in_utf8()):
         if page.encoding:
             raise CheckInconclusive(
-                f"the page has the Content-Encoding {quote_output(page.encoding)}, which cannot be unpacked",
-                "serve it uncompressed or with gzip, or remove expect",
+                msg(
+                    "the page has the Content-Encoding {quote_output}, which cannot be unpacked",
+                    quote_output=quote_output(page.encoding),
+                ),
+                msg("serve it uncompressed or with gzip, or remove expect"),
                 tells=True,
             )
         if page.is_cut:
             raise CheckInconclusive(
-                f"'{params.expect}' is not in the first {MAX_REPLY_BYTES >> 10} KiB of the page", tells=True
+                msg(
+                    "'{expect}' is not in the first {max_reply_bytes} KiB of the page",
+                    expect=params.expect,
+                    max_reply_bytes=MAX_REPLY_BYTES >> 10,
+                ),
+                tells=True,
             )
-        raise CheckFailed(f"the server returns {summary}, and the page does not contain '{params.expect}'")
+        raise CheckFailed(
+            msg(
+                "the server returns {summary}, and the page does not contain '{expect}'",
+                summary=summary,
+                expect=params.expect,
+            )
+        )
     return summary

@@ -4,12 +4,13 @@ from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
 from sundog.config.monitor_fields import CertificatePolicy, PasswordFile, Port, ServerHost, TlsMode
+from sundog.messages import msg
 from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.line_protocols import LineProtocol, log_out, open_session, send_command, send_login
 from sundog.net.key_files import read_password
 
-TITLE = "mailbox server (IMAP)"
-EXAMPLE = "{type: imap, host: 10.0.0.100, tls: direct, user: monitor, password_file: /etc/sundog/mail-password}"
+TITLE = msg("mailbox server (IMAP)")
+EXAMPLE = msg("{type: imap, host: 10.0.0.100, tls: direct, user: monitor, password_file: /etc/sundog/mail-password}")
 
 
 def is_last_line(line: bytes, is_first: bool) -> bool:
@@ -49,7 +50,7 @@ def ask(p: Params, call: CheckContext) -> str:
             password = read_password(p.password_file) if p.password_file else ""
             send_login(conn, IMAP, f"a LOGIN {quote_string(p.user)} {quote_string(password)}", b"a OK")
         log_out(conn, IMAP)
-    return f"login as {p.user} succeeded" if p.user else "the server responds"
+    return msg("login as {user} succeeded", user=p.user) if p.user else msg("the server responds")
 
 
 def quote_string(text: str) -> str:

@@ -3,12 +3,13 @@
 import re
 from typing import Annotated, NamedTuple
 
+from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, TargetMissing
 from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.host_checks import SystemName, read_output
 
-TITLE = "IPMP group"
-EXAMPLE = "{type: ipmp, interface: ipmp0}"
+TITLE = msg("IPMP group")
+EXAMPLE = msg("{type: ipmp, interface: ipmp0}")
 PLATFORMS = ("solaris",)
 RESTARTS = 0
 COMPARED = True
@@ -27,10 +28,14 @@ def ask(p: Params, call: CheckContext) -> str:
     text = read_output(call, IPMPSTAT, "-g", "-P", "-o", "group,state,interfaces", inside=True)
     groups = {row[0]: row[1:] for row in (line.split(":") for line in text.splitlines()) if len(row) == 3}
     if p.interface not in groups:
-        raise TargetMissing(f"there is no IPMP group {p.interface}", "ipmpstat -g lists them")
+        raise TargetMissing(
+            msg("there is no IPMP group {interface}", interface=p.interface), msg("ipmpstat -g lists them")
+        )
     state, members = groups[p.interface]
     unusable = " ".join(re.findall(r"\[(.*?)\]", members))
-    summary = f"IPMP group {p.interface} is {state}" + (f"; unusable: {unusable}" if unusable else "")
+    summary = msg("IPMP group {interface} is {state}", interface=p.interface, state=state) + (
+        msg("; unusable: {unusable}", unusable=unusable) if unusable else ""
+    )
     if state == "failed":
         raise CheckFailed(summary)
     if state != "ok":

@@ -4,6 +4,7 @@ from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
 from sundog.config.monitor_fields import CertificatePolicy, PasswordFile, Port, ServerHost, TlsMode
+from sundog.messages import msg
 from sundog.monitor.parts import ber
 from sundog.monitor.parts.check_errors import (
     CheckFailed,
@@ -15,9 +16,9 @@ from sundog.monitor.parts.check_errors import (
 from sundog.monitor.parts.connection import CheckContext, ServerConnection
 from sundog.net.key_files import read_password
 
-TITLE = "directory (LDAP)"
-EXAMPLE = "{type: ldap, host: 10.0.0.100, entry: 'dc=example,dc=com'}"
-NEWER_KEYS = ("tls: starttls",)
+TITLE = msg("directory (LDAP)")
+EXAMPLE = msg("{type: ldap, host: 10.0.0.100, entry: 'dc=example,dc=com'}")
+NEWER_KEYS = (msg("tls: starttls"),)
 _BIND = 0x60
 _BIND_RESPONSE = 0x61
 _SEARCH = 0x63
@@ -27,20 +28,20 @@ _EXTENDED = 0x77
 _EXTENDED_DONE = 0x78
 _START_TLS = b"1.3.6.1.4.1.1466.20037"
 #: Result codes of transient conditions, and of errors in the login or the monitor's configuration.
-_BUSY = {3: "time limit exceeded", 11: "administrative limit exceeded", 51: "busy"}
+_BUSY = {3: msg("time limit exceeded"), 11: msg("administrative limit exceeded"), 51: "busy"}
 _CONFIG_ERRORS = {
-    32: "no such entry",
-    34: "invalid DN syntax",
-    48: "a password is required",
-    49: "wrong user or password",
-    50: "insufficient access rights",
-    8: "stronger authentication is required",
-    13: "TLS is required",
-    53: "unwilling to perform",
-    1: "operations error; a login may be required",
-    7: "authentication method not supported",
-    10: "referral to another server",
-    19: "constraint violation; the user may be locked",
+    32: msg("no such entry"),
+    34: msg("invalid DN syntax"),
+    48: msg("a password is required"),
+    49: msg("wrong user or password"),
+    50: msg("insufficient access rights"),
+    8: msg("stronger authentication is required"),
+    13: msg("TLS is required"),
+    53: msg("unwilling to perform"),
+    1: msg("operations error; a login may be required"),
+    7: msg("authentication method not supported"),
+    10: msg("referral to another server"),
+    19: msg("constraint violation; the user may be locked"),
 }
 #: The server does not hold the entry. In reply to a bind, these codes mean that the user is wrong.
 _MISSING = (32, 10)
@@ -95,7 +96,11 @@ def ask(p: Params, call: CheckContext) -> str:
             _SEARCH_DONE,
         )
         conn.send(build_message(3, ber.encode(_UNBIND)))
-    return f"entry {quote_output(p.entry)} exists" if p.entry else "the server responds"
+    return (
+        msg("entry {quote_output} exists", quote_output=quote_output(p.entry))
+        if p.entry
+        else msg("the server responds")
+    )
 
 
 def request_tls(conn: ServerConnection) -> None:
@@ -103,8 +108,9 @@ def request_tls(conn: ServerConnection) -> None:
     code, diagnostic = send_request(conn, 4, ber.encode(_EXTENDED, ber.encode(0x80, _START_TLS)), _EXTENDED_DONE)
     if code:
         raise CheckInconclusive(
-            f"the server refuses StartTLS with error {code}" + (f": {quote_output(diagnostic)}" if diagnostic else ""),
-            "give the server a certificate, or remove tls",
+            msg("the server refuses StartTLS with error {code}", code=code)
+            + (f": {quote_output(diagnostic)}" if diagnostic else ""),
+            msg("give the server a certificate, or remove tls"),
             tells=code not in _BUSY,
         )
 
@@ -129,11 +135,20 @@ def require_success(conn: ServerConnection, number: int, operation: bytes, answe
     if code in _BUSY or code in _CONFIG_ERRORS:
         reason = (_BUSY.get(code) or _CONFIG_ERRORS[code]) + (f", {quote_output(diagnostic)}" if diagnostic else "")
         if answer == _SEARCH_DONE and code in _MISSING:
-            raise TargetMissing(f"the server refuses: {reason}", "correct entry, or restore the directory's data")
-        remedy = "set tls to starttls or direct" if code in _WANTS_TLS else "correct entry, user and password_file"
-        raise CheckInconclusive(f"the server refuses: {reason}", remedy, tells=code in _CONFIG_ERRORS)
+            raise TargetMissing(
+                msg("the server refuses: {reason}", reason=reason),
+                msg("correct entry, or restore the directory's data"),
+            )
+        remedy = (
+            msg("set tls to starttls or direct") if code in _WANTS_TLS else msg("correct entry, user and password_file")
+        )
+        raise CheckInconclusive(
+            msg("the server refuses: {reason}", reason=reason), remedy, tells=code in _CONFIG_ERRORS
+        )
     if code:
-        raise CheckFailed(f"the server returns error {code}" + (f": {quote_output(diagnostic)}" if diagnostic else ""))
+        raise CheckFailed(
+            msg("the server returns error {code}", code=code) + (f": {quote_output(diagnostic)}" if diagnostic else "")
+        )
 
 
 def read_message(conn: ServerConnection) -> tuple[int, list[tuple[int, bytes]]]:

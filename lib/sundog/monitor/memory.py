@@ -4,12 +4,13 @@ import mmap
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.linux import host_statistics
+from sundog.messages import msg
 from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.host_checks import Percent, apply_thresholds, percent, read_kstats
 from sundog.monitor.parts.linux_checks import read_linux
 
-TITLE = "physical memory"
-EXAMPLE = "{type: memory, warn: 90%}"
+TITLE = msg("physical memory")
+EXAMPLE = msg("{type: memory, warn: 90%}")
 EVERY_S = 60.0
 PAGES = "unix:0:system_pages"
 ARC = "zfs:0:arcstats"
@@ -25,17 +26,23 @@ def ask(p: Params, call: CheckContext) -> str:
         call, f"{PAGES}:physmem", f"{PAGES}:freemem", f"{PAGES}:lotsfree", f"{ARC}:size", f"{ARC}:c_min"
     )
     if free < lotsfree:
-        call.warn("free memory is below lotsfree, so the host is paging: prstat -s rss")
+        call.warn(msg("free memory is below lotsfree, so the host is paging: prstat -s rss"))
     used = percent(total - free - max(cache - cache_floor, 0) // mmap.PAGESIZE, total)
     return apply_thresholds(
-        call, f"{used} % of {total * mmap.PAGESIZE >> 20} MiB of memory are in use", used, p.warn, p.bad
+        call,
+        msg("{used} % of {total} MiB of memory are in use", used=used, total=total * mmap.PAGESIZE >> 20),
+        used,
+        p.warn,
+        p.bad,
     )
 
 
 def ask_on_linux(p: Params, call: CheckContext) -> str:
     total, available = read_linux(_read_linux_memory)
     used = percent(max(total - available, 0), total)
-    return apply_thresholds(call, f"{used} % of {total >> 20} MiB of memory are in use", used, p.warn, p.bad)
+    return apply_thresholds(
+        call, msg("{used} % of {total} MiB of memory are in use", used=used, total=total >> 20), used, p.warn, p.bad
+    )
 
 
 def _read_linux_memory() -> tuple[int, int]:

@@ -7,6 +7,7 @@ from typing import Annotated, Any, Iterator, NamedTuple, Optional
 from sundog.config.fields import Duration, Field, quoted
 from sundog.config.monitor_fields import CertificatePolicy, DatabaseLevel, PasswordFile, Port, ServerHost
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, wrong_protocol_error
 from sundog.monitor.parts.connection import CheckContext, ServerConnection
 from sundog.monitor.parts.sql.config_keys import (
@@ -29,8 +30,8 @@ from sundog.monitor.parts.sql.database_check import (
 )
 from sundog.monitor.parts.sql.in_process_driver import InProcessDatabase
 
-TITLE = "database (MySQL, MariaDB)"
-EXAMPLE = "{type: mysql, user: monitor, password_file: /etc/sundog/db-password, database: shop, level: write}"
+TITLE = msg("database (MySQL, MariaDB)")
+EXAMPLE = msg("{type: mysql, user: monitor, password_file: /etc/sundog/db-password, database: shop, level: write}")
 NEEDS = ("pymysql",)
 NEWER_KEYS = ("socket",)
 #: Error numbers by cause. Any other error is a setup problem for an operator to correct.
@@ -112,7 +113,7 @@ class TlsWrapper:
 
 
 class MySQL(InProcessDatabase):
-    CREATE = "create table if not exists sundog_monitor (id int primary key, at datetime)"
+    CREATE = msg("create table if not exists sundog_monitor (id int primary key, at datetime)")
     _columns: list[str]  # the column names of the last result
     _tries_tls = True
 
@@ -150,17 +151,19 @@ class MySQL(InProcessDatabase):
             connection.ctx = TlsWrapper(self.params)
         connection.connect(talk)
         if self.params.certificate is not None and not connection.server_capabilities & CLIENT.SSL:
-            talk.call.warn("the server does not offer TLS, so the monitor logged in unencrypted")
+            talk.call.warn(msg("the server does not offer TLS, so the monitor logged in unencrypted"))
         return connection
 
     def execute(self, connection: Any, call: CheckContext, statement: str) -> Rows:
         within_s = statement_timeout_s(call)
         locks_s = max(1, int(within_s))
         # Versioned comments: MariaDB 10.1 and later runs only the first, MySQL 5.7.8 and later only the second.
-        limits = (
-            f"set innodb_lock_wait_timeout = {locks_s}, lock_wait_timeout = {locks_s} "
-            f"/*M!100101 , max_statement_time = {within_s:.3f} */ "
-            f"/*!50708 , max_execution_time = {int(within_s * 1000)} */"
+        limits = msg(
+            "set innodb_lock_wait_timeout = {locks_s}, lock_wait_timeout = {locks_s} /*M!100101 , "
+            "max_statement_time = {within_s:.3f} */ /*!50708 , max_execution_time = {within_s2} */",
+            locks_s=locks_s,
+            within_s=within_s,
+            within_s2=int(within_s * 1000),
         )
         with connection.cursor() as cursor:
             cursor.execute(limits)
@@ -169,36 +172,36 @@ class MySQL(InProcessDatabase):
             return list(cursor.fetchall())
 
     def read(self, call: CheckContext) -> None:
-        self.run(call, f"select 1 from {self.params.table or 'information_schema.schemata'} limit 1")
+        self.run(call, msg("select 1 from {table} limit 1", table=self.params.table or "information_schema.schemata"))
 
     def write(self, call: CheckContext) -> None:
         # A privileged user could write to a replica, which would break its replication.
         if self.run(call, "select @@read_only")[0][0] not in (0, "OFF"):
-            raise DatabaseError(SqlErrorKind.READ_ONLY, "", "read_only is set")
-        self.run(call, "replace into sundog_monitor values (1, now())")
+            raise DatabaseError(SqlErrorKind.READ_ONLY, "", msg("read_only is set"))
+        self.run(call, msg("replace into sundog_monitor values (1, now())"))
 
     def replicas(self, call: CheckContext) -> Iterator[Replica]:
-        for row in self._show(call, "slave status", "replica status"):
+        for row in self._show(call, msg("slave status"), msg("replica status")):
             status = dict(zip(self._columns, row))
             yield Replica("", status.get("Seconds_Behind_Master", status.get("Seconds_Behind_Source")))
         if self.params.replicas is not None and int(self.params.replicas):
-            yield from (Replica(str(row[0]), 0) for row in self._show(call, "slave hosts", "replicas"))
+            yield from (Replica(str(row[0]), 0) for row in self._show(call, msg("slave hosts"), "replicas"))
 
     def _show(self, call: CheckContext, old: str, new: str) -> Rows:
         """Run SHOW with the old keywords, then with the new ones, which are the only ones that MySQL 8.4 accepts."""
         try:
-            return self.run(call, f"show {old}")
+            return self.run(call, msg("show {old}", old=old))
         except DatabaseError as error:
             if error.cause is not SqlErrorKind.SETUP:
                 raise
-            return self.run(call, f"show {new}")
+            return self.run(call, msg("show {new}", new=new))
 
     def translate_error(self, error: Exception) -> SundogError:
         if len(error.args) != 2 or not isinstance(error.args[0], int):
             # Without TLS, caching_sha2_password needs `cryptography`, which the package cannot carry.
             return CheckInconclusive(
-                f"the driver cannot complete the login: {quoted(str(error))}",
-                "turn on TLS in the server, or give the monitor a user with mysql_native_password",
+                msg("the driver cannot complete the login: {quoted}", quoted=quoted(str(error))),
+                msg("turn on TLS in the server, or give the monitor a user with mysql_native_password"),
                 tells=True,
             )
         number, message = error.args

@@ -10,12 +10,13 @@ from typing import Annotated, Callable, NamedTuple, Optional
 from sundog.config.fields import AbsPath, Field, Word
 from sundog.config.monitor_fields import FileLevel, Port, ServerHost
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, TargetMissing, wrong_protocol_error
 from sundog.monitor.parts.connection import CheckContext, ServerConnection
 from sundog.monitor.parts.onc_rpc import XdrReader, call_procedure, opaque, pack_words
 
-TITLE = "file server (NFS)"
-EXAMPLE = "{type: nfs, host: 10.0.0.100, share: /export/home}"
+TITLE = msg("file server (NFS)")
+EXAMPLE = msg("{type: nfs, host: 10.0.0.100, share: /export/home}")
 HAS_NO_SERVER = True  # the server may be part of the kernel
 NEWER_KEYS = ("lock_manager",)
 #: GETPORT of the port mapper and GETADDR of rpcbind have the same number.
@@ -49,22 +50,28 @@ _ABSENT = 2
 _DENIED = 13
 _EXISTS = 17
 _NOT_DIRECTORY = 20
-_FAILURES = {5: "I/O error", 6: "no such device", 19: "no such device", 70: "stale file handle", 10006: "server fault"}
+_FAILURES = {
+    5: msg("I/O error"),
+    6: msg("no such device"),
+    19: msg("no such device"),
+    70: msg("stale file handle"),
+    10006: msg("server fault"),
+}
 _TRANSIENT_ERRORS = {
-    10008: "the server is busy",
-    10013: "the server is in its grace period",
-    10018: "the server is out of resources",
+    10008: msg("the server is busy"),
+    10013: msg("the server is in its grace period"),
+    10018: msg("the server is out of resources"),
 }
 _CONFIG_ERRORS = {
-    1: "not permitted",
-    2: "no such share",
-    13: "permission denied",
-    20: "not a directory",
-    28: "no space left",
+    1: msg("not permitted"),
+    2: msg("no such share"),
+    13: msg("permission denied"),
+    20: msg("not a directory"),
+    28: msg("no space left"),
     30: "read-only",
-    69: "over quota",
-    10016: "sec=sys is not allowed",
-    10021: "NFS 4.0 is disabled",
+    69: msg("over quota"),
+    10016: msg("sec=sys is not allowed"),
+    10021: msg("NFS 4.0 is disabled"),
 }
 
 
@@ -83,13 +90,13 @@ class LockManager(Word):
 class Uid(Field):
     """A numeric user ID."""
 
-    kind = "a numeric user ID"
+    kind = msg("a numeric user ID")
     example = "1001"
 
     @classmethod
     def objection(cls, text: str) -> str:
         is_number = text.isascii() and text.isdigit() and len(text) <= 10
-        return "" if is_number and int(text) < 2**32 else "it is not a whole number, or is too large"
+        return "" if is_number and int(text) < 2**32 else msg("it is not a whole number, or is too large")
 
 
 class Params(NamedTuple):
@@ -108,8 +115,8 @@ class Params(NamedTuple):
 
 def objection(params: Params, zone: str) -> str:
     if params.lock_manager is not None and params.version != "3":
-        return "'lock_manager' needs version 3"
-    return "level write needs 'share'" if params.level == "write" and params.share is None else ""
+        return msg("'lock_manager' needs version 3")
+    return msg("level write needs 'share'") if params.level == "write" and params.share is None else ""
 
 
 def ask(p: Params, call: CheckContext) -> str:
@@ -117,7 +124,7 @@ def ask(p: Params, call: CheckContext) -> str:
         call_procedure(conn, "nfsd", _NFS, int(p.version), 0)
     ports = check_daemons(p, call) if p.version == "3" else {}
     if p.share is None:
-        return ", ".join(["nfsd", *ports]) + " answers"
+        return ", ".join(["nfsd", *ports]) + msg(" answers")
     return check_share_v3(p, call, p.share, ports["mountd"]) if ports else check_share_v4(p, call, p.share)
 
 
@@ -128,13 +135,18 @@ def check_daemons(params: Params, call: CheckContext) -> dict[str, int]:
         port = registered_port(params, call, name)
         if 0 < port < 65536:
             with call.to(params.host, port) as conn:
-                conn.where = f"{name} at {conn.where}"
+                conn.where = msg("{name} at {where}", name=name, where=conn.where)
                 call_procedure(conn, name, *_DAEMONS[name], 0)
             ports[name] = port
         elif name == "mountd" or params.lock_manager == "required":
-            raise CheckFailed(f"{name} is not registered with rpcbind")
+            raise CheckFailed(msg("{name} is not registered with rpcbind", name=name))
         else:
-            call.warn(f"{name} is not running, so clients cannot lock files; start it, or set 'lock_manager: unused'")
+            call.warn(
+                msg(
+                    "{name} is not running, so clients cannot lock files; start it, or set 'lock_manager: unused'",
+                    name=name,
+                )
+            )
     return ports
 
 
@@ -163,7 +175,7 @@ def check_share_v3(params: Params, call: CheckContext, share: str, mountd: int) 
         # mountd denies a path that is not shared, as it denies a client that is not allowed.
         if result == _DENIED and not is_exported(conn, share):
             result = _ABSENT
-        raise_for_status(result, f"{share} cannot be mounted")
+        raise_for_status(result, msg("{share} cannot be mounted", share=share))
         handle = opaque(mounted.opaque())
         with suppress(SundogError):  # this only removes the entry that showmount lists
             call_procedure(conn, "mountd", *_DAEMONS["mountd"], _UNMOUNT, opaque(share.encode()), 0)
@@ -171,7 +183,9 @@ def check_share_v3(params: Params, call: CheckContext, share: str, mountd: int) 
     def status(procedure: int, arguments: bytes) -> int:
         return call_nfs(params, call, procedure, handle + arguments).word()
 
-    raise_for_status(status(_READDIR3, _FROM_START + pack_words(_LISTED_BYTES)), f"{share} cannot be read")
+    raise_for_status(
+        status(_READDIR3, _FROM_START + pack_words(_LISTED_BYTES)), msg("{share} cannot be read", share=share)
+    )
     only_mode = pack_words(1, 0o700, 0, 0, 0, 0, 0)
     return check_write(
         params, call, lambda: status(_MKDIR3, _TEST_DIRECTORY + only_mode), lambda: status(_RMDIR3, _TEST_DIRECTORY)
@@ -208,7 +222,7 @@ def check_share_v4(params: Params, call: CheckContext, share: str) -> str:
     only_mode = pack_words(2, 0, 2) + opaque(pack_words(0o700))
     raise_for_status(
         status(pack_words(_READDIR4) + _FROM_START + pack_words(_LISTED_BYTES, _LISTED_BYTES) + only_type),
-        f"{share} cannot be read",
+        msg("{share} cannot be read", share=share),
     )
     return check_write(
         params,
@@ -221,7 +235,7 @@ def check_share_v4(params: Params, call: CheckContext, share: str) -> str:
 def call_nfs(params: Params, call: CheckContext, procedure: int, arguments: bytes) -> XdrReader:
     """Run a file operation on a new connection, so that a timeout counts as silence even after a good null call."""
     with call.to(params.host, int(params.port)) as conn:
-        conn.where = f"{params.share} at {conn.where}"
+        conn.where = msg("{share} at {where}", share=params.share, where=conn.where)
         return call_procedure(conn, "nfsd", _NFS, int(params.version), procedure, arguments, int(params.uid))
 
 
@@ -231,23 +245,37 @@ def check_write(params: Params, call: CheckContext, create: Callable[[], int], r
         if status in (0, _EXISTS):
             status = remove()
         if status in (0, _ABSENT):  # another monitor may have removed it
-            return f"read and write on {params.share} succeeded"
+            return msg("read and write on {share} succeeded", share=params.share)
         if status not in _CONFIG_ERRORS:
-            raise_for_status(status, f"{params.share} cannot be written")
+            raise_for_status(status, msg("{share} cannot be written", share=params.share))
         call.warn(
-            f"uid {params.uid} cannot write {params.share} ({_CONFIG_ERRORS[status]}), so the monitor falls back to "
-            "level read"
+            msg(
+                "uid {uid} cannot write {share} ({config_errors}), so the monitor falls back to level read",
+                uid=params.uid,
+                share=params.share,
+                config_errors=_CONFIG_ERRORS[status],
+            )
         )
-    return f"read on {params.share} succeeded"
+    return msg("read on {share} succeeded", share=params.share)
 
 
 def raise_for_status(status: int, what: str) -> None:
     if status in _FAILURES:
-        raise CheckFailed(f"{what}: {_FAILURES[status]}")
+        raise CheckFailed(msg("{what}: {failures}", what=what, failures=_FAILURES[status]))
     if status in _TRANSIENT_ERRORS:
-        raise CheckInconclusive(f"{what}: {_TRANSIENT_ERRORS[status]}")
-    remedy = "correct share and uid, or share it with this host"
+        raise CheckInconclusive(
+            msg("{what}: {transient_errors}", what=what, transient_errors=_TRANSIENT_ERRORS[status])
+        )
+    remedy = msg("correct share and uid, or share it with this host")
     if status in (_ABSENT, _NOT_DIRECTORY):
-        raise TargetMissing(f"{what}: {_CONFIG_ERRORS[status]}", remedy)
+        raise TargetMissing(msg("{what}: {config_errors}", what=what, config_errors=_CONFIG_ERRORS[status]), remedy)
     if status:
-        raise CheckInconclusive(f"{what}: {_CONFIG_ERRORS.get(status, f'status {status}')}", remedy, tells=True)
+        raise CheckInconclusive(
+            msg(
+                "{what}: {config_errors}",
+                what=what,
+                config_errors=_CONFIG_ERRORS.get(status, msg("status {status}", status=status)),
+            ),
+            remedy,
+            tells=True,
+        )

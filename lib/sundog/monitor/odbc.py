@@ -6,13 +6,14 @@ from typing import Annotated, Any, Iterator, NamedTuple, Optional
 
 from sundog.config.fields import Duration, Field
 from sundog.config.monitor_fields import DatabaseLevel, PasswordFile, Port, ServerHost
+from sundog.messages import msg
 from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.sql.child_process_driver import IsolatedDatabase
 from sundog.monitor.parts.sql.config_keys import ConnectionKey, ConnectionPolicy, LagKey, LevelKey, TableKey
 from sundog.monitor.parts.sql.database_check import DatabaseError, Replica, Rows, SqlErrorKind, check_database
 
-TITLE = "database (ODBC: Db2, Sybase)"
-EXAMPLE = "{type: odbc, source: shop, user: monitor, password_file: /etc/sundog/db-password, level: write}"
+TITLE = msg("database (ODBC: Db2, Sybase)")
+EXAMPLE = msg("{type: odbc, source: shop, user: monitor, password_file: /etc/sundog/db-password, level: write}")
 NEEDS = ("pyodbc",)
 #: Patterns for "SQLSTATE message"; the first match wins. Drivers report 08001 for nearly any failed login.
 CAUSES = {
@@ -39,44 +40,50 @@ class Dialect(NamedTuple):
 
 #: Keyed by prefixes of SQL_DBMS_NAME, in lower case.
 DIALECTS = {
-    ("db2",): Dialect("sysibm.sysdummy1", "select 1 from {} fetch first 1 rows only", "set current lock timeout {s}"),
-    ("adaptive server", "ase", "sql server"): Dialect("sysobjects", "select top 1 1 from {}", "set lock wait {s}"),
-    ("microsoft sql",): Dialect("sysobjects", "select top 1 1 from {}", "set lock_timeout {ms}"),
-    ("postgresql",): Dialect("pg_class", "select 1 from {} limit 1", "set statement_timeout = {ms}"),
+    ("db2",): Dialect(
+        "sysibm.sysdummy1", msg("select 1 from {} fetch first 1 rows only"), msg("set current lock timeout {s}")
+    ),
+    ("adaptive server", "ase", "sql server"): Dialect(
+        "sysobjects", msg("select top 1 1 from {}"), msg("set lock wait {s}")
+    ),
+    ("microsoft sql",): Dialect("sysobjects", msg("select top 1 1 from {}"), msg("set lock_timeout {ms}")),
+    ("postgresql",): Dialect("pg_class", msg("select 1 from {} limit 1"), msg("set statement_timeout = {ms}")),
     ("mysql", "mariadb"): Dialect(
         "information_schema.schemata",
-        "select 1 from {} limit 1",
-        "set lock_wait_timeout = {s}, innodb_lock_wait_timeout = {s}",
+        msg("select 1 from {} limit 1"),
+        msg("set lock_wait_timeout = {s}, innodb_lock_wait_timeout = {s}"),
     ),
-    ("",): Dialect("information_schema.tables", "select 1 from {} fetch first 1 rows only"),
+    ("",): Dialect("information_schema.tables", msg("select 1 from {} fetch first 1 rows only")),
 }
 
 
 class OdbcSource(Field):
     """A name in odbc.ini, or a connection string."""
 
-    kind = "an ODBC data source"
-    example = "shop or 'Driver=Db2;Hostname=@HOST@;Port=@PORT@;Database=shop'"
+    kind = msg("an ODBC data source")
+    example = msg("shop or 'Driver=Db2;Hostname=@HOST@;Port=@PORT@;Database=shop'")
 
     @classmethod
     def told(cls, text: str) -> str:
-        return "the source"  # the value may contain a password
+        return msg("the source")  # the value may contain a password
 
     @classmethod
     def objection(cls, text: str) -> str:
         has_password = re.search(r"(?i)(^|;)\s*(pwd|password)\s*=", text)
-        return "it contains a password, which belongs in password_file" if has_password else super().objection(text)
+        return (
+            msg("it contains a password, which belongs in password_file") if has_password else super().objection(text)
+        )
 
 
 class DriverVariable(Field):
     """An environment variable for the driver."""
 
-    kind = "a variable with its value"
+    kind = msg("a variable with its value")
     example = "DB2INSTANCE=db2inst1"
 
     @classmethod
     def objection(cls, text: str) -> str:
-        return super().objection(text) if re.match(r"[A-Za-z_]\w*=", text) else "it does not begin with NAME="
+        return super().objection(text) if re.match(r"[A-Za-z_]\w*=", text) else msg("it does not begin with NAME=")
 
 
 class Params(NamedTuple):
@@ -97,11 +104,11 @@ class Params(NamedTuple):
 
 def objection(params: Params, zone: str) -> str:
     if zone and not ("@HOST@" in params.source and "@PORT@" in params.source):
-        return "'zone' needs @HOST@ and @PORT@ in the source"
+        return msg("'zone' needs @HOST@ and @PORT@ in the source")
     return (
         ""
         if ("@PORT@" in params.source) == (params.port is not None)
-        else "'port' and @PORT@ in the source must be used together"
+        else msg("'port' and @PORT@ in the source must be used together")
     )
 
 
@@ -115,7 +122,7 @@ def find_dialect(product: str) -> Dialect:
 
 class Odbc(IsolatedDatabase):
     TYPE = "odbc"
-    CREATE = "create table sundog_monitor (id int not null primary key)"
+    CREATE = msg("create table sundog_monitor (id int not null primary key)")
 
     def environment(self) -> dict[str, str]:
         return dict(variable.split("=", 1) for variable in self.params.environment)
@@ -125,8 +132,8 @@ class Odbc(IsolatedDatabase):
         self.run(call, dialect.first_row.format(self.params.table or dialect.catalogue))
 
     def write(self, call: CheckContext) -> None:
-        self.run(call, "delete from sundog_monitor where id = 1")
-        self.run(call, "insert into sundog_monitor (id) values (1)")
+        self.run(call, msg("delete from sundog_monitor where id = 1"))
+        self.run(call, msg("insert into sundog_monitor (id) values (1)"))
 
     def replicas(self, call: CheckContext) -> Iterator[Replica]:
         if self.params.lag_query is not None:
@@ -134,9 +141,9 @@ class Odbc(IsolatedDatabase):
                 rows = self.run(call, self.params.lag_query)
                 yield Replica("", float(rows[0][0]) if rows and rows[0][0] is not None else None)
             except DatabaseError as error:
-                call.warn(f"lag_query fails: {error.what}")
+                call.warn(msg("lag_query fails: {what}", what=error.what))
             except ValueError:
-                call.warn("lag_query does not return a number of seconds")
+                call.warn(msg("lag_query does not return a number of seconds"))
 
 
 class Driver:

@@ -5,6 +5,7 @@ from typing import Annotated, Any, Iterator, NamedTuple, Optional
 
 from sundog.config.fields import Duration, Field, Word, quoted, strangers
 from sundog.config.monitor_fields import DatabaseLevel, PasswordFile, Port, ServerHost
+from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckInconclusive, wrong_protocol_error
 from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.sql.child_process_driver import IsolatedDatabase
@@ -18,8 +19,8 @@ from sundog.monitor.parts.sql.config_keys import (
 )
 from sundog.monitor.parts.sql.database_check import Replica, Rows, SqlErrorKind, check_database
 
-TITLE = "database (Oracle)"
-EXAMPLE = "{type: oracle, service: shop, user: monitor, password_file: /etc/sundog/db-password, level: write}"
+TITLE = msg("database (Oracle)")
+EXAMPLE = msg("{type: oracle, service: shop, user: monitor, password_file: /etc/sundog/db-password, level: write}")
 NEEDS = ("oracledb",)
 #: A listener that starts after its instance learns of the service up to 60 s later, and returns ORA-12514 until then.
 START_WAIT_S = 120.0
@@ -51,12 +52,12 @@ MAX_ROWS = 100
 class OracleService(Field):
     """A service name, as `lsnrctl services` lists it."""
 
-    kind = "the name of a database service"
-    example = "shop or shop.example.com"
+    kind = msg("the name of a database service")
+    example = msg("shop or shop.example.com")
 
     @classmethod
     def objection(cls, text: str) -> str:
-        return strangers(text, "-_.$#") if text else "it is empty"
+        return strangers(text, "-_.$#") if text else msg("it is empty")
 
 
 class OracleRole(Word):
@@ -87,20 +88,22 @@ def ask(p: Params, call: CheckContext) -> str:
 
 class Oracle(IsolatedDatabase):
     TYPE = "oracle"
-    CREATE = "create table sundog_monitor (id number(1) primary key, written date)"
+    CREATE = msg("create table sundog_monitor (id number(1) primary key, written date)")
 
     def environment(self) -> dict[str, str]:
         return {}
 
     def read(self, call: CheckContext) -> None:
         table = self.params.table or ("v$database" if self.params.role else "all_users")
-        self.run(call, f"select 1 from {table} where rownum = 1")
+        self.run(call, msg("select 1 from {table} where rownum = 1", table=table))
 
     def write(self, call: CheckContext) -> None:
         self.run(
             call,
-            "merge into sundog_monitor using dual on (id = 1) when matched then update set written = "
-            "sysdate when not matched then insert (id, written) values (1, sysdate)",
+            msg(
+                "merge into sundog_monitor using dual on (id = 1) when matched then update set written = "
+                "sysdate when not matched then insert (id, written) values (1, sysdate)"
+            ),
         )
 
     def replicas(self, call: CheckContext) -> Iterator[Replica]:
@@ -136,9 +139,11 @@ class Driver:
             # number.
             if "DPY-4011" in str(error) and "ORA-" not in str(error):
                 raise CheckInconclusive(
-                    "the server closed the connection during the login (DPY-4011)",
-                    "allow this host to connect without TLS and native network encryption (sqlnet.ora), or use "
-                    "type odbc",
+                    msg("the server closed the connection during the login (DPY-4011)"),
+                    msg(
+                        "allow this host to connect without TLS and native network encryption (sqlnet.ora), or "
+                        "use type odbc"
+                    ),
                     tells=True,
                 ) from None
             raise
@@ -152,7 +157,7 @@ class Driver:
         A listener's first packet has the type accept, refuse, redirect or resend.
         """
         if first[4:5] not in (b"", b"\x02", b"\x04", b"\x05", b"\x0b"):
-            raise wrong_protocol_error(first, "Oracle Net")
+            raise wrong_protocol_error(first, msg("Oracle Net"))
 
     def product(self, connection: Any) -> str:
         return "Oracle"

@@ -5,6 +5,7 @@ import time
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Duration
+from sundog.messages import join, msg
 from sundog.monitor.parts import pool_forecast
 from sundog.monitor.parts.check_errors import CheckFailed
 from sundog.monitor.parts.connection import CheckContext
@@ -18,8 +19,8 @@ from sundog.monitor.parts.host_checks import (
     unparsable_output_error,
 )
 
-TITLE = "health and usage of a pool"
-EXAMPLE = "{type: pool, pool: data, warn: 80%, forecast: 7d}"
+TITLE = msg("health and usage of a pool")
+EXAMPLE = msg("{type: pool, pool: data, warn: 80%, forecast: 7d}")
 PLATFORMS = ("solaris",)
 EVERY_S = 60.0
 WITHIN_S = 30.0
@@ -51,8 +52,11 @@ def ask(p: Params, call: CheckContext) -> str:
     left_s = pool_forecast.seconds_until_full(pool_forecast.record_sample(p.pool, now, used), available)
     if left_s is not None and left_s <= p.forecast.seconds:
         call.warn(
-            f"pool {p.pool} will be full {pool_forecast.describe_day(now, now + left_s)} if it keeps growing at "
-            "this rate"
+            msg(
+                "pool {pool} will be full {day} if it keeps growing at this rate",
+                pool=p.pool,
+                day=pool_forecast.describe_day(now, now + left_s),
+            )
         )
     return f"{apply_thresholds(call, f'pool {p.pool} is {full} % full', full, p.warn, p.bad)}, {state}"
 
@@ -60,18 +64,18 @@ def ask(p: Params, call: CheckContext) -> str:
 def _check_health(pool: str, call: CheckContext) -> str:
     result = run_command(call, ZPOOL, "status", pool)
     if "no such pool" in result.err:
-        raise CheckFailed(f"pool {pool} is not imported")
+        raise CheckFailed(msg("pool {pool} is not imported", pool=pool))
     match = re.search(r"^ *state: (\w+)", result.out, re.MULTILINE)
     if match is None:
         raise unparsable_output_error("zpool status", result.said)
     state = "SUSPENDED" if SUSPENDED.search(result.out) else match[1]
     if state not in ("ONLINE", "DEGRADED"):
-        raise CheckFailed(f"pool {pool} is {state}")
+        raise CheckFailed(msg("pool {pool} is {state}", pool=pool, state=state))
     problems = []
     for name, condition, *counts in DEVICE.findall(result.out):
         errors = [f"{count} {kind}" for count, kind in zip(counts, ("read", "write", "checksum")) if count != "0"]
-        problems += [f"{name} is {condition}"] if condition != "ONLINE" else []
-        problems += [f"{name} has {' and '.join(errors)} errors"] if errors else []
+        problems += [msg("{name} is {condition}", name=name, condition=condition)] if condition != "ONLINE" else []
+        problems += [msg("{name} has {errors} errors", name=name, errors=join(msg(" and "), errors))] if errors else []
     problems += re.findall(r"^errors: (\d+ data errors)", result.out, re.MULTILINE)
     if problems:
         call.warn(f"zpool status {pool}: {', '.join(problems)}")

@@ -7,12 +7,13 @@ from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
 from sundog.config.monitor_fields import CertificatePolicy, PasswordFile, Port, ServerHost, TlsMode
+from sundog.messages import msg
 from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.line_protocols import LineProtocol, log_out, open_session, send_login
 from sundog.net.key_files import read_password
 
-TITLE = "mailbox server (POP3)"
-EXAMPLE = "{type: pop3, host: 10.0.0.100, tls: direct, user: monitor, password_file: /etc/sundog/mail-password}"
+TITLE = msg("mailbox server (POP3)")
+EXAMPLE = msg("{type: pop3, host: 10.0.0.100, tls: direct, user: monitor, password_file: /etc/sundog/mail-password}")
 POP3 = LineProtocol(
     "POP3",
     (110, 995),
@@ -41,4 +42,4 @@ def ask(p: Params, call: CheckContext) -> str:
             send_login(conn, POP3, f"USER {p.user}", b"+OK")
             send_login(conn, POP3, f"PASS {read_password(p.password_file) if p.password_file else ''}", b"+OK")
         log_out(conn, POP3)
-    return f"login as {p.user} succeeded" if p.user else "the server sent its greeting"
+    return msg("login as {user} succeeded", user=p.user) if p.user else msg("the server sent its greeting")

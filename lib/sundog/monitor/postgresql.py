@@ -6,6 +6,7 @@ from typing import Annotated, Any, Iterable, Iterator, NamedTuple, Optional
 from sundog.config.fields import Boolean, Duration, Field, quoted
 from sundog.config.monitor_fields import CertificatePolicy, DatabaseLevel, PasswordFile, Port, ServerHost
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckInconclusive
 from sundog.monitor.parts.connection import CheckContext, ServerConnection
 from sundog.monitor.parts.sql.config_keys import (
@@ -28,8 +29,8 @@ from sundog.monitor.parts.sql.database_check import (
 )
 from sundog.monitor.parts.sql.in_process_driver import InProcessDatabase
 
-TITLE = "database (PostgreSQL)"
-EXAMPLE = "{type: postgresql, user: monitor, password_file: /etc/sundog/db-password, database: shop, level: write}"
+TITLE = msg("database (PostgreSQL)")
+EXAMPLE = msg("{type: postgresql, user: monitor, password_file: /etc/sundog/db-password, database: shop, level: write}")
 NEEDS = ("pg8000",)
 NEWER_KEYS = ("socket",)
 FORMAT_4_KEYS = ("starting_is_bad",)
@@ -108,7 +109,9 @@ def count_synchronous_standbys(setting: str, connected: Iterable[str]) -> tuple[
 
 
 class PostgreSQL(InProcessDatabase):
-    CREATE = "create table if not exists sundog_monitor (id int primary key, at timestamptz) with (fillfactor = 50)"
+    CREATE = msg(
+        "create table if not exists sundog_monitor (id int primary key, at timestamptz) with (fillfactor = 50)"
+    )
 
     def connect(self, talk: ServerConnection, password: str) -> Any:
         from sundog.monitor.parts.sql import pg_connection
@@ -123,17 +126,21 @@ class PostgreSQL(InProcessDatabase):
         # would pass session settings on to other clients. The commit waits for the disk, but not for a standby.
         return (
             connection.run(
-                f"set local statement_timeout = {limit_ms}; set local lock_timeout = {limit_ms}; "
-                f"set local synchronous_commit = local; {statement}"
+                msg(
+                    "set local statement_timeout = {limit_ms}; set local lock_timeout = {limit_ms}; set local "
+                    "synchronous_commit = local; {statement}",
+                    limit_ms=limit_ms,
+                    statement=statement,
+                )
             )
             or []
         )
 
     def read(self, call: CheckContext) -> None:
-        self.run(call, f"select 1 from {self.params.table or 'pg_class'} limit 1")
+        self.run(call, msg("select 1 from {table} limit 1", table=self.params.table or "pg_class"))
 
     def write(self, call: CheckContext) -> None:
-        self.run(call, "insert into sundog_monitor values (1, now()) on conflict (id) do update set at = now()")
+        self.run(call, msg("insert into sundog_monitor values (1, now()) on conflict (id) do update set at = now()"))
 
     def replicas(self, call: CheckContext) -> Iterator[Replica]:
         for name, lag_s in self.run(call, REPLICAS):
@@ -142,16 +149,20 @@ class PostgreSQL(InProcessDatabase):
             connected, required = count_synchronous_standbys(setting, senders)
             if connected < required:
                 call.warn(
-                    f"clients' commits wait: {connected} of {required} synchronous standbys are connected; start "
-                    "a standby, or clear synchronous_standby_names"
+                    msg(
+                        "clients' commits wait: {connected} of {required} synchronous standbys are connected; "
+                        "start a standby, or clear synchronous_standby_names",
+                        connected=connected,
+                        required=required,
+                    )
                 )
 
     def translate_error(self, error: Exception) -> SundogError:
         fields = error.args[0] if error.args else None
         if not isinstance(fields, dict) or "C" not in fields:
             return CheckInconclusive(
-                f"the PostgreSQL driver fails: {quoted(str(error))}",
-                "try the same login with psql, or use type odbc",
+                msg("the PostgreSQL driver fails: {quoted}", quoted=quoted(str(error))),
+                msg("try the same login with psql, or use type odbc"),
                 tells=True,
             )
         state = fields["C"][:5]

@@ -3,13 +3,14 @@
 from typing import Annotated, NamedTuple
 
 from sundog.config.monitor_fields import Count
+from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed
 from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.host_checks import ProgramName, list_pids
 from sundog.monitor.parts.linux_checks import list_linux_pids
 
-TITLE = "process count"
-EXAMPLE = "{type: process, name: httpd, least: 2, most: 500}"
+TITLE = msg("process count")
+EXAMPLE = msg("{type: process, name: httpd, least: 2, most: 500}")
 
 
 class Params(NamedTuple):
@@ -29,8 +30,16 @@ def ask_on_linux(p: Params, call: CheckContext) -> str:
 def _judge(p: Params, count: int) -> str:
     if not int(p.least) <= count <= int(p.most):
         raise CheckFailed(
-            f"{count} {p.name} processes are running, expected {p.least} to {p.most}"
+            msg(
+                "{count} {p} processes are running, expected {least} to {most}",
+                count=count,
+                p=p.name,
+                least=p.least,
+                most=p.most,
+            )
             if int(p.most) < 100000
-            else f"{count} {p.name} processes are running, expected at least {p.least}"
+            else msg(
+                "{count} {p} processes are running, expected at least {least}", count=count, p=p.name, least=p.least
+            )
         )
-    return f"{count} running"
+    return msg("{count} running", count=count)

@@ -3,12 +3,13 @@
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.linux import host_statistics
+from sundog.messages import msg
 from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.host_checks import Percent, apply_thresholds, percent, read_kstats, tightest_limit
 from sundog.monitor.parts.linux_checks import read_linux
 
-TITLE = "process table"
-EXAMPLE = "{type: process-table, warn: 80%}"
+TITLE = msg("process table")
+EXAMPLE = msg("{type: process-table, warn: 80%}")
 EVERY_S = 60.0
 
 
@@ -19,10 +20,16 @@ class Params(NamedTuple):
 
 def ask(p: Params, call: CheckContext) -> str:
     used, size = tightest_limit(call, "nprocs", *read_kstats(call, "unix:0:system_misc:nproc", "unix:0:var:v_proc"))
-    return apply_thresholds(call, f"{used} of at most {size} processes are running", percent(used, size), p.warn, p.bad)
+    return apply_thresholds(
+        call,
+        msg("{used} of at most {size} processes are running", used=used, size=size),
+        percent(used, size),
+        p.warn,
+        p.bad,
+    )
 
 
 def ask_on_linux(p: Params, call: CheckContext) -> str:
     used, size = read_linux(host_statistics.count_tasks)
-    summary = f"{used} of at most {size} processes and threads are running"
+    summary = msg("{used} of at most {size} processes and threads are running", used=used, size=size)
     return apply_thresholds(call, summary, percent(used, size), p.warn, p.bad)

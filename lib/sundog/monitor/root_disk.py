@@ -6,6 +6,7 @@ from typing import Annotated, Callable, NamedTuple, Optional
 
 from sundog.config.fields import Duration
 from sundog.linux import host_statistics
+from sundog.messages import join, msg
 from sundog.monitor.parts import disk_io
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive
 from sundog.monitor.parts.connection import CheckContext
@@ -20,8 +21,8 @@ from sundog.monitor.parts.host_checks import (
 )
 from sundog.monitor.parts.linux_checks import read_linux
 
-TITLE = "root disk"
-EXAMPLE = "{type: root-disk, slow: 2s}"
+TITLE = msg("root disk")
+EXAMPLE = msg("{type: root-disk, slow: 2s}")
 EVERY_S = 60.0
 WITHIN_S = 20.0
 RESTARTS = 0
@@ -57,7 +58,9 @@ def _check(
 ) -> str:
     full = _percent_full(call)
     summaries = [
-        apply_thresholds(call, f"{TEST_DIRECTORY} is {full} % full", full, p.warn, None),
+        apply_thresholds(
+            call, msg("{test_directory} is {full} % full", test_directory=TEST_DIRECTORY, full=full), full, p.warn, None
+        ),
         disk_io.write(call, TEST_DIRECTORY, p.slow),
     ]
     disks = list_disks()
@@ -74,7 +77,7 @@ def _check(
             call.warn(disk_call.warning)
     if disks and len(failed) == len(disks):
         raise failed[0]
-    return "; ".join(summaries)
+    return join("; ", summaries)
 
 
 def _percent_full(call: CheckContext) -> int:

@@ -7,12 +7,13 @@ import re
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
+from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive
 from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.host_checks import read_output
 
-TITLE = "SMF services"
-EXAMPLE = "{type: services, zone: web1}"
+TITLE = msg("SMF services")
+EXAMPLE = msg("{type: services, zone: web1}")
 SVCS = "/usr/bin/svcs"
 OWN = "svc:/system/sundog"
 FAILED_UNITS = ("/usr/bin/systemctl", "list-units", "--state=failed", "--plain", "--full", "--no-legend", "--no-pager")
@@ -31,23 +32,26 @@ def ask(p: Params, call: CheckContext) -> str:
     blocks = BLOCK.findall(result.out)
     # On Solaris, svcs may exit with a non-zero status just because it has something to explain.
     if result.timed_out or result.rc and not blocks:
-        raise CheckInconclusive(f"svcs -x failed: {result.last_line or 'no answer'}")
+        raise CheckInconclusive(msg("svcs -x failed: {last_line}", last_line=result.last_line or msg("no answer")))
     failed = []
     changing = []
     for fmri, explanation in blocks:
         if any(name in fmri for name in (OWN, *(p.ignore or ()))):
             continue
         if "State: degraded" in explanation:
-            call.warn(f"{fmri} is degraded")
+            call.warn(msg("{fmri} is degraded", fmri=fmri))
         elif IN_TRANSITION.search(explanation):
             changing.append(fmri)
         else:
             failed.append(fmri)
     if failed:
-        raise CheckFailed(f"{failed[0]} is not online" + (f", nor {len(failed) - 1} others" if len(failed) > 1 else ""))
+        raise CheckFailed(
+            msg("{failed} is not online", failed=failed[0])
+            + (msg(", nor {count} others", count=len(failed) - 1) if len(failed) > 1 else "")
+        )
     if changing:
-        raise CheckInconclusive(f"{changing[0]} is starting or stopping")
-    return "all enabled services are online"
+        raise CheckInconclusive(msg("{changing} is starting or stopping", changing=changing[0]))
+    return msg("all enabled services are online")
 
 
 def ask_on_linux(p: Params, call: CheckContext) -> str:
@@ -55,7 +59,7 @@ def ask_on_linux(p: Params, call: CheckContext) -> str:
     ignored = p.ignore or ()
     failed = [unit for unit in units if not unit.startswith(OWN_UNITS) and not any(name in unit for name in ignored)]
     if len(failed) > 1:
-        raise CheckFailed(f"unit {failed[0]} and {len(failed) - 1} more have failed")
+        raise CheckFailed(msg("unit {failed} and {count} more have failed", failed=failed[0], count=len(failed) - 1))
     if failed:
-        raise CheckFailed(f"unit {failed[0]} has failed")
-    return "no unit has failed"
+        raise CheckFailed(msg("unit {failed} has failed", failed=failed[0]))
+    return msg("no unit has failed")

@@ -5,13 +5,14 @@ from typing import Annotated, Any, NamedTuple, Optional, Sequence
 
 from sundog.config.fields import Field
 from sundog.config.monitor_fields import FileLevel, PasswordFile, Port, ServerHost
+from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, quote_output, wrong_protocol_error
 from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.smb_status import ClosedDuringLogin, LibraryError
 from sundog.net.key_files import read_password
 
-TITLE = "file server (SMB)"
-EXAMPLE = "{type: smb, host: 10.0.0.100, user: monitor, password_file: /etc/sundog/smb-password, share: files}"
+TITLE = msg("file server (SMB)")
+EXAMPLE = msg("{type: smb, host: 10.0.0.100, user: monitor, password_file: /etc/sundog/smb-password, share: files}")
 HAS_NO_SERVER = True  # the server may be part of the kernel
 _SMB2_MARK = b"\xfeSMB"
 _DIALECTS = {0x0202: "2.0.2", 0x0210: "2.1", 0x0300: "3.0", 0x0302: "3.0.2"}
@@ -39,13 +40,17 @@ class Params(NamedTuple):
 
 def objection(params: Params, zone: str) -> str:
     if params.share is not None and params.user is None:
-        return "'share' needs 'user'"
-    return "level write needs 'share'" if params.level == "write" and params.share is None else ""
+        return msg("'share' needs 'user'")
+    return msg("level write needs 'share'") if params.level == "write" and params.share is None else ""
 
 
 def ask(p: Params, call: CheckContext) -> str:
     dialect = negotiate_any_dialect(p, call)
-    speaks = f"the server speaks SMB {dialect}" if dialect else "the server speaks only SMB dialects newer than 3.0.2"
+    speaks = (
+        msg("the server speaks SMB {dialect}", dialect=dialect)
+        if dialect
+        else msg("the server speaks only SMB dialects newer than 3.0.2")
+    )
     if p.user is None:
         return speaks
     try:
@@ -55,19 +60,19 @@ def ask(p: Params, call: CheckContext) -> str:
     if is_pysmb_dialect_allowed(p, call):
         return check_session(p, call, p.user, load_pysmb_session())
     if isinstance(failure, ClosedDuringLogin):
-        what = f"the monitor cannot log in: {failure}"
-        remedy = "see the server's log"
+        what = msg("the monitor cannot log in: {failure}", failure=failure)
+        remedy = msg("see the server's log")
         if call.verified and p.share is not None:
             raise CheckFailed(what)
     else:
-        what = (
-            "the monitor cannot log in: the server refuses SMB 2.0.2, and smbprotocol fails: "
-            f"{quote_output(str(failure))}"
+        what = msg(
+            "the monitor cannot log in: the server refuses SMB 2.0.2, and smbprotocol fails: {quote_output}",
+            quote_output=quote_output(str(failure)),
         )
-        remedy = "install the Python package cryptography for the Python that runs Sundog, or allow SMB 2.0.2"
+        remedy = msg("install the Python package cryptography for the Python that runs Sundog, or allow SMB 2.0.2")
     if p.share is not None:
         raise CheckInconclusive(what, remedy, tells=True)
-    call.warn(f"{what}; {remedy}")
+    call.warn(msg("{what}; {remedy}", what=what, remedy=remedy))
     return speaks
 
 
@@ -79,8 +84,8 @@ def negotiate_any_dialect(params: Params, call: CheckContext) -> str:
         if call.verified and not is_smb1_supported(params, call):
             raise
         raise CheckInconclusive(
-            f"{error.what}, which suggests that it supports only SMB 1",
-            "allow SMB 2 there, or use a monitor of type tcp",
+            msg("{what}, which suggests that it supports only SMB 1", what=error.what),
+            msg("allow SMB 2 there, or use a monitor of type tcp"),
             tells=True,
         ) from None
 
@@ -111,7 +116,9 @@ def load_pysmb_session() -> Any:
         from sundog.monitor.parts.smb2_session import Smb2Session
     except ImportError:
         raise CheckInconclusive(
-            "a login needs the Python package smbprotocol or pysmb", "python3 -m pip install smbprotocol", tells=True
+            msg("a login needs the Python package smbprotocol or pysmb"),
+            msg("python3 -m pip install smbprotocol"),
+            tells=True,
         ) from None
     return Smb2Session
 
@@ -129,17 +136,17 @@ def check_session(params: Params, call: CheckContext, user: str, session_class: 
         session = session_class(conn, user, password)
         session.login()
         if params.share is None:
-            return f"login as {user} succeeded"
+            return msg("login as {user} succeeded", user=user)
         session.read_share(params.share)
         if params.level == "write":
             try:
                 session.write_share(params.share)
-                return f"read and write on {params.share} succeeded"
+                return msg("read and write on {share} succeeded", share=params.share)
             except CheckInconclusive as error:
                 if not error.tells:
                     raise
-                call.warn(f"{error.what}, so the monitor falls back to level read")
-    return f"read on {params.share} succeeded"
+                call.warn(msg("{what}, so the monitor falls back to level read", what=error.what))
+    return msg("read on {share} succeeded", share=params.share)
 
 
 def negotiate(params: Params, call: CheckContext, dialects: Sequence[int]) -> str:
@@ -151,7 +158,9 @@ def negotiate(params: Params, call: CheckContext, dialects: Sequence[int]) -> st
             conn.send((len(header) + len(request)).to_bytes(4, "big") + header + request)
             head = conn.exactly(4)
         except CheckFailed:
-            raise ClosedOnSmb2Request(f"{conn.where} closed the connection on an SMB 2 request") from None
+            raise ClosedOnSmb2Request(
+                msg("{where} closed the connection on an SMB 2 request", where=conn.where)
+            ) from None
         if head[0]:
             raise wrong_protocol_error(head + conn.rest(), "SMB")
         reply = conn.exactly(int.from_bytes(head, "big"))
@@ -162,7 +171,7 @@ def negotiate(params: Params, call: CheckContext, dialects: Sequence[int]) -> st
     if status in _NO_COMMON_DIALECT:
         return ""
     if status:
-        raise CheckFailed(f"the server returns status 0x{status:08x}")
+        raise CheckFailed(msg("the server returns status 0x{status:08x}", status=status))
     return _DIALECTS.get(dialect, hex(dialect))
 
 

@@ -4,12 +4,13 @@ from contextlib import suppress
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.monitor_fields import CertificatePolicy, Port, ServerHost, TlsMode
+from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, quote_output
 from sundog.monitor.parts.connection import CheckContext, ServerConnection
 from sundog.monitor.parts.line_protocols import LineProtocol, is_last_coded_line, log_out, open_session, send_command
 
-TITLE = "mail server (SMTP)"
-EXAMPLE = "{type: smtp, host: 10.0.0.100, tls: starttls}"
+TITLE = msg("mail server (SMTP)")
+EXAMPLE = msg("{type: smtp, host: 10.0.0.100, tls: starttls}")
 SMTP = LineProtocol(
     "SMTP",
     (25, 465),
@@ -19,7 +20,7 @@ SMTP = LineProtocol(
     starttls=("STARTTLS", b"220"),
     bye="QUIT",
     ends=is_last_coded_line,
-    hello="EHLO localhost",
+    hello=msg("EHLO localhost"),
 )
 #: Replies that reject the client's name (RFC 5321, 4.3.2).
 HELLO_REFUSALS = (b"501", b"504", b"55")
@@ -41,20 +42,22 @@ def ask(p: Params, call: CheckContext) -> str:
         log_out(conn, SMTP)
     if hello.startswith(HELLO_REFUSALS):  # some servers accept that name only from loopback
         raise CheckInconclusive(
-            f"the server refuses this host: {quote_output(hello)}",
-            "configure it to accept 'EHLO localhost' from this host",
+            msg("the server refuses this host: {quote_output}", quote_output=quote_output(hello)),
+            msg("configure it to accept 'EHLO localhost' from this host"),
             tells=True,
         )
     if sender.startswith(b"2"):
-        return f"the server accepts mail: {quote_output(hello)}"
+        return msg("the server accepts mail: {quote_output}", quote_output=quote_output(hello))
     if sender.startswith(b"4") and not is_policy_refusal(sender):
         # A restart would not fix a full queue or a filter that is down.
         raise CheckInconclusive(
-            f"the server accepts no mail: {quote_output(sender)}",
-            "check the space for its queue, and its log",
+            msg("the server accepts no mail: {quote_output}", quote_output=quote_output(sender)),
+            msg("check the space for its queue, and its log"),
             tells=True,
         )
-    return f"the server responds, but accepts no mail from the monitor: {quote_output(sender)}"
+    return msg(
+        "the server responds, but accepts no mail from the monitor: {quote_output}", quote_output=quote_output(sender)
+    )
 
 
 def offer_sender(conn: ServerConnection) -> bytes:
@@ -63,7 +66,9 @@ def offer_sender(conn: ServerConnection) -> bytes:
         reply = send_command(conn, SMTP, "MAIL FROM:<>", b"")
     except CheckFailed as error:  # some servers drop a client that has not logged in
         raise CheckInconclusive(
-            f"the server sent its greeting, but after MAIL FROM {error.what}", "see its log", tells=True
+            msg("the server sent its greeting, but after MAIL FROM {what}", what=error.what),
+            msg("see its log"),
+            tells=True,
         ) from None
     if reply.startswith(b"2"):
         with suppress(CheckFailed):

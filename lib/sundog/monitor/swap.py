@@ -8,6 +8,7 @@ import re
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.linux import host_statistics
+from sundog.messages import msg
 from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.host_checks import (
     Percent,
@@ -19,8 +20,8 @@ from sundog.monitor.parts.host_checks import (
 )
 from sundog.monitor.parts.linux_checks import read_linux
 
-TITLE = "virtual swap"
-EXAMPLE = "{type: swap, warn: 80%, bad: 98%}"
+TITLE = msg("virtual swap")
+EXAMPLE = msg("{type: swap, warn: 80%, bad: 98%}")
 EVERY_S = 60.0
 SWAP = "/usr/sbin/swap"
 
@@ -34,21 +35,23 @@ def ask(p: Params, call: CheckContext) -> str:
     text = read_output(call, SWAP, "-s")
     match = re.search(r"(\d+)k used, (\d+)k available", text)
     if match is None:
-        raise unparsable_output_error("swap -s", text)
+        raise unparsable_output_error(msg("swap -s"), text)
     used, size = tightest_limit(call, "swapresv", int(match[1]) << 10, int(match[1]) + int(match[2]) << 10)
     full = percent(used, size)
-    return apply_thresholds(call, f"{full} % of {size >> 20} MiB of swap are reserved", full, p.warn, p.bad)
+    return apply_thresholds(
+        call, msg("{full} % of {size} MiB of swap are reserved", full=full, size=size >> 20), full, p.warn, p.bad
+    )
 
 
 def ask_on_linux(p: Params, call: CheckContext) -> str:
     used, size, is_reserved = read_linux(_read_linux_swap)
     if not size:
-        return "the host has no swap space"
+        return msg("the host has no swap space")
     full = percent(used, size)
     if is_reserved:
-        summary = f"{full} % of {size >> 20} MiB of swap are reserved"
+        summary = msg("{full} % of {size} MiB of swap are reserved", full=full, size=size >> 20)
     else:
-        summary = f"{full} % of {size >> 20} MiB of swap are in use"
+        summary = msg("{full} % of {size} MiB of swap are in use", full=full, size=size >> 20)
     return apply_thresholds(call, summary, full, p.warn, p.bad)
 
 

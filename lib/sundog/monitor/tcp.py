@@ -7,11 +7,12 @@ from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
 from sundog.config.monitor_fields import CertificatePolicy, Port, ServerHost, TextPattern
+from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, quote_output
 from sundog.monitor.parts.connection import CheckContext
 
-TITLE = "any TCP server"
-EXAMPLE = "{type: tcp, port: 6379, say: PING, expect: PONG}"
+TITLE = msg("any TCP server")
+EXAMPLE = msg("{type: tcp, port: 6379, say: PING, expect: PONG}")
 
 
 class Params(NamedTuple):
@@ -31,12 +32,16 @@ def ask(p: Params, call: CheckContext) -> str:
         if p.say is not None:
             conn.say(p.say)
         if p.expect is None:
-            return "the server accepts connections"
+            return msg("the server accepts connections")
         try:
-            return f"the server sent {quote_output(conn.until(p.expect.fits))}"
+            return msg("the server sent {quote_output}", quote_output=quote_output(conn.until(p.expect.fits)))
         except CheckFailed as error:
-            raise CheckFailed(f"{error.what}, without '{p.expect}'") from None
+            raise CheckFailed(msg("{what}, without '{expect}'", what=error.what, expect=p.expect)) from None
         except CheckInconclusive as error:
             if conn.rest():  # most servers keep the connection open after an unexpected reply
-                error.what += f": it sent {quote_output(conn.rest())}, without '{p.expect}'"
+                error.what += msg(
+                    ": it sent {quote_output}, without '{expect}'",
+                    quote_output=quote_output(conn.rest()),
+                    expect=p.expect,
+                )
             raise

@@ -4,13 +4,14 @@ from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
 from sundog.config.monitor_fields import CertificatePolicy, PasswordFile, Url
+from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, TargetMissing, quote_output
 from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.http_client import get_status_page
 
-TITLE = "application server (Tomcat)"
-EXAMPLE = "{type: tomcat, user: monitor, password_file: /etc/sundog/app-password, application: /shop}"
-REMEDY = "deploy the manager application, and give the user the role manager-script"
+TITLE = msg("application server (Tomcat)")
+EXAMPLE = msg("{type: tomcat, user: monitor, password_file: /etc/sundog/app-password, application: /shop}")
+REMEDY = msg("deploy the manager application, and give the user the role manager-script")
 
 
 class Params(NamedTuple):
@@ -26,7 +27,7 @@ class Params(NamedTuple):
 def ask(p: Params, call: CheckContext) -> str:
     page = get_status_page(call, p, "/manager/text/list", REMEDY)
     if page.status != 200:
-        raise CheckFailed(f"the server returns {page.status_text}")
+        raise CheckFailed(msg("the server returns {status_text}", status_text=page.status_text))
     if not page.body.startswith(b"OK"):
         raise page.unexpected("Tomcat")
     # A line is path:state:sessions:name. A path has a line for each deployed version.
@@ -35,11 +36,13 @@ def ask(p: Params, call: CheckContext) -> str:
     stopped = {row[0] for row in rows} - running
     if p.application is None:
         for path in sorted(stopped)[:5]:
-            call.warn(f"application {quote_output(path)} is stopped")
-        return f"applications running: {len(running)}"
+            call.warn(msg("application {quote_output} is stopped", quote_output=quote_output(path)))
+        return msg("applications running: {count}", count=len(running))
     path = "/" + p.application.strip("/")
     if path in stopped:
-        raise CheckFailed(f"application {path} is stopped")
+        raise CheckFailed(msg("application {path} is stopped", path=path))
     if path not in running:
-        raise TargetMissing(f"the server has no application {path}", "deploy it, or correct application")
-    return f"application {path} is running"
+        raise TargetMissing(
+            msg("the server has no application {path}", path=path), msg("deploy it, or correct application")
+        )
+    return msg("application {path} is running", path=path)

@@ -4,14 +4,15 @@ from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
 from sundog.config.monitor_fields import CertificatePolicy, PasswordFile, Url
+from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, quote_output
 from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.http_client import get_status_page
 
-TITLE = "application server (WebLogic)"
-EXAMPLE = "{type: weblogic, user: monitor, password_file: /etc/sundog/app-password}"
+TITLE = msg("application server (WebLogic)")
+EXAMPLE = msg("{type: weblogic, user: monitor, password_file: /etc/sundog/app-password}")
 PATH = "/management/weblogic/latest/serverRuntime?links=none&fields=state,healthState,overallHealthState"
-REMEDY = "enable RESTful Management Services, and put the user in the group Monitors"
+REMEDY = msg("enable RESTful Management Services, and put the user in the group Monitors")
 
 
 class Params(NamedTuple):
@@ -26,9 +27,11 @@ class Params(NamedTuple):
 def ask(p: Params, call: CheckContext) -> str:
     page = get_status_page(call, p, PATH, REMEDY)
     if page.status == 503:
-        raise CheckInconclusive(f"the server is starting or overloaded: {page.status_text}")
+        raise CheckInconclusive(
+            msg("the server is starting or overloaded: {status_text}", status_text=page.status_text)
+        )
     if page.status != 200:
-        raise CheckFailed(f"the server returns {page.status_text}")
+        raise CheckFailed(msg("the server returns {status_text}", status_text=page.status_text))
     runtime = page.json()
     try:
         state = runtime["state"].upper()
@@ -38,14 +41,22 @@ def ask(p: Params, call: CheckContext) -> str:
     except (TypeError, KeyError, AttributeError):
         raise page.unexpected("WebLogic") from None
     if state.startswith("FAILED") or health == "failed":
-        raise CheckFailed(f"the server's state is {quote_output(state)}, its health {quote_output(health)}")
+        raise CheckFailed(
+            msg(
+                "the server's state is {quote_output}, its health {quote_output2}",
+                quote_output=quote_output(state),
+                quote_output2=quote_output(health),
+            )
+        )
     if state != "RUNNING":
         # A server stays in these two states until an operator acts.
         raise CheckInconclusive(
-            f"the server's state is {quote_output(state)}", "resume it", tells=state in ("ADMIN", "STANDBY")
+            msg("the server's state is {quote_output}", quote_output=quote_output(state)),
+            msg("resume it"),
+            tells=state in ("ADMIN", "STANDBY"),
         )
     if health != "ok":
-        call.warn(f"the server's health is {quote_output(health)}")
+        call.warn(msg("the server's health is {quote_output}", quote_output=quote_output(health)))
     elif overall != "ok":
-        call.warn(f"the health of a subsystem is {quote_output(overall)}")
-    return "the server is running"
+        call.warn(msg("the health of a subsystem is {quote_output}", quote_output=quote_output(overall)))
+    return msg("the server is running")

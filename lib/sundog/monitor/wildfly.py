@@ -4,13 +4,14 @@ from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
 from sundog.config.monitor_fields import CertificatePolicy, PasswordFile, Url
+from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, TargetMissing
 from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.http_client import get_status_page
 
-TITLE = "application server (WildFly, JBoss EAP)"
-EXAMPLE = "{type: wildfly, user: monitor, password_file: /etc/sundog/app-password, application: shop.war}"
-REMEDY = "use the management port of a standalone server, as a user from add-user.sh"
+TITLE = msg("application server (WildFly, JBoss EAP)")
+EXAMPLE = msg("{type: wildfly, user: monitor, password_file: /etc/sundog/app-password, application: shop.war}")
+REMEDY = msg("use the management port of a standalone server, as a user from add-user.sh")
 #: A booting server fails every operation with this code. The second code is that of JBoss EAP 6.
 BOOTING = (b"WFLYCTL0379", b"JBAS013493")
 #: The corresponding codes for a management resource that does not exist.
@@ -31,27 +32,33 @@ def ask(p: Params, call: CheckContext) -> str:
     page = get_status_page(call, p, "/management?operation=attribute&name=server-state", REMEDY, basic=False)
     state = page.json()
     if page.status == 503 or state in ("starting", "stopping") or any(code in page.body for code in BOOTING):
-        raise CheckInconclusive("the server is starting or stopping")
+        raise CheckInconclusive(msg("the server is starting or stopping"))
     if state in ("reload-required", "restart-required"):
-        call.warn(f"the server's state is {state}")
+        call.warn(msg("the server's state is {state}", state=state))
     elif state != "running":
         raise page.unexpected("WildFly")
-    return "the server is running" if p.application is None else check_deployment(p, call, p.application)
+    return msg("the server is running") if p.application is None else check_deployment(p, call, p.application)
 
 
 def check_deployment(params: Params, call: CheckContext, name: str) -> str:
     from urllib.parse import quote
 
     path = f"/management/deployment/{quote(name, safe='')}?operation=attribute&name=status"
-    remedy = "deploy it, or correct application"
+    remedy = msg("deploy it, or correct application")
     page = get_status_page(call, params, path, remedy, basic=False)
     if any(code in page.body for code in ABSENT):
-        raise TargetMissing(f"the server has no deployment {name}", remedy)
+        raise TargetMissing(msg("the server has no deployment {name}", name=name), remedy)
     status = page.json()
     if status in ("FAILED", "STOPPED"):
-        raise CheckFailed(f"deployment {name} is {status}")
+        raise CheckFailed(msg("deployment {name} is {status}", name=name, status=status))
     if status != "OK":
         raise CheckInconclusive(
-            f"the server reports no status for deployment {name}: {page.status_text}", remedy, tells=True
+            msg(
+                "the server reports no status for deployment {name}: {status_text}",
+                name=name,
+                status_text=page.status_text,
+            ),
+            remedy,
+            tells=True,
         )
-    return f"deployment {name} is running"
+    return msg("deployment {name} is running", name=name)

@@ -5,12 +5,13 @@ from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.monitor_fields import Count
 from sundog.linux import host_statistics
+from sundog.messages import msg
 from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.host_checks import apply_thresholds, list_pids, read_output
 from sundog.monitor.parts.linux_checks import read_linux
 
-TITLE = "zombie processes"
-EXAMPLE = "{type: zombies, warn: 100}"
+TITLE = msg("zombie processes")
+EXAMPLE = msg("{type: zombies, warn: 100}")
 EVERY_S = 60.0
 WITHIN_S = 20.0
 PS = "/usr/bin/ps"
@@ -37,8 +38,17 @@ def ask_on_linux(p: Params, call: CheckContext) -> str:
 
 def _judge(p: Params, call: CheckContext, parents: list[str]) -> str:
     if not parents:
-        return "no zombies"
+        return msg("no zombies")
     parent, count = Counter(parents).most_common(1)[0]
     return apply_thresholds(
-        call, f"{len(parents)} zombies, {count} of them children of process {parent}", len(parents), p.warn, p.bad
+        call,
+        msg(
+            "{count} zombies, {count2} of them children of process {parent}",
+            count=len(parents),
+            count2=count,
+            parent=parent,
+        ),
+        len(parents),
+        p.warn,
+        p.bad,
     )

@@ -9,6 +9,7 @@ import time
 from typing import Callable, Optional, Sequence
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.system.run import CommandResult, Run, describe_command, run
 
 _RETENTION_S = 120.0
@@ -52,7 +53,7 @@ class CommandCache:
             self._execute(entry, argv, timeout_s, input)
         entry.finished.wait()
         if entry.result is None:
-            raise entry.error or SundogError(f"'{describe_command(argv)}' could not be run")
+            raise entry.error or SundogError(msg("'{command}' could not be run", command=describe_command(argv)))
         return entry.result, entry.began_at
 
     def _execute(self, entry: CachedCommand, argv: Sequence[str], timeout_s: float, input: Optional[str]) -> None:

@@ -9,6 +9,7 @@ inconclusive, and changes nothing.
 import time
 from typing import Callable, Mapping, NamedTuple, Optional
 
+from sundog.messages import msg
 from sundog.monitord.health_state import BAD, UNKNOWN, ProbeResult
 from sundog.platforms.host_activity import ProcessActivity
 
@@ -28,7 +29,7 @@ BUSY_FRACTION = 0.05
 #: The conversion of CPU time from ticks may round differently from one reading to the next.
 _ROUNDING_S = 0.001
 
-INCONCLUSIVE = ProbeResult(UNKNOWN, "there is no clear evidence of a hang")
+INCONCLUSIVE = ProbeResult(UNKNOWN, msg("there is no clear evidence of a hang"))
 
 
 class MonitoredServer(NamedTuple):
@@ -100,7 +101,12 @@ def inspect_server(server: MonitoredServer, within_s: float) -> ProbeResult:
     after = server.read_processes()
     stopped = find_stopped_server(before, after, waited_s)
     if stopped:
-        return ProbeResult(BAD, f"{result.text}, and process {stopped} is stopped, by a signal or a debugger")
+        return ProbeResult(
+            BAD,
+            msg(
+                "{text}, and process {stopped} is stopped, by a signal or a debugger", text=result.text, stopped=stopped
+            ),
+        )
     if has_any_run(before, after) or not _is_quiet(after, server):
         return INCONCLUSIVE
     result = server.check(IDLE_TIMEOUTS * within_s)
@@ -109,7 +115,9 @@ def inspect_server(server: MonitoredServer, within_s: float) -> ProbeResult:
     after = server.read_processes()
     if has_any_run(before, after) or not _is_quiet(after, server):
         return INCONCLUSIVE
-    return ProbeResult(BAD, f"{result.text}, and none of its processes has run although the host is idle")
+    return ProbeResult(
+        BAD, msg("{text}, and none of its processes has run although the host is idle", text=result.text)
+    )
 
 
 def find_stopped_server(before: Processes, after: Processes, waited_s: float) -> int:

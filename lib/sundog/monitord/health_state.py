@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 from sundog.core.messages import check_result
 from sundog.kinds import RESTART
+from sundog.messages import msg
 from sundog.text import clean, shorten_message
 
 GOOD = check_result.GOOD
@@ -102,7 +103,7 @@ def next_health_state(before: HealthState, kind: str, result: ProbeResult, tries
 
 #: Commands of earlier versions recognise an unverified monitor by this prefix of its warning, so it must not change.
 #: This version also sends `unverified`.
-UNVERIFIED_PREFIX = "it has found nothing good since it was configured"
+UNVERIFIED_PREFIX = msg("it has found nothing good since it was configured")
 
 
 def as_unverified(result: ProbeResult, of_group: bool) -> ProbeResult:
@@ -110,10 +111,18 @@ def as_unverified(result: ProbeResult, of_group: bool) -> ProbeResult:
     be wrong.
     """
     if of_group:
-        until = "causes no recovery until the group next starts"
+        until = msg("causes no recovery until the group next starts")
     else:
-        until = "causes no recovery until sundog-monitord restarts"
-    return result._replace(state=UNKNOWN, warning=f"{UNVERIFIED_PREFIX}, and {until}: {result.text}")
+        until = msg("causes no recovery until sundog-monitord restarts")
+    return result._replace(
+        state=UNKNOWN,
+        warning=msg(
+            "{unverified_prefix}, and {until}: {text}",
+            unverified_prefix=UNVERIFIED_PREFIX,
+            until=until,
+            text=result.text,
+        ),
+    )
 
 
 class SlowestCheck(NamedTuple):
@@ -131,7 +140,10 @@ def slow_check_warning(slowest_today: SlowestCheck, within_s: float, key: str = 
     """Return a warning if checks come close to their timeout, otherwise ""."""
     if slowest_today.took_s < SLOW_FRACTION * within_s:
         return ""
-    return (
-        f"a health check took {slowest_today.took_s:.1f} s today, and its timeout is {within_s:g} s: find the cause "
-        f"of the delay, or raise its {key}"
+    return msg(
+        "a health check took {took_s:.1f} s today, and its timeout is {within_s:g} s: find the cause of "
+        "the delay, or raise its {key}",
+        took_s=slowest_today.took_s,
+        within_s=within_s,
+        key=key,
     )

@@ -10,6 +10,7 @@ from typing import Any, Callable
 
 from sundog import runtime, version
 from sundog.control.client import CONTROL
+from sundog.messages import msg
 from sundog.monitor.parts.connection_pool import GroupConnectionPools
 from sundog.monitord import coordinator_client, result_history, route_events
 from sundog.monitord.alertd_supervisor import AlertdSupervisor
@@ -173,7 +174,7 @@ class CheckLoop:
             runtime.current().start_thread(lambda: self._run_check(order), "check")
         except RuntimeError:
             unable = ProbeOutcome(
-                ProbeResult(UNKNOWN, "this host cannot create a thread for the health check", starved=True),
+                ProbeResult(UNKNOWN, msg("this host cannot create a thread for the health check"), starved=True),
                 order.after,
                 None,
             )

@@ -12,6 +12,7 @@ from typing import Any, Callable, Mapping, NamedTuple, Optional, Sequence
 from sundog import fmris, platforms
 from sundog.errors import SundogError
 from sundog.kinds import MONITORS, Condition
+from sundog.messages import msg
 from sundog.method_args import build_params, parse_args
 from sundog.monitor import SILENT, TIMED_OUT, ask
 from sundog.monitor.parts.connection_pool import ConnectionPool
@@ -107,7 +108,7 @@ def run_check(answers: CommandCache, order: CheckOrder, reserve: Optional[Connec
         params = _build_params(kind, order.spec)
         check = getattr(kind, "second_look", None) if order.kind == SECONDARY else kind.probe
         if check is None:
-            return ProbeOutcome(ProbeResult(UNKNOWN, "the type has no secondary check"), host.newest, None)
+            return ProbeOutcome(ProbeResult(UNKNOWN, msg("the type has no secondary check")), host.newest, None)
         state = check(host, params)
         # The secondary check finds problems that waiting does not fix, such as stopped processes, so it allows no
         # startup time.
@@ -130,11 +131,22 @@ def run_check(answers: CommandCache, order: CheckOrder, reserve: Optional[Connec
         if result.state == GOOD and hasattr(kind, "keep"):
             return ProbeOutcome(result, host.newest, resource_identity, lambda patient: kind.keep(patient, params))
     except SundogError as error:
-        result = ProbeResult(UNKNOWN, f"{error.what} (output: {error.said})" if error.said else error.what)
+        result = ProbeResult(
+            UNKNOWN, msg("{what} (output: {said})", what=error.what, said=error.said) if error.said else error.what
+        )
     except OSError as error:
-        result = ProbeResult(UNKNOWN, f"{error.filename or 'the resource cannot be checked'}: {error.strerror}")
+        result = ProbeResult(
+            UNKNOWN,
+            msg(
+                "{filename}: {error}",
+                filename=error.filename or msg("the resource cannot be checked"),
+                error=error.strerror,
+            ),
+        )
     except Exception as error:  # noqa: BLE001  # a defect in one type must not stop the checks of all others
-        result = ProbeResult(UNKNOWN, f"the probe of type {order.spec.type} is defective: {error!r}")
+        result = ProbeResult(
+            UNKNOWN, msg("the probe of type {type} is defective: {error!r}", type=order.spec.type, error=error)
+        )
     if host.timed_out and result.state != GOOD:
         result = result._replace(timed_out=True)
     return ProbeOutcome(result, host.newest, resource_identity)
@@ -165,7 +177,7 @@ def _run_monitor(order: CheckOrder, reserve: Optional[ConnectionPool]) -> ProbeR
     except SundogError as error:
         return ProbeResult(UNKNOWN, str(error))
     except Exception as error:  # noqa: BLE001  # a defect in one type must not stop the checks of all others
-        return ProbeResult(UNKNOWN, f"the monitor type {spec.type} is defective: {error!r}")
+        return ProbeResult(UNKNOWN, msg("the monitor type {type} is defective: {error!r}", type=spec.type, error=error))
     state = STATE_BY_CONDITION[result.condition]
     return ProbeResult(
         state,

@@ -13,6 +13,7 @@ import time
 from collections import deque
 from typing import Callable, Iterator, NamedTuple
 
+from sundog.messages import msg
 from sundog.monitord.health_state import BAD, GOOD, UNKNOWN
 
 DIRECTORY = "/var/sundog/answers"
@@ -94,7 +95,11 @@ class HistoryWriter:
                         file.truncate(file.tell() - file.tell() % _RECORD.size)
                     file.write(b"".join(records))
             except OSError as error:
-                problem = f"check results cannot be stored in {self._directory}: {error.strerror}"
+                problem = msg(
+                    "check results cannot be stored in {directory}: {error}",
+                    directory=self._directory,
+                    error=error.strerror,
+                )
         if problem and problem != self._last_error:
             self._log(problem)
         self._last_error = problem

@@ -10,6 +10,7 @@ from typing import Any, Iterable, NamedTuple, Optional
 from sundog.config.model import Monitor, Steps
 from sundog.core.recovery.restart_limit import RestartBudget
 from sundog.kinds import MONITORS, MOVE, RESTART
+from sundog.messages import msg
 from sundog.monitor import PATIENT
 from sundog.monitord import result_history
 from sundog.monitord.health_state import (
@@ -81,11 +82,11 @@ class Replay:
             self._open = None
         elif self._may_count(sample, result) and not sample.flags & (result_history.EXCUSED | result_history.STARVED):
             seen = (
-                f"{sample.took_s:.0f} s of silence"
+                msg("{took_s:.0f} s of silence", took_s=sample.took_s)
                 if hung or sample.answer != BAD
                 else _describe_bad_results(max(after.bad_count, 1))
             )
-            self._open = ReplayedFailure(sample.at, f"the record ends after {seen}", False)
+            self._open = ReplayedFailure(sample.at, msg("the record ends after {seen}", seen=seen), False)
 
     def _may_count(self, sample: Sample, result: ProbeResult) -> bool:
         """Return whether more results like this one could have become a failure."""
@@ -104,7 +105,7 @@ class Replay:
         if sample.took_s > limit_s * (0.99 if cut_off else 1):
             only_slow = sample.answer == UNKNOWN and (sample.flags & result_history.PATIENT or not cut_off)
             state = BAD if kind == SECONDARY and not only_slow else UNKNOWN
-            text = f"no answer within {limit_s:g} s"
+            text = msg("no answer within {limit_s:g} s", limit_s=limit_s)
         if state == BAD and sample.flags & result_history.EXCUSED:
             state = UNKNOWN
         is_hang = sample.answer == BAD and kind == SECONDARY and sample.took_s >= self._within_s
@@ -113,7 +114,7 @@ class Replay:
 
 
 def _describe_bad_results(count: int) -> str:
-    return "a bad result" if count == 1 else f"{count} bad results in a row"
+    return msg("a bad result") if count == 1 else msg("{count} bad results in a row", count=count)
 
 
 def acting_monitor(monitor: Monitor, monitors: Iterable[Monitor]) -> tuple[Monitor, bool]:
@@ -135,7 +136,7 @@ def predict_actions(
 
     `member_of` names the combination that acts only when other members fail too.
     """
-    unless = f"; {member_of} acts only if other members are bad too" if member_of else ""
+    unless = msg("; {member_of} acts only if other members are bad too", member_of=member_of) if member_of else ""
     budgets: defaultdict[str, RestartBudget] = defaultdict(RestartBudget)  # by node
     moves: list[ReplayedFailure] = []
     rows = []

@@ -7,6 +7,7 @@ a result is good or the tries are used up. Other checks follow monitord/health_s
 
 from typing import NamedTuple
 
+from sundog.messages import msg
 from sundog.monitord.health_state import (
     BAD,
     CONFIRM,
@@ -21,7 +22,7 @@ from sundog.monitord.health_state import (
 
 #: Stored results have their time in tenths of a second, and must count in a replay as they did live.
 _ROUNDING_S = 0.2
-TIMEOUT_WARNING = "the check has timed out, which starts no recovery (on_timeout: warn)"
+TIMEOUT_WARNING = msg("the check has timed out, which starts no recovery (on_timeout: warn)")
 
 
 class RetryRules(NamedTuple):
@@ -61,7 +62,12 @@ class RetryRules(NamedTuple):
             before = before._replace(bad_count=before.bad_count + 1, counted_at=now)
         if before.bad_count >= self.tries:
             return HealthState(BAD, result.text, result.action, result.warning)
-        text = f"try {before.bad_count} of {self.tries} has failed: {result.text}"
+        text = msg(
+            "try {bad_count} of {tries} has failed: {text}",
+            bad_count=before.bad_count,
+            tries=self.tries,
+            text=result.text,
+        )
         return before._replace(state=UNKNOWN, text=text, warning=result.warning, next_check=CONFIRM)
 
 

@@ -13,6 +13,7 @@ from typing import Any, Iterable, Mapping, NamedTuple, Optional
 
 from sundog.core.messages.check_result import CheckResult, to_request
 from sundog.kinds import RESTART
+from sundog.messages import join, msg
 from sundog.monitor import PATIENT
 from sundog.monitord import result_history
 from sundog.monitord.check_order import CheckOrder, CheckSpec, parse_spec
@@ -63,7 +64,7 @@ EARLY_S = 0.25
 #: Checks that are spread over time share a command's result, such as the process list, for this fraction of their
 #: interval. A fault that occurs in that time is found one check later.
 SHARED_FRACTION = 0.2
-_NO_RETURN = ProbeResult(UNKNOWN, "the health check does not return", timed_out=True)
+_NO_RETURN = ProbeResult(UNKNOWN, msg("the health check does not return"), timed_out=True)
 
 
 class ScheduledCheck:
@@ -493,7 +494,7 @@ class CheckScheduler:
             item.health = rules.next_state(before, order.kind, probe_result, now)
         is_final_timeout = probe_result.timed_out and not item.spec.confirms_timeouts
         if probe_result.starved and item.health.state == GOOD and now > item.good_at + item.spec.every_s + STALE_S:
-            text = f"this host is too busy to check it reliably: {probe_result.text}"
+            text = msg("this host is too busy to check it reliably: {text}", text=probe_result.text)
             item.health = item.health._replace(state=UNKNOWN, text=text)
         if probe_result.state != GOOD and before.state in (GOOD, UNCHECKED) and not before.next_check:
             item.trouble_at = order.at
@@ -538,7 +539,9 @@ class CheckScheduler:
             return as_unverified(result, bool(item.group))._replace(timed_out=False)
         counts = result.state == BAD or (result.timed_out and item.spec.retry_rules is not None)
         if counts and self._is_starting(item, order, now, result):
-            return result._replace(state=UNKNOWN, text=f"it is still starting: {result.text}", timed_out=False)
+            return result._replace(
+                state=UNKNOWN, text=msg("it is still starting: {text}", text=result.text), timed_out=False
+            )
         return result
 
     def _is_starting(self, item: ScheduledCheck, order: CheckOrder, now: float, result: ProbeResult) -> bool:
@@ -592,9 +595,9 @@ class CheckScheduler:
             if unhealthy or unchecked:
                 state = UNKNOWN
                 if unhealthy:
-                    description += f"; {unhealthy}, which it needs, is unhealthy"
+                    description += msg("; {unhealthy}, which it needs, is unhealthy", unhealthy=unhealthy)
                 else:
-                    description += f"; waiting for a check of {unchecked}, which it needs"
+                    description += msg("; waiting for a check of {unchecked}, which it needs", unchecked=unchecked)
         late = slow_check_warning(
             item.slowest, item.spec.within_s, "within" if item.spec.is_monitor else "watch.within"
         )
@@ -603,15 +606,17 @@ class CheckScheduler:
         elif not item.unknown_warning and now >= max(
             item.trouble_at + UNKNOWN_WARNING_S, item.since + (item.spec.start_wait_s or 0.0)
         ):
-            item.unknown_warning = (
-                f"health checks have been inconclusive for over {UNKNOWN_WARNING_S / 60:g} minutes: {description}"
+            item.unknown_warning = msg(
+                "health checks have been inconclusive for over {unknown_warning_s:g} minutes: {description}",
+                unknown_warning_s=UNKNOWN_WARNING_S / 60,
+                description=description,
             )
         warnings = [text for text in (health.warning or item.unknown_warning, late) if text]
         result = CheckResult(
             state,
             clean_text(description),
             health.action,
-            clean_text("; ".join(warnings)),
+            clean_text(join("; ", warnings)),
             dict(item.identity or {}),
             item.spec.question,
             unverified=item.is_new_monitor and not item.has_been_good,

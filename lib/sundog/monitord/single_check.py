@@ -6,6 +6,7 @@ from typing import Any, Mapping
 from sundog.config.model import Monitor
 from sundog.json_types import Plain
 from sundog.kinds import Condition
+from sundog.messages import join, msg
 from sundog.monitor import ask
 from sundog.monitor.parts.any_all_results import combine_results
 from sundog.monitord.health_state import clean_text
@@ -37,5 +38,12 @@ def overall_result(monitor: Monitor, results: Mapping[str, Plain]) -> Plain:
         "state": state,
         "said": text,
         "took_s": max(result["took_s"] for result in results.values()),
-        "warning": "; ".join(f"{name}: {result['warning']}" for name, result in results.items() if result["warning"]),
+        "warning": join(
+            "; ",
+            (
+                msg("{name}: {warning}", name=name, warning=result["warning"])
+                for name, result in results.items()
+                if result["warning"]
+            ),
+        ),
     }

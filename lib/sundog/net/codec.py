@@ -22,6 +22,7 @@ from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Failure, GroupEntry, Ledger
 from sundog.core.messages import frames
 from sundog.errors import SundogError
+from sundog.messages import msg
 
 Decode = Callable[[Any], Any]
 
@@ -107,10 +108,10 @@ def unpack_body(packed: bytes) -> frames.Body:
         return _BODIES[kind.decode()](int(seq), float(sent_at), *_decode_heartbeat_tail(kind, rest))  # type: ignore[no-any-return]
     tagged = _parse(packed)
     if not (isinstance(tagged, list) and len(tagged) == 2 and isinstance(tagged[0], str)):
-        raise malformed_frame_error("the body has no class name")
+        raise malformed_frame_error(msg("the body has no class name"))
     kind = _BODIES.get(tagged[0])
     if kind is None:
-        raise malformed_frame_error(f"unknown body {tagged[0][:40]!r}")
+        raise malformed_frame_error(msg("unknown body {tagged!r}", tagged=tagged[0][:40]))
     return decoder_for(kind)(tagged[1])  # type: ignore[no-any-return]
 
 
@@ -196,7 +197,7 @@ def _exact_repr(plain: Any) -> str:
     try:
         return repr(plain)
     except RecursionError:
-        raise malformed_frame_error("nested too deeply") from None
+        raise malformed_frame_error(msg("nested too deeply")) from None
 
 
 def _encoder_omitting_defaults(
@@ -226,9 +227,9 @@ def _parse(packed: bytes) -> Any:
         text = _decompress(packed).decode()
         value, end = _DECODER.raw_decode(text)
     except (ValueError, RecursionError) as error:
-        raise malformed_frame_error(f"not JSON: {error}") from None
+        raise malformed_frame_error(msg("not JSON: {error}", error=error)) from None
     if end != len(text):
-        raise malformed_frame_error("more than one JSON value")
+        raise malformed_frame_error(msg("more than one JSON value"))
     return value
 
 
@@ -238,19 +239,19 @@ def _decompress(packed: bytes) -> bytes:
     if form == _PLAIN:
         return rest
     if form != _PACKED:
-        raise malformed_frame_error("neither plain nor compressed")
+        raise malformed_frame_error(msg("neither plain nor compressed"))
     inflate = zlib.decompressobj()
     try:
         text = inflate.decompress(rest, MAX_DECOMPRESSED_BYTES)
     except zlib.error as error:
-        raise malformed_frame_error(f"does not unpack: {error}") from None
+        raise malformed_frame_error(msg("does not unpack: {error}", error=error)) from None
     if not inflate.eof or inflate.unused_data:
-        raise malformed_frame_error("the compressed data is incomplete, too large, or followed by more data")
+        raise malformed_frame_error(msg("the compressed data is incomplete, too large, or followed by more data"))
     return text
 
 
 def _reject_constant(name: str) -> None:
-    raise ValueError(f"{name} is not a number")
+    raise ValueError(msg("{name} is not a number", name=name))
 
 
 _DECODER = json.JSONDecoder(parse_constant=_reject_constant)
@@ -287,7 +288,9 @@ def decoder_for(kind: Any) -> Decode:
 def _scalar_decoder(kind: type) -> Decode:
     def decode(plain: Any) -> Any:
         if type(plain) is not kind:
-            raise malformed_frame_error(f"{kind.__name__} expected, got {type(plain).__name__}")
+            raise malformed_frame_error(
+                msg("{name} expected, got {name2}", name=kind.__name__, name2=type(plain).__name__)
+            )
         return plain
 
     return decode
@@ -297,13 +300,13 @@ def _decode_float(plain: Any) -> float:
     if type(plain) is float and -math.inf < plain < math.inf:
         return plain
     if type(plain) not in (int, float):
-        raise malformed_frame_error(f"number expected, got {type(plain).__name__}")
+        raise malformed_frame_error(msg("number expected, got {name}", name=type(plain).__name__))
     try:
         value = float(plain)
     except OverflowError:
-        raise malformed_frame_error("number out of range") from None
+        raise malformed_frame_error(msg("number out of range")) from None
     if not math.isfinite(value):
-        raise malformed_frame_error("number out of range")
+        raise malformed_frame_error(msg("number out of range"))
     return value
 
 
@@ -314,7 +317,7 @@ def _optional_decoder(inner: Decode) -> Decode:
 def _sequence_decoder(item: Decode) -> Decode:
     def decode(plain: Any) -> tuple[Any, ...]:
         if type(plain) is not list:
-            raise malformed_frame_error("list expected")
+            raise malformed_frame_error(msg("list expected"))
         return tuple(map(item, plain))
 
     return decode
@@ -326,7 +329,7 @@ def _tuple_decoder(items: tuple[Decode, ...], least: Optional[int] = None) -> De
 
     def decode(plain: Any) -> tuple[Any, ...]:
         if type(plain) is not list or not fewest <= len(plain) <= len(items):
-            raise malformed_frame_error(f"list of {len(items)} expected")
+            raise malformed_frame_error(msg("list of {count} expected", count=len(items)))
         return tuple([item(element) for item, element in zip(items, plain)])
 
     return decode
@@ -335,7 +338,7 @@ def _tuple_decoder(items: tuple[Decode, ...], least: Optional[int] = None) -> De
 def _mapping_decoder(item: Decode) -> Decode:
     def decode(plain: Any) -> dict[str, Any]:
         if type(plain) is not dict:
-            raise malformed_frame_error("mapping expected")
+            raise malformed_frame_error(msg("mapping expected"))
         return {key: item(element) for key, element in plain.items()}
 
     return decode
@@ -358,7 +361,7 @@ def _dataclass_decoder(kind: Any) -> Decode:
 
     def decode(plain: Any) -> Any:
         if type(plain) is not list or not least <= len(plain) <= len(parts):
-            raise malformed_frame_error(f"{kind.__name__} expected")
+            raise malformed_frame_error(msg("{name} expected", name=kind.__name__))
         return kind(*[part(element) for part, element in zip(parts, plain)])
 
     return (lambda plain: decode(plain).with_sentence()) if kind in _WITH_CAUSES else decode

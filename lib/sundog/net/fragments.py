@@ -8,6 +8,7 @@ import struct
 from typing import Sequence
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.net.codec import MAX_PAYLOAD_BYTES, malformed_frame_error
 
 FRAGMENT_MARK = b"p"  # no encoded body begins with this byte
@@ -29,8 +30,12 @@ def split_body(packed: bytes) -> Sequence[bytes]:
         return (packed,)
     if len(packed) > MAX_BODY_BYTES:
         raise FrameTooLarge(
-            f"a message of {len(packed)} bytes is larger than {MAX_BODY_BYTES} bytes",
-            "reduce the number of groups in the cluster",
+            msg(
+                "a message of {count} bytes is larger than {max_body_bytes} bytes",
+                count=len(packed),
+                max_body_bytes=MAX_BODY_BYTES,
+            ),
+            msg("reduce the number of groups in the cluster"),
         )
     count = -(-len(packed) // _FRAGMENT_BYTES)
     return [
@@ -48,7 +53,7 @@ class Reassembler:
     def join(self, seq: int, part: bytes) -> bytes:
         """Add a fragment. Return the body that it completes, or b"" while others are missing. Raises FrameError."""
         if not _HEADER.size < len(part) <= MAX_PAYLOAD_BYTES:
-            raise malformed_frame_error(f"a fragment of {len(part)} bytes")
+            raise malformed_frame_error(msg("a fragment of {count} bytes", count=len(part)))
         _, index, count = _HEADER.unpack_from(part)
         self.waiting[seq] = part[_HEADER.size :]
         if len(self.waiting) > MAX_PENDING:

@@ -16,6 +16,7 @@ from sundog.config.model import Cluster, NodeSpec, SerialLink
 from sundog.config.sections import heartbeat_links
 from sundog.core.messages.events import FrameReceived
 from sundog.core.messages.frames import Body, Refused, Write
+from sundog.messages import msg
 from sundog.net.codec import BodyPacker, FrameError
 from sundog.net.fragments import split_body
 from sundog.net.frame import NO_SESSION, Frame, claimed_cluster_id, decode_frame, encode_frame
@@ -41,8 +42,8 @@ LogEvent = Callable[[str, str, str], None]  # code, severity, text
 def _bind_remedy(error: OSError) -> str:
     """Return the remedy for an address that cannot be bound."""
     if error.errno == errno.EADDRINUSE:
-        return "'netstat -an' shows that port in use: stop the process that uses it, or give the link another port"
-    return "'ipadm show-addr' lists the addresses of this host and whether they are up"
+        return msg("'netstat -an' shows that port in use: stop the process that uses it, or give the link another port")
+    return msg("'ipadm show-addr' lists the addresses of this host and whether they are up")
 
 
 class HeartbeatLinks:
@@ -187,12 +188,20 @@ class HeartbeatLinks:
         except OSError as error:
             sock.close()
             self._log_bind_error(
-                link, f"link {link}: cannot use {address} port {port}: {error.strerror}; {_bind_remedy(error)}"
+                link,
+                msg(
+                    "link {link}: cannot use {address} port {port}: {error}; {bind_remedy}",
+                    link=link,
+                    address=address,
+                    port=port,
+                    error=error.strerror,
+                    bind_remedy=_bind_remedy(error),
+                ),
             )
             self._retries[link] = self.loop.call_later(_RETRY_BIND_S, self._bind, link, endpoint)
             return
         if self._bind_errors.pop(link, None):
-            self.log("LINK-BOUND", "notice", f"link {link}: {address} is available now")
+            self.log("LINK-BOUND", "notice", msg("link {link}: {address} is available now", link=link, address=address))
         self._sockets[link] = sock
         if not self._pace.is_polling:
             self._listen(link, sock)
@@ -273,7 +282,7 @@ class HeartbeatLinks:
         try:
             frame = self._verify(datagram)
             if frame.sender == self.name:
-                raise FrameError("unknown", f"{frame.sender} is this node")
+                raise FrameError("unknown", msg("{sender} is this node", sender=frame.sender))
             verdict = self.replay_filter.admit(self.loop.time(), link, source, frame)
             new = verdict in (NEW, FIRST)
             last = frame.packed.startswith(_FINAL_LOG_MARK)
@@ -314,16 +323,26 @@ class HeartbeatLinks:
                 self.log(
                     "WRONG-CLUSTER",
                     "error",
-                    f"link {link}: {node} sends frames of another cluster, or has a different timing.timeout; give "
-                    "both nodes the same cluster.yaml, and restart the coordinator on that node",
+                    msg(
+                        "link {link}: {node} sends frames of another cluster, or has a different "
+                        "timing.timeout; give both nodes the same cluster.yaml, and restart the coordinator on "
+                        "that node",
+                        link=link,
+                        node=node,
+                    ),
                 )
         else:
             self._reported_addresses.add(address)
             self.log(
                 "WRONG-KEY",
                 "warning",
-                f"link {link}: {address} sends frames of cluster {self.cluster.name} with another key; give both hosts "
-                "the same key file, or rename the other cluster",
+                msg(
+                    "link {link}: {address} sends frames of cluster {cluster} with another key; give both "
+                    "hosts the same key file, or rename the other cluster",
+                    link=link,
+                    address=address,
+                    cluster=self.cluster.name,
+                ),
             )
 
     def _verify(self, datagram: bytes) -> Frame:

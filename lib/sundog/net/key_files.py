@@ -8,6 +8,7 @@ import os
 import stat
 
 from sundog.errors import ConfigProblem
+from sundog.messages import msg
 from sundog.secret.validation import name_of_path
 
 KEY_BYTES = 32
@@ -32,11 +33,11 @@ def load_key(path: str) -> ClusterKey:
 
     Raises ConfigProblem if the file is missing, is readable by others, or does not hold 32 bytes in base64.
     """
-    return parse_key(_read_private_file(f"key file {path}", path, _key_remedy(path)), path)
+    return parse_key(_read_private_file(msg("key file {path}", path=path), path, _key_remedy(path)), path)
 
 
 def _key_remedy(path: str) -> str:
-    return f"create one with: (umask 077; openssl rand -base64 32 > {path}), and copy it to every node"
+    return msg("create one with: (umask 077; openssl rand -base64 32 > {path}), and copy it to every node", path=path)
 
 
 def parse_key(text: bytes, path: str) -> ClusterKey:
@@ -45,7 +46,8 @@ def parse_key(text: bytes, path: str) -> ClusterKey:
     remedy = _key_remedy(path)
     if len(lines) > 2:
         raise ConfigProblem(
-            f"key file {path}: {len(lines)} keys", "a key file holds one key, or two during a key rotation"
+            msg("key file {path}: {count} keys", path=path, count=len(lines)),
+            msg("a key file holds one key, or two during a key rotation"),
         )
     keys = [_decode_key(path, line, remedy) for line in lines or [b""]]
     key = ClusterKey(keys[0])
@@ -57,9 +59,12 @@ def _decode_key(path: str, line: bytes, remedy: str) -> bytes:
     try:
         key = base64.b64decode(line, validate=True)
     except binascii.Error:
-        raise ConfigProblem(f"key file {path}: not base64", remedy) from None
+        raise ConfigProblem(msg("key file {path}: not base64", path=path), remedy) from None
     if len(key) != KEY_BYTES:
-        raise ConfigProblem(f"key file {path}: {len(key)} bytes, not {KEY_BYTES}", remedy)
+        raise ConfigProblem(
+            msg("key file {path}: {count} bytes, not {key_bytes}", path=path, count=len(key), key_bytes=KEY_BYTES),
+            remedy,
+        )
     return key
 
 
@@ -84,7 +89,10 @@ def require_trusted_owner(path: str) -> None:
     with contextlib.suppress(FileNotFoundError):
         owner = os.stat(path).st_uid
         if owner not in (0, os.geteuid()):
-            raise ConfigProblem(f"key file {path} belongs to user {owner}, who can read it", f"chown root {path}")
+            raise ConfigProblem(
+                msg("key file {path} belongs to user {owner}, who can read it", path=path, owner=owner),
+                f"chown root {path}",
+            )
 
 
 def read_password(path: str) -> str:
@@ -92,28 +100,35 @@ def read_password(path: str) -> str:
 
     Raises ConfigProblem if the file is missing, is empty or is readable by others.
     """
-    remedy = f"write the password into it{_secret_remedy(path)}"
+    remedy = msg("write the password into it{secret_remedy}", secret_remedy=_secret_remedy(path))
     try:
         line = (
             _read_private_file(f"password file {path}", path, remedy).split(b"\n")[0].rstrip(b"\r").decode("utf-8-sig")
         )
     except UnicodeDecodeError:
-        raise ConfigProblem(f"password file {path}: it is not UTF-8", remedy) from None
+        raise ConfigProblem(msg("password file {path}: it is not UTF-8", path=path), remedy) from None
     if not line:
-        raise ConfigProblem(f"password file {path}: its first line is empty", remedy)
+        raise ConfigProblem(msg("password file {path}: its first line is empty", path=path), remedy)
     return line
 
 
 def require_private_file(path: str) -> None:
     """Raise ConfigProblem if the file is missing or is readable by others."""
-    _read_private_file(f"file {path}", path, f"write the private key into it{_secret_remedy(path)}")
+    _read_private_file(
+        msg("file {path}", path=path),
+        path,
+        msg("write the private key into it{secret_remedy}", secret_remedy=_secret_remedy(path)),
+    )
 
 
 def _secret_remedy(path: str) -> str:
     name = name_of_path(path)
     if name:
-        return f" on every node: sundog secret set {name}"
-    return f": (umask 077; cat > {path}); or use /etc/sundog/NAME, which 'sundog secret set NAME' writes on every node"
+        return msg(" on every node: sundog secret set {name}", name=name)
+    return msg(
+        ": (umask 077; cat > {path}); or use /etc/sundog/NAME, which 'sundog secret set NAME' writes on every node",
+        path=path,
+    )
 
 
 def _read_private_file(name: str, path: str, remedy: str) -> bytes:
@@ -126,7 +141,10 @@ def _read_private_file(name: str, path: str, remedy: str) -> bytes:
             mode = stat.S_IMODE(os.fstat(file.fileno()).st_mode)
             text = file.read(_MAX_FILE_BYTES)
     except OSError as error:
-        raise ConfigProblem(f"{name}: {error.strerror}", remedy) from None
+        raise ConfigProblem(msg("{name}: {error}", name=name, error=error.strerror), remedy) from None
     if mode & 0o077:
-        raise ConfigProblem(f"{name}: mode {mode:04o} gives access to users other than its owner", f"chmod 600 {path}")
+        raise ConfigProblem(
+            msg("{name}: mode {mode:04o} gives access to users other than its owner", name=name, mode=mode),
+            f"chmod 600 {path}",
+        )
     return text

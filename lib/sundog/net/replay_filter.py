@@ -11,6 +11,7 @@ can refuse one of them.
 from dataclasses import dataclass, field
 from typing import Any, Optional
 
+from sundog.messages import msg
 from sundog.net.codec import FrameError
 from sundog.net.fragments import FRAGMENT_MARK, Reassembler
 from sundog.net.frame import Frame
@@ -55,7 +56,7 @@ class PeerRun:
         age = self.highest_seq - seq
         on_link = self.seen.get(link, 0)
         if age >= WINDOW or on_link >> age & 1:
-            raise FrameError("stale", f"sequence {seq} was already received")
+            raise FrameError("stale", msg("sequence {seq} was already received", seq=seq))
         bit = 1 << age
         is_new = not any(bits & bit for bits in self.seen.values())
         self.seen[link] = on_link | bit
@@ -81,7 +82,14 @@ class ReplayFilter:
         runs = self.runs.setdefault(frame.sender, [])
         for run in runs:
             if run.boot_id == frame.boot_id and run.incarnation > frame.incarnation:
-                raise FrameError("stale", f"{frame.sender}: incarnation {frame.incarnation} has been replaced")
+                raise FrameError(
+                    "stale",
+                    msg(
+                        "{sender}: incarnation {incarnation} has been replaced",
+                        sender=frame.sender,
+                        incarnation=frame.incarnation,
+                    ),
+                )
         if frame.echo != self.session:
             return GREET
         run = self._find_or_add_run(now, frame)

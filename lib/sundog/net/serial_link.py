@@ -19,6 +19,7 @@ from collections import Counter
 from dataclasses import dataclass, field
 from typing import Callable, Optional
 
+from sundog.messages import msg
 from sundog.net import serial_port
 
 PACKET_PAYLOAD_BYTES = 400
@@ -212,7 +213,11 @@ class SerialLine:
             return
         if self._last_error:
             self._last_error = ""
-            self.log("LINK-BOUND", "notice", f"link {self.name}: {self.device} is available now")
+            self.log(
+                "LINK-BOUND",
+                "notice",
+                msg("link {name}: {device} is available now", name=self.name, device=self.device),
+            )
         self.receiver.reset()
         self.loop.add_reader(self._port, self._on_readable)
         self.on_open()
@@ -240,8 +245,13 @@ class SerialLine:
             self.log(
                 "LINK-NO-DEVICE",
                 "error",
-                f"link {self.name}: cannot use {self.device}: {reason}; 'ls -lL {self.device}' shows whether it exists "
-                f"and who owns it, 'fuser {self.device}' shows which processes use it",
+                msg(
+                    "link {name}: cannot use {device}: {reason}; 'ls -lL {device}' shows whether it exists and "
+                    "who owns it, 'fuser {device}' shows which processes use it",
+                    name=self.name,
+                    device=self.device,
+                    reason=reason,
+                ),
             )
         self._retry = self.loop.call_later(_RETRY_OPEN_S, self.open)
 
@@ -286,7 +296,7 @@ class SerialLine:
             self._handle_failure(error.strerror or "unknown")
             return
         if not data:
-            self._handle_failure("the line was hung up")
+            self._handle_failure(msg("the line was hung up"))
             return
         for datagram in self.receiver.feed(data):
             self.deliver(datagram)

@@ -10,6 +10,8 @@ import os
 import termios
 from typing import Any
 
+from sundog.messages import msg
+
 PORTS = ("/dev/term/", "/dev/cua/")
 
 
@@ -21,7 +23,7 @@ def open_port(device: str, speed: int) -> int:
     # On Solaris, pyserial would set the port to 38400 before it refuses an unknown speed.
     baud = getattr(termios, f"B{speed}", None)
     if baud is None:
-        raise ValueError(f"this host's serial ports do not support the speed {speed}")
+        raise ValueError(msg("this host's serial ports do not support the speed {speed}", speed=speed))
     with _open_with_pyserial(device, speed) as line:
         fd = os.dup(line.fileno())
     try:

@@ -20,6 +20,7 @@ from sundog.incident.cluster_clock import ClusterClock
 from sundog.journal.audit_journal import AuditedJournal
 from sundog.journal.writer import Entry
 from sundog.json_types import Answer
+from sundog.messages import msg
 from sundog.pacemaker.cluster_view import ClusterView
 from sundog.pacemaker.history_records import HistoryDeriver
 from sundog.pacemaker.journal_entries import ChangeRecorder
@@ -109,7 +110,7 @@ class PacemakerAgent:
                 self.view.record_error(error)
             except Exception as error:  # noqa: BLE001 (no output of Pacemaker may end the agent, or pass for health)
                 log(traceback.format_exc())
-                self.view.record_error(UnreadableOutput(repr(error), "this is a bug in Sundog; please report it"))
+                self.view.record_error(UnreadableOutput(repr(error), msg("this is a bug in Sundog; please report it")))
         self._recorder.record(self.view, self._assess())
         self.on_change()
 
@@ -128,7 +129,7 @@ class PacemakerAgent:
             raise SundogError(error.what, error.remedy, error.said, code=error.code)
         reason = explain_no_leader(self.view)
         if reason:
-            raise NotPermitted(reason, "see 'sundog health'", code="no-leader")
+            raise NotPermitted(reason, msg("see 'sundog health'"), code="no-leader")
         assert self.view.reading is not None
         return self.view.reading
 

@@ -16,6 +16,7 @@ from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.daemon.tasks import in_thread
 from sundog.errors import NotPermitted, SundogError
 from sundog.health.problem import join_names
+from sundog.messages import msg
 from sundog.pacemaker import group_states, tools
 from sundog.pacemaker.agent import PacemakerAgent
 from sundog.pacemaker.forecast import Forecast, Scenario
@@ -41,14 +42,16 @@ def find_group(reading: Optional[Reading], group: str) -> TopResource:
     if group in resources:
         return resources[group]
     parent = next((name for name, top in resources.items() if any(one.id == group for one in top.primitives)), "")
-    remedy = f"it is a resource of group {parent}" if parent else "see 'sundog group list'"
-    raise UnknownGroup(f"there is no group {clean(group, 80)}", remedy)
+    remedy = msg("it is a resource of group {parent}", parent=parent) if parent else msg("see 'sundog group list'")
+    raise UnknownGroup(msg("there is no group {group}", group=clean(group, 80)), remedy)
 
 
 def check_node(reading: Optional[Reading], node: str) -> None:
     """Raises SundogError."""
     if reading is None or node not in reading.report.nodes:
-        raise SundogError(f"there is no node {clean(node, 80)}", "see 'sundog status'", code="unknown-node")
+        raise SundogError(
+            msg("there is no node {node}", node=clean(node, 80)), msg("see 'sundog status'"), code="unknown-node"
+        )
 
 
 class ClusterChanger:
@@ -63,7 +66,7 @@ class ClusterChanger:
 
     async def _apply(self, changes: Iterable[Change], group: str = "") -> None:
         for change in changes:
-            self._agent.log("PCMK-COMMAND", "notice", f"the agent runs: {shlex.join(change)}", group)
+            self._agent.log("PCMK-COMMAND", "notice", msg("the agent runs: {change}", change=shlex.join(change)), group)
             try:
                 await in_thread(self._agent.loop, partial(self._agent.tools.apply, change))
             except SundogError:
@@ -76,8 +79,8 @@ class ClusterChanger:
             while not is_done(await self._agent.read_for_change()):
                 if self._agent.loop.time() >= deadline:
                     raise SundogError(
-                        f"the command has succeeded, but {failure}",
-                        "look for rules and defaults in 'cibadmin --query'",
+                        msg("the command has succeeded, but {failure}", failure=failure),
+                        msg("look for rules and defaults in 'cibadmin --query'"),
                         code="not-confirmed",
                     )
                 await asyncio.sleep(_CONFIRM_POLL_S)
@@ -113,8 +116,8 @@ class ClusterChanger:
         ]
         if demoted:
             raise NotPermitted(
-                f"Pacemaker would leave {join_names(demoted)} without a promoted instance",
-                "check its replicas, its constraints and the drained nodes, or make the change with pcs or crm",
+                msg("Pacemaker would leave {join_names} without a promoted instance", join_names=join_names(demoted)),
+                msg("check its replicas, its constraints and the drained nodes, or make the change with pcs or crm"),
                 code=codes.CANNOT_PLACE,
             )
 
@@ -133,14 +136,14 @@ class ClusterChanger:
         resource = find_group(reading, group)
         if not resource.is_managed:
             raise NotPermitted(
-                f"group {group} is in maintenance or unmanaged, so Pacemaker would not act",
-                "end the maintenance that 'sundog status' shows",
+                msg("group {group} is in maintenance or unmanaged, so Pacemaker would not act", group=group),
+                msg("end the maintenance that 'sundog status' shows"),
                 code=codes.IN_MAINTENANCE,
             )
         if any(primitive.is_blocked for primitive in resource.primitives):
             raise NotPermitted(
-                f"group {group} is blocked, so Pacemaker would not act",
-                f"remove the cause, then run 'sundog group clear {group}'",
+                msg("group {group} is blocked, so Pacemaker would not act", group=group),
+                msg("remove the cause, then run 'sundog group clear {group}'", group=group),
                 code=codes.WRONG_STATE,
             )
         return reading, resource
@@ -155,20 +158,20 @@ class ClusterChanger:
             primitives = find_group(later, group).primitives
             return all((primitive.target_role == STOPPED) == (role == "Stopped") for primitive in primitives)
 
-        await self._confirm(is_set, f"the target role of {group} is not {role}")
+        await self._confirm(is_set, msg("the target role of {group} is not {role}", group=group, role=role))
 
     async def stop(self, group: str) -> str:
         reading, _ = await self._read_managed_group(group)
         await self._check_promotions(reading, lambda: Scenario(reading).disable(group), exempt=group)
         await self._set_target_role(reading, group, "Stopped")
-        return f"Pacemaker has accepted the stop of {group}"
+        return msg("Pacemaker has accepted the stop of {group}", group=group)
 
     async def start(self, group: str, node: str) -> str:
         reading, resource = await self._read_managed_group(group)
         if reading.report.stops_all:
             raise NotPermitted(
-                "all resources are stopped by the property stop-all-resources",
-                "run 'crm_attribute --name stop-all-resources --delete'",
+                msg("all resources are stopped by the property stop-all-resources"),
+                msg("run 'crm_attribute --name stop-all-resources --delete'"),
                 code=codes.WRONG_STATE,
             )
         state = self._view.groups[group]
@@ -180,13 +183,13 @@ class ClusterChanger:
                 forecast = await self.forecast(lambda: Scenario(reading).enable(group))
                 if not forecast.nodes_of(all_ids):
                     raise NotPermitted(
-                        f"Pacemaker can run all resources of {group} on no node",
-                        f"see 'sundog explain {group}'",
+                        msg("Pacemaker can run all resources of {group} on no node", group=group),
+                        msg("see 'sundog explain {group}'", group=group),
                         code=codes.CANNOT_PLACE,
                     )
             await self._check_promotions(reading, lambda: Scenario(reading).enable(group))
         await self._set_target_role(reading, group, "Started")
-        return f"Pacemaker has accepted the start of {group}"
+        return msg("Pacemaker has accepted the start of {group}", group=group)
 
     async def move(self, group: str, node: str) -> str:
         reading, resource = await self._read_managed_group(group)
@@ -194,11 +197,13 @@ class ClusterChanger:
         state = self._view.groups[group]
         if state.condition not in (group_states.RUNNING, group_states.PARTLY_ACTIVE) or state.owner is None:
             raise NotPermitted(
-                f"group {group} cannot move now: {state.why}", f"see 'sundog explain {group}'", code=codes.WRONG_STATE
+                msg("group {group} cannot move now: {why}", group=group, why=state.why),
+                msg("see 'sundog explain {group}'", group=group),
+                code=codes.WRONG_STATE,
             )
         owner = state.owner
         if node == owner:
-            return f"{group} already runs on {node}"
+            return msg("{group} already runs on {node}", group=group, node=node)
         active_ids = {primitive.id for primitive in resource.primitives if primitive.nodes}
         if not node:
             # Without a node, crm_resource would ban the owner, and stop the group if no other node can run it.
@@ -206,11 +211,15 @@ class ClusterChanger:
             node = next((name for name in forecast.nodes_of(active_ids) if name != owner), "")
         if not node:
             raise NotPermitted(
-                f"Pacemaker can run {group} on no other node", f"see 'sundog explain {group}'", code=codes.CANNOT_PLACE
+                msg("Pacemaker can run {group} on no other node", group=group),
+                msg("see 'sundog explain {group}'", group=group),
+                code=codes.CANNOT_PLACE,
             )
         await self._prefer(reading, resource, node, active_ids, lambda: Scenario(reading))
-        await self._confirm(lambda later: later.cib.preferred_node(group) == node, "the CIB has no constraint for it")
-        return f"Pacemaker has accepted the move of {group} to {node}"
+        await self._confirm(
+            lambda later: later.cib.preferred_node(group) == node, msg("the CIB has no constraint for it")
+        )
+        return msg("Pacemaker has accepted the move of {group} to {node}", group=group, node=node)
 
     async def _prefer(
         self, reading: Reading, resource: TopResource, node: str, ids: set[str], plan: Callable[[], Scenario]
@@ -220,10 +229,10 @@ class ClusterChanger:
         _check_movable(resource)
         check_node(reading, node)
         objection = find_objection(resource, node, reading.report)
-        remedy = f"see 'crm_resource --constraints --resource {group}'"
+        remedy = msg("see 'crm_resource --constraints --resource {group}'", group=group)
         for ban in reading.report.bans_of(resource):
             if ban.is_from_command and ban.node == node and reading.report.nodes[node].is_up:
-                remedy = f"run 'crm_resource --clear --resource {ban.resource}'"
+                remedy = msg("run 'crm_resource --clear --resource {resource}'", resource=ban.resource)
         if not objection:
             forecast = await self.forecast(lambda: plan().locate(group, node, "INFINITY"))
             if forecast.nodes_of(ids) != [node]:
@@ -232,10 +241,17 @@ class ClusterChanger:
                 for preference in reading.cib.list_preferences(group):
                     if preference.resource != group and preference.node != node:
                         objection = preference.describe()
-                        remedy = f"run 'crm_resource --clear --resource {preference.resource}'"
+                        remedy = msg("run 'crm_resource --clear --resource {resource}'", resource=preference.resource)
         if objection:
             raise NotPermitted(
-                f"Pacemaker would not run {group} on {node}: {objection}", remedy, code=codes.CANNOT_PLACE
+                msg(
+                    "Pacemaker would not run {group} on {node}: {objection}",
+                    group=group,
+                    node=node,
+                    objection=objection,
+                ),
+                remedy,
+                code=codes.CANNOT_PLACE,
             )
         await self._check_promotions(reading, lambda: plan().locate(group, node, "INFINITY"))
         stopped = self._list_stopped(reading, forecast)
@@ -244,8 +260,13 @@ class ClusterChanger:
             stopped = [name for name in stopped if not unchanged.is_stopped(reading.report.resources[name])]
         if stopped:
             raise NotPermitted(
-                f"with {group} on {node}, Pacemaker would stop {join_names(stopped)}",
-                f"make another node available, or run 'sundog group offline {stopped[0]}' first",
+                msg(
+                    "with {group} on {node}, Pacemaker would stop {join_names}",
+                    group=group,
+                    node=node,
+                    join_names=join_names(stopped),
+                ),
+                msg("make another node available, or run 'sundog group offline {stopped}' first", stopped=stopped[0]),
                 code=codes.CANNOT_PLACE,
             )
         self._notes.moves[group] = node
@@ -261,7 +282,9 @@ class ClusterChanger:
         down = [one.node for one in failures if not reading.report.nodes[one.node].is_up]
         cleared = {one for one in failures if one.node not in down}
         if down and not cleared:
-            raise NotPermitted(f"Pacemaker cannot clear failures on {down[0]}, which is down", code=codes.WRONG_STATE)
+            raise NotPermitted(
+                msg("Pacemaker cannot clear failures on {down}, which is down", down=down[0]), code=codes.WRONG_STATE
+            )
         await self._check_promotions(reading, lambda: Scenario(reading).clear_failures(cleared))
         await self._apply([tools.clean_up_resource(group, node)], group)
         old_calls = {(one.resource, one.node, one.call) for one in cleared}
@@ -269,9 +292,13 @@ class ClusterChanger:
         old_calls |= {(one.resource, one.node, "") for one in cleared}
         await self._confirm(
             lambda later: old_calls.isdisjoint((one.resource, one.node, one.call) for one in later.report.failures),
-            f"Pacemaker still shows the failures of {group}",
+            msg("Pacemaker still shows the failures of {group}", group=group),
         )
-        return f"{group}: failures cleared, except on {join_names(down)}" if down else f"{group}: failures cleared"
+        return (
+            msg("{group}: failures cleared, except on {join_names}", group=group, join_names=join_names(down))
+            if down
+            else msg("{group}: failures cleared", group=group)
+        )
 
     # ---- maintenance
 
@@ -297,9 +324,13 @@ class ClusterChanger:
         done = "drained" if node else "suspended"
         await self._confirm(
             lambda _: subject in self._view.maintenance and self._view.maintenance[subject].done == done,
-            f"{subject} is not in maintenance",
+            msg("{subject} is not in maintenance", subject=subject),
         )
-        return f"{node} is in standby, and its groups move away" if node else f"{subject} is in maintenance"
+        return (
+            msg("{node} is in standby, and its groups move away", node=node)
+            if node
+            else msg("{subject} is in maintenance", subject=subject)
+        )
 
     async def _check_drain(self, reading: Reading, node: str) -> None:
         check_node(reading, node)
@@ -307,8 +338,12 @@ class ClusterChanger:
         stopped = self._list_stopped(reading, forecast)
         if stopped:
             raise NotPermitted(
-                f"with {node} in standby, Pacemaker would stop {join_names(stopped)}",
-                f"make another node available, or run 'sundog group offline {stopped[0]}' first",
+                msg(
+                    "with {node} in standby, Pacemaker would stop {join_names}",
+                    node=node,
+                    join_names=join_names(stopped),
+                ),
+                msg("make another node available, or run 'sundog group offline {stopped}' first", stopped=stopped[0]),
                 code=codes.CANNOT_PLACE,
             )
         await self._check_promotions(reading, lambda: Scenario(reading).put_in_standby(node))
@@ -322,12 +357,14 @@ class ClusterChanger:
         elif group:
             find_group(reading, group)
         if subject not in self._view.maintenance:
-            return f"{subject} is not in maintenance"
+            return msg("{subject} is not in maintenance", subject=subject)
         names = ("standby", "maintenance") if node else ("maintenance", "is-managed")
         await self._check_promotions(reading, lambda: Scenario(reading).end_maintenance(group, node, names))
         await self._apply(_end_maintenance(reading, group, node, names), "" if node else group)
-        await self._confirm(lambda _: subject not in self._view.maintenance, f"{subject} is still in maintenance")
-        return f"the maintenance of {subject} has ended"
+        await self._confirm(
+            lambda _: subject not in self._view.maintenance, msg("{subject} is still in maintenance", subject=subject)
+        )
+        return msg("the maintenance of {subject} has ended", subject=subject)
 
     # ---- the rest of earlier requests
 
@@ -337,7 +374,10 @@ class ClusterChanger:
         if reading is None or explain_no_leader(self._view):
             return
         steps = {
-            **{f"move {group}": partial(self._finish_move, reading, group) for group in self._notes.moves},
+            **{
+                msg("move {group}", group=group): partial(self._finish_move, reading, group)
+                for group in self._notes.moves
+            },
             **{subject: partial(self._expire, reading, subject) for subject in self._notes.maintenance},
         }
         now = self._agent.loop.time()
@@ -349,7 +389,9 @@ class ClusterChanger:
                 self._retry_at[key] = now + RETRY_S
                 if key in self._notes.maintenance:
                     self._notes.overdue[key] = error
-                self._agent.log("PCMK-REFUSED", "warning", f"an earlier request is not finished yet: {error}")
+                self._agent.log(
+                    "PCMK-REFUSED", "warning", msg("an earlier request is not finished yet: {error}", error=error)
+                )
 
     async def _finish_move(self, reading: Reading, group: str) -> None:
         """Remove the constraint of a move, unless the group would then leave its new node."""
@@ -372,15 +414,24 @@ class ClusterChanger:
                 self._agent.log(
                     "PCMK-PINNED",
                     "warning",
-                    f"constraint cli-prefer-{group} stays, because Pacemaker would move {group} away from {node} "
-                    "without it",
+                    msg(
+                        "constraint cli-prefer-{group} stays, because Pacemaker would move {group} away from "
+                        "{node} without it",
+                        group=group,
+                        node=node,
+                    ),
                     group,
                 )
             else:
                 await self._apply([tools.delete_move_constraint(group, node)], group)
             if not has_arrived:
                 self._view.record_return(group)
-                self._agent.log("PCMK-REFUSED", "warning", f"{group} did not come online on {node}", group)
+                self._agent.log(
+                    "PCMK-REFUSED",
+                    "warning",
+                    msg("{group} did not come online on {node}", group=group, node=node),
+                    group,
+                )
         del self._notes.moves[group]
         self._notes.save()
         self._agent.wake()
@@ -395,7 +446,9 @@ class ClusterChanger:
             names = ("standby",) if active.node else ("maintenance",)
             group, node = active.group, active.node
             await self._check_promotions(reading, lambda: Scenario(reading).end_maintenance(group, node, names))
-            self._agent.log("PCMK-EXPIRED", "notice", f"the maintenance of {subject} has expired", group)
+            self._agent.log(
+                "PCMK-EXPIRED", "notice", msg("the maintenance of {subject} has expired", subject=subject), group
+            )
             await self._apply(_end_maintenance(reading, group, node, names), group)
             self._agent.wake()
         del self._notes.maintenance[subject]

@@ -5,6 +5,7 @@ from collections import defaultdict
 from functools import cached_property
 from typing import Iterator, NamedTuple, Optional
 
+from sundog.messages import msg
 from sundog.pacemaker.model import UnreadableOutput, strip_instance_number
 from sundog.pacemaker.xml_documents import parse_document
 
@@ -28,8 +29,12 @@ class MovePreference(NamedTuple):
     until: str
 
     def describe(self) -> str:
-        text = f"constraint {move_constraint_id(self.resource)} prefers {self.node}"
-        return f"{text} until {self.until}" if self.until else text
+        text = msg(
+            "constraint {move_constraint_id} prefers {node}",
+            move_constraint_id=move_constraint_id(self.resource),
+            node=self.node,
+        )
+        return msg("{text} until {until}", text=text, until=self.until) if self.until else text
 
 
 class CibDocument:
@@ -39,7 +44,9 @@ class CibDocument:
         self.text = text
         self._root = parse_document(text, "cibadmin")
         if self._root.tag != "cib" or self._root.find("configuration") is None:
-            raise UnreadableOutput("the output of cibadmin is not a CIB", "run 'cibadmin --query' to see its output")
+            raise UnreadableOutput(
+                msg("the output of cibadmin is not a CIB"), msg("run 'cibadmin --query' to see its output")
+            )
         self._resources = {
             element.get("id", ""): element for element in self._root.iterfind("configuration/resources/*")
         }

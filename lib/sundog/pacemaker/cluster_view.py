@@ -3,6 +3,7 @@
 from typing import Callable, Hashable, Mapping, NamedTuple, Optional
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.pacemaker.crm_mon import START_REMEDY
 from sundog.pacemaker.failovers import FailoverFinder
 from sundog.pacemaker.group_states import CHANGING, DOWN, GroupState, assess_group
@@ -37,14 +38,16 @@ class ClusterView:
         self.failovers = FailoverFinder()
         self.maintenance: Mapping[str, ActiveMaintenance] = {}
         self.first_seen: dict[tuple[str, str], FirstSeen] = {}
-        self._error: Optional[SundogError] = PacemakerDown("Pacemaker has not been read yet", START_REMEDY)
+        self._error: Optional[SundogError] = PacemakerDown(msg("Pacemaker has not been read yet"), START_REMEDY)
         self._settled: Mapping[str, TopResource] = {}  # the resources when the DC was last idle
 
     @property
     def error(self) -> Optional[SundogError]:
         """The reason why `reading` is not the current state; None if it is."""
         if self._error is None and self.read_at is not None and self.clock() >= self.read_at + STALE_S:
-            return PacemakerDown(f"the last reading of Pacemaker is more than {STALE_S:g} s old", START_REMEDY)
+            return PacemakerDown(
+                msg("the last reading of Pacemaker is more than {stale_s:g} s old", stale_s=STALE_S), START_REMEDY
+            )
         return self._error
 
     def record_error(self, error: SundogError) -> None:
@@ -76,7 +79,7 @@ class ClusterView:
             # Between its stop and its start, a group that an operator moves is active nowhere.
             is_between = group.condition == DOWN and report.resources[name] != self._settled.get(name)
             if is_between and self.failovers.is_moving_as_planned(name):
-                self.groups[name] = group._replace(condition=CHANGING, why="Pacemaker is starting it")
+                self.groups[name] = group._replace(condition=CHANGING, why=msg("Pacemaker is starting it"))
         self.maintenance = find_maintenance(reading)
         values: dict[tuple[str, str], Hashable] = {
             **{("group", name): (group.state, group.owner) for name, group in self.groups.items()},

@@ -8,6 +8,7 @@ import re
 from typing import Iterator, Optional
 from xml.etree.ElementTree import Element
 
+from sundog.messages import join, msg
 from sundog.pacemaker.model import (
     INFINITY,
     PROMOTED,
@@ -33,8 +34,8 @@ NEWEST_SCHEMA = (2, 42)
 MAX_GROUPS = 500
 MAX_NODES = 256
 MAX_PRIMITIVES = 5000
-START_REMEDY = "run 'systemctl status pacemaker corosync' on this node"
-_UPGRADE_REMEDY = "upgrade Sundog, and use 'crm_mon' until then"
+START_REMEDY = msg("run 'systemctl status pacemaker corosync' on this node")
+_UPGRADE_REMEDY = msg("upgrade Sundog, and use 'crm_mon' until then")
 _FORMER_ROLES = {"master": PROMOTED, "slave": UNPROMOTED}
 _ROLES = (STOPPED, *RUNNING_ROLES, "starting", "stopping", "migrating", "promoting", "demoting")
 _NODE_FLAGS = ("online", "standby", "standby_onfail", "maintenance", "pending", "unclean", "shutdown")
@@ -59,7 +60,8 @@ class _ReportParser:
         error = root.findtext("status/errors/error") or root.findtext("pacemakerd")
         if root.find("summary") is None and root.find("status") is not None:
             raise PacemakerDown(
-                f"crm_mon shows no status: {clean(error or 'Pacemaker is not ready', 200)}", START_REMEDY
+                msg("crm_mon shows no status: {error}", error=clean(error or msg("Pacemaker is not ready"), 200)),
+                START_REMEDY,
             )
         dc = self._require("summary/current_dc")
         options = self._require("summary/cluster_options")
@@ -101,29 +103,36 @@ class _ReportParser:
             raise UnreadableOutput(f"crm_mon uses XML schema {text}, which Sundog cannot read", _UPGRADE_REMEDY)
         if int(version[2]) > NEWEST_SCHEMA[1]:
             known = ".".join(map(str, NEWEST_SCHEMA))
-            self._surprises.append(f"XML schema {text} is newer than {known}")
+            self._surprises.append(msg("XML schema {text} is newer than {known}", text=text, known=known))
 
     def _require(self, path: str) -> Element:
         element = self._root.find(path)
         if element is None:
-            raise UnreadableOutput(f"the output of crm_mon has no element {path}", _UPGRADE_REMEDY)
+            raise UnreadableOutput(msg("the output of crm_mon has no element {path}", path=path), _UPGRADE_REMEDY)
         return element
 
     def _name(self, element: Element, attribute: str) -> str:
         name = element.get(attribute, "")
         if not name:
             raise UnreadableOutput(
-                f"the output of crm_mon has an element {clean(element.tag, 40)} without {attribute}", _UPGRADE_REMEDY
+                msg(
+                    "the output of crm_mon has an element {tag} without {attribute}",
+                    tag=clean(element.tag, 40),
+                    attribute=attribute,
+                ),
+                _UPGRADE_REMEDY,
             )
         return name
 
     def _note_value(self, element: Element, attribute: str) -> None:
         name = clean(element.get("name") or element.get("id") or element.tag, 80)
         value = clean(element.get(attribute, ""), 40)
-        self._surprises.append(f"{name} has the unknown value {attribute}='{value}'")
+        self._surprises.append(
+            msg("{name} has the unknown value {attribute}='{value}'", name=name, attribute=attribute, value=value)
+        )
 
     def _note_element(self, element: Element) -> None:
-        self._surprises.append(f"element {clean(element.tag, 40)} is unknown")
+        self._surprises.append(msg("element {tag} is unknown", tag=clean(element.tag, 40)))
 
     def _flag(self, element: Element, attribute: str, default: Optional[bool] = None) -> bool:
         value = element.get(attribute)
@@ -211,7 +220,7 @@ class _ReportParser:
             result = element.get("exitstatus", "") if status.lower() in ("complete", "done") else status
             failures[key] = failures.get(key, FailedAction(*key, 0, "", "", "", False))._replace(
                 action=clean(element.get("task", ""), 40),
-                reason=clean(": ".join(filter(None, (result, element.get("exitreason")))), 300),
+                reason=clean(join(": ", filter(None, (result, element.get("exitreason")))), 300),
                 call=f"{element.get('call')} {element.get('last-rc-change')}",
                 interval_s=int(interval_ms) / 1000 if interval_ms.isdecimal() else 0.0,
             )
@@ -240,5 +249,11 @@ def _is_fence_device(resource: TopResource) -> bool:
 def _check_limit(count: int, limit: int, noun: str) -> None:
     if count > limit:
         raise UnreadableOutput(
-            f"the cluster has too many {noun}: {count}, and the limit is {limit}", "use 'crm_mon' for this cluster"
+            msg(
+                "the cluster has too many {noun}: {count}, and the limit is {limit}",
+                noun=noun,
+                count=count,
+                limit=limit,
+            ),
+            msg("use 'crm_mon' for this cluster"),
         )

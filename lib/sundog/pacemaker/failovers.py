@@ -2,6 +2,7 @@
 
 from typing import Mapping, NamedTuple, Optional
 
+from sundog.messages import msg
 from sundog.pacemaker import group_states
 from sundog.pacemaker.group_states import GroupState, describe_failure
 from sundog.pacemaker.model import PROMOTED, FailedAction, TopResource
@@ -53,7 +54,7 @@ class FailoverFinder:
                 continue
             has_moved = place is not None and place.node != node
             if place is not None and has_moved and (place.fault or not place.is_move_planned):
-                reason = place.fault or "Pacemaker has moved it because of its constraints or scores"
+                reason = place.fault or msg("Pacemaker has moved it because of its constraints or scores")
                 self.latest[name] = Failover(place.node, node, reason, at, time)
             if place is None or has_moved or reading.is_idle:
                 self._places[name] = _Place(node, frozenset(reading.report.failures_of(resource)))
@@ -92,5 +93,5 @@ def _add_evidence(place: _Place, reading: Reading, resource: TopResource, group:
     if failures:
         fault = describe_failure(failures[0])
     elif node is not None and not node.is_up and ("unclean" in flags or not is_planned):
-        fault = fault or f"{place.node} has left the cluster"
+        fault = fault or msg("{node} has left the cluster", node=place.node)
     return place._replace(fault=fault, is_move_planned=is_planned)

@@ -6,6 +6,7 @@ from collections import Counter
 from typing import Iterable, Optional
 from xml.etree.ElementTree import Element, SubElement, tostring
 
+from sundog.messages import msg
 from sundog.pacemaker.cib import RESOURCE_TAGS, move_constraint_id
 from sundog.pacemaker.model import PROMOTED, FailedAction, TopResource, UnreadableOutput, strip_instance_number
 from sundog.pacemaker.reader import Reading
@@ -70,7 +71,9 @@ class Scenario:
     def _section(self, name: str) -> Element:
         section = self._root.find(f"configuration/{name}")
         if section is None:
-            raise UnreadableOutput(f"the CIB has no section {name}", "run 'cibadmin --query' to see its output")
+            raise UnreadableOutput(
+                msg("the CIB has no section {name}", name=name), msg("run 'cibadmin --query' to see its output")
+            )
         return section
 
     def drop_preference(self, resource: str) -> "Scenario":

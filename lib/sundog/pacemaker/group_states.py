@@ -2,6 +2,7 @@
 
 from typing import Mapping, NamedTuple, Optional
 
+from sundog.messages import msg
 from sundog.pacemaker.model import (
     PROMOTED,
     STARTED,
@@ -25,7 +26,7 @@ STOP_FAILED = "stop-failed"
 BLOCKED = "blocked"
 MULTIPLE_ACTIVE = "multiple-active"
 #: The objection to a node for which only the scheduler knows the reason.
-KEPT_AWAY = "constraints or scores keep it away"
+KEPT_AWAY = msg("constraints or scores keep it away")
 _CONTAINER_AGENTS = ("ocf:heartbeat:docker", "ocf:heartbeat:podman", "ocf:heartbeat:rkt")
 
 
@@ -53,38 +54,40 @@ def assess_group(resource: TopResource, report: ClusterReport, is_changing: bool
     if not instances:
         if wanted == "offline":
             setting = "stop-all-resources=true" if report.stops_all else "target-role=Stopped"
-            return result("offline", DISABLED, f"disabled in Pacemaker ({setting})")
-        return result("offline", DOWN, "Pacemaker runs it on no node")
+            return result("offline", DISABLED, msg("disabled in Pacemaker ({setting})", setting=setting))
+        return result("offline", DOWN, msg("Pacemaker runs it on no node"))
     for primitive in resource.primitives:
         if len(primitive.nodes) > 1:
-            why = f"{primitive.id} is active on {', '.join(primitive.nodes)}"
+            why = msg("{id} is active on {nodes}", id=primitive.id, nodes=", ".join(primitive.nodes))
             if primitive.role == "migrating" or (is_changing and not primitive.is_failed):
                 return result("starting", CHANGING, why)  # A live migration passes through this state.
             return result("online", MULTIPLE_ACTIVE, why)
     failed_stops = {failure.resource for failure in report.failures if failure.action == "stop"}
     for primitive in resource.primitives:
         if primitive.is_failed and primitive.nodes and primitive.id in failed_stops:
-            return result("stop-failed", STOP_FAILED, f"{primitive.id} failed to stop", primitive.nodes[0])
+            return result("stop-failed", STOP_FAILED, msg("{id} failed to stop", id=primitive.id), primitive.nodes[0])
     # The CIB shows an instance as started until its node has been fenced. That may be the guest node of a bundle.
     lost = [node for node in (*active_on, *resource.nodes) if not report.nodes[node].is_up]
     instances = [one for one in instances if not any(node in lost for primitive in one for node in primitive.nodes)]
     if not instances or owner in lost and active_on[owner] == PROMOTED:
-        return result("online", OWNER_LOST, f"{lost[0]} is lost, and may still run it", lost[0])
+        return result("online", OWNER_LOST, msg("{lost} is lost, and may still run it", lost=lost[0]), lost[0])
     owner = owner if owner not in lost else next((node for node in active_on if node not in lost), None)
     for primitive in resource.primitives:
         if primitive.is_blocked:
-            return result("online", BLOCKED, f"{primitive.id} is blocked, so Pacemaker does not recover it", owner)
+            return result(
+                "online", BLOCKED, msg("{id} is blocked, so Pacemaker does not recover it", id=primitive.id), owner
+            )
     if wanted == "offline" and resource.is_managed:
-        return result("stopping", CHANGING, "Pacemaker is stopping it", owner)
+        return result("stopping", CHANGING, msg("Pacemaker is stopping it"), owner)
     defect = _find_defect(resource, instances)
     if not defect:
         return result("online", RUNNING, "", owner)
     roles = {primitive.role for primitive in resource.primitives}
     is_failed = any(primitive.is_failed for primitive in resource.primitives)
     if not roles.isdisjoint(("stopping", "demoting")) or (is_changing and is_failed):
-        return result("stopping", CHANGING, "Pacemaker is stopping it", owner)
+        return result("stopping", CHANGING, msg("Pacemaker is stopping it"), owner)
     if is_changing or not roles.isdisjoint(("starting", "migrating", "promoting")):
-        return result("starting", CHANGING, "Pacemaker is starting it", owner)
+        return result("starting", CHANGING, msg("Pacemaker is starting it"), owner)
     return result("online", PARTLY_ACTIVE, defect, owner)
 
 
@@ -112,12 +115,16 @@ def _find_defect(resource: TopResource, instances: list[Instance]) -> str:
     if not any(all(primitive.is_running for primitive in instance) for instance in instances):
         primitive = next(one for one in instances[0] if not one.is_running)
         if primitive.target_role == STOPPED:
-            return f"{primitive.id} is disabled in Pacemaker"
-        return f"{primitive.id} has failed" if primitive.is_failed else f"{primitive.id} is not running"
+            return msg("{id} is disabled in Pacemaker", id=primitive.id)
+        return (
+            msg("{id} has failed", id=primitive.id)
+            if primitive.is_failed
+            else msg("{id} is not running", id=primitive.id)
+        )
     needs_promotion = resource.is_promotable and all(one.target_role != UNPROMOTED for one in resource.primitives)
     is_promoted = any(one.role == PROMOTED and one.is_running for instance in instances for one in instance)
     if needs_promotion and not is_promoted:
-        return "no instance is promoted"
+        return msg("no instance is promoted")
     return ""
 
 
@@ -145,23 +152,28 @@ def _describe_primitive(primitive: Primitive, report: ClusterReport) -> str:
 
 def describe_failure(failure: FailedAction) -> str:
     if not failure.action:
-        return f"{failure.resource} has a fail count"
-    return f"the {failure.action} action of {failure.resource} failed: {failure.reason}"
+        return msg("{resource} has a fail count", resource=failure.resource)
+    return msg(
+        "the {action} action of {resource} failed: {reason}",
+        action=failure.action,
+        resource=failure.resource,
+        reason=failure.reason,
+    )
 
 
 def find_objection(resource: TopResource, node: str, report: ClusterReport) -> str:
     """Return a known reason why the node cannot run the resource, or "". Only the scheduler knows all reasons."""
     flags = report.nodes[node].flags
     if not report.nodes[node].is_up:
-        return "it is down"
+        return msg("it is down")
     if "maintenance" in flags:
-        return "it is in maintenance"
+        return msg("it is in maintenance")
     if not flags.isdisjoint(("standby", "standby_onfail", "shutdown")):
-        return "it is in standby"
+        return msg("it is in standby")
     for ban in report.bans_of(resource):
         if ban.node == node:
-            return f"constraint {ban.constraint} bans it"
+            return msg("constraint {constraint} bans it", constraint=ban.constraint)
     for failure in report.failures_of(resource):
         if failure.node == node and failure.is_at_threshold:
-            return f"{failure.resource} has reached its migration threshold"
+            return msg("{resource} has reached its migration threshold", resource=failure.resource)
     return ""

@@ -13,6 +13,7 @@ from sundog.core.cause.codes import Cause
 from sundog.incident import entry_fields
 from sundog.incident.model import Entry
 from sundog.journal.writer import make_entry
+from sundog.messages import msg
 from sundog.pacemaker import group_states
 from sundog.pacemaker.cluster_view import STALE_S, ClusterView
 from sundog.pacemaker.failovers import find_serving_node, is_move_planned
@@ -23,7 +24,7 @@ from sundog.pacemaker.status import explain_no_leader
 
 #: By node and primitive, a checksum of the last start, or 0 if Pacemaker has found it running.
 _Starts = dict[str, dict[str, int]]
-_UNSEEN = "it was interrupted while the agent could not read the cluster"
+_UNSEEN = msg("it was interrupted while the agent could not read the cluster")
 
 
 @dataclass
@@ -84,17 +85,17 @@ class HistoryDeriver:
         nodes = reading.report.nodes
         for name in sorted(self._lost.keys() - nodes.keys()):
             del self._lost[name]
-            yield make_entry("NODE-REMOVED", "notice", f"{name} is removed from the cluster", "", name)
+            yield make_entry("NODE-REMOVED", "notice", msg("{name} is removed from the cluster", name=name), "", name)
         for name, node in nodes.items():
             before = self._previous.report.nodes.get(name) if self._previous else None
             if node.is_up and name in self._lost:
                 del self._lost[name]
-                yield make_entry("JOINED", "notice", f"{name} has joined the cluster", "", name)
+                yield make_entry("JOINED", "notice", msg("{name} has joined the cluster", name=name), "", name)
             elif not node.is_up and before is not None and before.is_up and node.kind != "guest":
                 flags = node.flags | before.flags
                 is_planned = bool(flags & {"shutdown", "standby"}) and not flags & {"unclean", "standby_onfail"}
                 cause = self._lost[name] = Cause(codes.SHUTDOWN if is_planned else codes.NODE_SILENT, name)
-                text = f"{name} has left the cluster"
+                text = msg("{name} has left the cluster", name=name)
                 entry = make_entry("NODE-DOWN", "warning", text, "", name, {"cause": cause.as_json()})
                 yield {**entry, "silent_s": round(self._elapsed_s, 3)}
 
@@ -128,7 +129,7 @@ class HistoryDeriver:
             known.starts = starts
             known.node = group.owner or ""
             known.cause = None
-            text = f"group {resource.id} is online on {known.node}"
+            text = msg("group {id} is online on {node}", id=resource.id, node=known.node)
             fields = {"cause": codes.NO_CAUSE.as_json()}
             yield {**make_entry("GROUP-ONLINE", "notice", text, resource.id, known.node, fields), "starts": starts}
         known.is_migrating = False
@@ -155,12 +156,14 @@ class HistoryDeriver:
             is_stuck = reading.is_idle and resource.is_managed and group.condition != group_states.CHANGING
             return Cause(codes.NO_NODE, detail=group.why) if is_stuck else known.cause
         if self._lost.get(known.node, codes.NO_CAUSE).code == codes.NODE_SILENT:
-            return Cause(codes.OTHER, detail=f"{known.node} has left the cluster")
+            return Cause(codes.OTHER, detail=msg("{node} has left the cluster", node=known.node))
         if any(is_move_planned(one, resource, group, known.node) for one in (reading, self._previous or reading)):
             return Cause(codes.MOVED, known.node)
         if self._is_late and group.condition == group_states.RUNNING:
             return Cause(codes.OTHER, detail=_UNSEEN)
-        return Cause(codes.OTHER, detail=group.why or "Pacemaker has moved it because of its constraints or scores")
+        return Cause(
+            codes.OTHER, detail=group.why or msg("Pacemaker has moved it because of its constraints or scores")
+        )
 
     def _find_beginning(
         self, reading: Reading, known: _RecordedGroup, failure: Optional[FailedAction]
@@ -193,7 +196,7 @@ def _has_started_again(before: _Starts, after: _Starts) -> bool:
 
 def _record_down(name: str, known: _RecordedGroup, cause: Cause, beginning: Entry) -> Iterator[Entry]:
     if cause != known.cause:
-        text = f"group {name} is offline: {sentences.render_cause(cause)}"
+        text = msg("group {name} is offline: {cause}", name=name, cause=sentences.render_cause(cause))
         entry = make_entry("OFFLINE", "notice", text, name, known.node, {"cause": cause.as_json()})
         yield {**entry, "was": known.node, **beginning} if known.cause is None else entry
         known.cause = cause
@@ -203,7 +206,7 @@ def _follow_double_run(name: str, group: GroupState, known: _RecordedGroup) -> I
     """Record the beginning and the end of a period in which a resource is active on several nodes."""
     is_double = group.condition == group_states.MULTIPLE_ACTIVE
     if is_double != (known.double_run is not None):
-        text = group.why if is_double else f"group {name} is no longer active on several nodes"
+        text = group.why if is_double else msg("group {name} is no longer active on several nodes", name=name)
         entry = make_entry("DOUBLE-OWNER", "error", text, name, known.node)
         fields = known.double_run or {"nodes": sorted(group.active_on), "since": entry["time"]}
         known.double_run = fields if is_double else None

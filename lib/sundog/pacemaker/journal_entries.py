@@ -5,6 +5,7 @@ from typing import Mapping, Optional, Sequence
 from sundog.health.problem import Key, Problem
 from sundog.health.problem_codes import CRITICAL
 from sundog.journal.writer import JournalWriter
+from sundog.messages import msg
 from sundog.pacemaker.cluster_view import ClusterView
 from sundog.pacemaker.model import PROMOTED
 from sundog.pacemaker.status import explain_no_leader
@@ -33,14 +34,14 @@ class ChangeRecorder:
         self._record_places(view, view.reading.report.dc)
         for key, problem in self._problems.items():
             if key not in present:
-                text = f"resolved: {problem.message}"
+                text = msg("resolved: {message}", message=problem.message)
                 group = problem.group or ""
                 fields = {"problem": problem.code}
                 self._journal.add("PCMK-RESOLVED", "notice", text, group, problem.node or "", fields=fields)
         self._problems = present
 
     def _record_problem(self, problem: Problem) -> None:
-        text = f"{problem.message}; {problem.remedy}"
+        text = msg("{message}; {remedy}", message=problem.message, remedy=problem.remedy)
         group = problem.group or ""
         node = problem.node or ""
         fields = {"problem": problem.code}
@@ -51,13 +52,17 @@ class ChangeRecorder:
 
     def _record_places(self, view: ClusterView, dc: Optional[str]) -> None:
         if dc != self._dc:
-            self._journal.add("PCMK-DC", "notice", f"{dc} is the DC, and has quorum", node=dc or "")
+            self._journal.add("PCMK-DC", "notice", msg("{dc} is the DC, and has quorum", dc=dc), node=dc or "")
             self._dc = dc
         groups = {name: (group.state, group.active_on) for name, group in view.groups.items()}
         for name, (state, active_on) in groups.items():
             if groups[name] != self._groups.get(name):
                 nodes = ", ".join(f"{node} ({role})" if role == PROMOTED else node for node, role in active_on.items())
-                text = f"group {name} is {state} on {nodes}" if nodes else f"group {name} is offline"
+                text = (
+                    msg("group {name} is {state} on {nodes}", name=name, state=state, nodes=nodes)
+                    if nodes
+                    else msg("group {name} is offline", name=name)
+                )
                 fields = {"state": state, "active_on": active_on}
                 self._journal.add("PCMK-GROUP", "notice", text, name, view.groups[name].owner or "", fields=fields)
         self._groups = groups

@@ -14,6 +14,7 @@ from sundog.control.client import PACEMAKER_FILE
 from sundog.daemon.tasks import sleep_aligned
 from sundog.directories import RUN, make_directory, make_run_directory
 from sundog.errors import ConfigProblem, SundogError
+from sundog.messages import msg
 from sundog.monitord.alertd_supervisor import LAUNCH, AlertdSupervisor
 from sundog.pacemaker.agent import PacemakerAgent
 from sundog.pacemaker.changes import ClusterChanger
@@ -81,8 +82,8 @@ def main() -> int:
         # A coordinator takes the same lock, because it uses the same socket and journal.
         lock = SingleInstanceLock(
             os.path.join(make_run_directory(), "lock"),
-            "a coordinator or another Pacemaker agent runs on this host",
-            "see 'systemctl status sundog-coordinator sundog-pacemaker'",
+            msg("a coordinator or another Pacemaker agent runs on this host"),
+            msg("see 'systemctl status sundog-coordinator sundog-pacemaker'"),
         )
         asyncio.run(_run_agent(settings))
         lock.close()

@@ -5,6 +5,7 @@ import os
 from typing import NamedTuple
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.system.log import log
 
 
@@ -35,7 +36,13 @@ class AgentNotes:
         except FileNotFoundError:
             pass
         except (OSError, ValueError, TypeError, KeyError, AttributeError) as error:
-            log(f"{path} is damaged, so maintenance that has begun does not expire: {error!r}")
+            log(
+                msg(
+                    "{path} is damaged, so maintenance that has begun does not expire: {error!r}",
+                    path=path,
+                    error=error,
+                )
+            )
 
     def save(self) -> None:
         """Raises SundogError."""
@@ -46,11 +53,14 @@ class AgentNotes:
                 os.fsync(file.fileno())
             os.replace(f"{self._path}.new", self._path)
         except OSError as error:
-            raise SundogError(f"cannot write {self._path}: {error.strerror}", "check the free space in /var") from None
+            raise SundogError(
+                msg("cannot write {path}: {error}", path=self._path, error=error.strerror),
+                msg("check the free space in /var"),
+            ) from None
 
 
 def describe_subject(group: str = "", node: str = "") -> str:
     """Return the object of maintenance, as `what` has it in the status."""
     if node:
-        return f"node {node}"
-    return f"group {group}" if group else "the cluster"
+        return msg("node {node}", node=node)
+    return msg("group {group}", group=group) if group else msg("the cluster")

@@ -6,6 +6,7 @@ from sundog.control.operation_table import CLUSTER_REQUESTS, OPERATIONS, ROOT
 from sundog.control.operation_table import UNSUPPORTED as CODE
 from sundog.control.replies.common import UnsupportedOperation
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.pacemaker.model import TopResource
 
 OFFERED = (
@@ -13,7 +14,7 @@ OFFERED = (
     *("log", "journal", "note", "rights", "allow", "alerts", "alert-test", "alert-report", "alert-receipts"),
     *("incidents", "outages", "availability"),
 )
-_GENERAL_REASON = "Sundog does not offer this for a Pacemaker cluster; use pcs or crm"
+_GENERAL_REASON = msg("Sundog does not offer this for a Pacemaker cluster; use pcs or crm")
 _REASONS = {
     "Pacemaker keeps the configuration of this cluster; change it with pcs or crm": (
         *("apply", "rollback", "diff", "check", "export", "versions", "inventory", "node-replace"),
@@ -62,5 +63,9 @@ def check_offered(name: str, fields: Mapping[str, Any]) -> None:
 
 
 def describe_unmovable(resource: TopResource) -> UnsupportedOperation:
-    reason = f"{resource.id} is a {resource.kind}, whose instances Pacemaker places; to empty a node, drain it"
+    reason = msg(
+        "{id} is a {kind}, whose instances Pacemaker places; to empty a node, drain it",
+        id=resource.id,
+        kind=resource.kind,
+    )
     return {"code": CODE, "reason": reason}

@@ -5,6 +5,7 @@ from typing import Any, Iterator, Mapping
 from sundog.alertd import status_report
 from sundog.errors import SundogError
 from sundog.health.problem import Problem, join_names
+from sundog.messages import msg
 from sundog.pacemaker import group_states
 from sundog.pacemaker.cluster_view import ClusterView
 from sundog.pacemaker.group_states import GroupState, describe_failure, find_objection
@@ -20,7 +21,7 @@ from sundog.pacemaker.model import (
 from sundog.pacemaker.notes import MaintenanceNote
 from sundog.pacemaker.reader import Reading
 
-_SEE_PACEMAKER = "see 'crm_mon --one-shot --inactive' and 'journalctl -u pacemaker'"
+_SEE_PACEMAKER = msg("see 'crm_mon --one-shot --inactive' and 'journalctl -u pacemaker'")
 
 
 def find_problems(
@@ -29,11 +30,19 @@ def find_problems(
     """Yield the problems. Nothing is concluded about groups without a current reading, a DC and quorum."""
     error = view.error
     if isinstance(error, UnreadableOutput):
-        yield Problem("manager-unreadable", cluster, None, f"Pacemaker cannot be read: {error.what}", error.remedy)
+        yield Problem(
+            "manager-unreadable", cluster, None, msg("Pacemaker cannot be read: {what}", what=error.what), error.remedy
+        )
         return
     if error is not None:
-        message = f"{error.what}: {error.said}" if error.said else error.what
-        yield Problem("manager-down", cluster, None, f"the state of the cluster is unknown: {message}", error.remedy)
+        message = msg("{what}: {said}", what=error.what, said=error.said) if error.said else error.what
+        yield Problem(
+            "manager-down",
+            cluster,
+            None,
+            msg("the state of the cluster is unknown: {message}", message=message),
+            error.remedy,
+        )
         return
     assert view.reading is not None
     report = view.reading.report
@@ -42,12 +51,12 @@ def find_problems(
             "manager-output-unknown",
             cluster,
             None,
-            f"the status may be incomplete: {join_names(report.surprises)}",
-            "compare it with 'crm_mon', and upgrade Sundog",
+            msg("the status may be incomplete: {join_names}", join_names=join_names(report.surprises)),
+            msg("compare it with 'crm_mon', and upgrade Sundog"),
         )
     yield from _maintenance_problems(view, notes, overdue)
     if report.dc is None:
-        yield Problem("leader-election", cluster, None, "Pacemaker has no DC", _SEE_PACEMAKER)
+        yield Problem("leader-election", cluster, None, msg("Pacemaker has no DC"), _SEE_PACEMAKER)
         return
     for node in report.nodes.values():
         yield from _node_problems(node, view)
@@ -56,8 +65,8 @@ def find_problems(
             "no-quorum",
             cluster,
             None,
-            "no quorum: the agent's node is in a partition without a majority",
-            "bring back the missing nodes; see 'corosync-quorumtool -s' on each node",
+            msg("no quorum: the agent's node is in a partition without a majority"),
+            msg("bring back the missing nodes; see 'corosync-quorumtool -s' on each node"),
         )
         return
     if report.stops_all:
@@ -65,8 +74,8 @@ def find_problems(
             "cluster-stopped",
             cluster,
             None,
-            "all resources are stopped by the property stop-all-resources",
-            "run 'crm_attribute --name stop-all-resources --delete'",
+            msg("all resources are stopped by the property stop-all-resources"),
+            msg("run 'crm_attribute --name stop-all-resources --delete'"),
             planned=True,
         )
     for name, group in view.groups.items():
@@ -83,19 +92,21 @@ def _node_problems(node: ClusterNode, view: ClusterView) -> Iterator[Problem]:
             "node-unclean",
             name,
             name,
-            f"{name} is unclean, and its resources start elsewhere only after it is fenced",
-            f"see 'stonith_admin --history {name}'",
+            msg("{name} is unclean, and its resources start elsewhere only after it is fenced", name=name),
+            msg("see 'stonith_admin --history {name}'", name=name),
         )
     elif "pending" in node.flags:
-        yield Problem("node-down", name, name, f"{name} is pending: it is up, but has not joined", _SEE_PACEMAKER)
+        yield Problem(
+            "node-down", name, name, msg("{name} is pending: it is up, but has not joined", name=name), _SEE_PACEMAKER
+        )
     elif not node.is_up and node.kind != "guest":  # A guest node is down whenever its group is.
         connection = view.groups.get(name) if node.kind == "remote" else None
         yield Problem(
             "node-down",
             name,
             name,
-            f"{name} is down or not in the cluster",
-            f"boot {name} if it is off, else check the network and Pacemaker there",
+            msg("{name} is down or not in the cluster", name=name),
+            msg("boot {name} if it is off, else check the network and Pacemaker there", name=name),
             planned=f"node {name}" in view.maintenance or (connection is not None and connection.wanted == "offline"),
         )
     elif "standby_onfail" in node.flags:
@@ -103,23 +114,33 @@ def _node_problems(node: ClusterNode, view: ClusterView) -> Iterator[Problem]:
             "host-unhealthy",
             name,
             name,
-            f"{name} is in standby after a failure (on-fail=standby)",
-            "remove the cause, and clear the group's failures",
+            msg("{name} is in standby after a failure (on-fail=standby)", name=name),
+            msg("remove the cause, and clear the group's failures"),
         )
     elif node.health in ("red", "yellow"):
-        yield Problem("host-unhealthy", name, name, f"the node health of {name} is {node.health}", _SEE_PACEMAKER)
+        yield Problem(
+            "host-unhealthy",
+            name,
+            name,
+            msg("the node health of {name} is {health}", name=name, health=node.health),
+            _SEE_PACEMAKER,
+        )
 
 
 def _group_problems(name: str, group: GroupState, report: ClusterReport) -> Iterator[Problem]:
     node = group.owner
-    message = f"group {name}: {group.why}"
-    repair = f"remove the cause, then run 'sundog group clear {name}'"
+    message = msg("group {name}: {why}", name=name, why=group.why)
+    repair = msg("remove the cause, then run 'sundog group clear {name}'", name=name)
     resource = report.resources[name]
     is_suspended = not resource.is_managed
     if group.condition == group_states.DOWN:
-        yield Problem("group-down", name, None, message, f"see 'sundog explain {name}'", name, is_suspended)
+        yield Problem(
+            "group-down", name, None, message, msg("see 'sundog explain {name}'", name=name), name, is_suspended
+        )
     elif group.condition == group_states.OWNER_LOST:
-        yield Problem("group-owner-down", name, node, message, f"see 'stonith_admin --history {node}'", name)
+        yield Problem(
+            "group-owner-down", name, node, message, msg("see 'stonith_admin --history {node}'", node=node), name
+        )
     elif group.condition == group_states.STOP_FAILED:
         yield Problem("group-stop-failed", name, node, message, repair, name)
     elif group.condition == group_states.MULTIPLE_ACTIVE:
@@ -139,7 +160,7 @@ def _group_problems(name: str, group: GroupState, report: ClusterReport) -> Iter
         yield Problem("action-failed", failure.resource, failure.node, text, repair, name, occurrences=count)
     for primitive in resource.primitives if not failures else ():
         if primitive.is_failed and primitive.nodes:
-            text = f"{primitive.id} has failed"
+            text = msg("{id} has failed", id=primitive.id)
             yield Problem("action-failed", primitive.id, primitive.nodes[0], text, repair, name, occurrences=1)
 
 
@@ -152,15 +173,25 @@ def _ban_problems(resource: TopResource, report: ClusterReport) -> Iterator[Prob
             "no-standby",
             resource.id,
             None,
-            f"group {resource.id} has no ready standby: constraint {ban.constraint} bans it from {ban.node}",
-            f"run 'crm_resource --clear --resource {ban.resource}'",
+            msg(
+                "group {id} has no ready standby: constraint {constraint} bans it from {node}",
+                id=resource.id,
+                constraint=ban.constraint,
+                node=ban.node,
+            ),
+            msg("run 'crm_resource --clear --resource {resource}'", resource=ban.resource),
             resource.id,
         )
 
 
 def _describe_count(failure: FailedAction) -> str:
     count = "INFINITY" if failure.fail_count >= INFINITY else failure.fail_count
-    return f"on {failure.node}, with fail count {count}: {describe_failure(failure)}"
+    return msg(
+        "on {node}, with fail count {count}: {failure}",
+        node=failure.node,
+        count=count,
+        failure=describe_failure(failure),
+    )
 
 
 def _resource_problems(report: ClusterReport) -> Iterator[Problem]:
@@ -170,7 +201,11 @@ def _resource_problems(report: ClusterReport) -> Iterator[Problem]:
             "stray-resource",
             orphan.id,
             orphan.nodes[0],
-            f"{orphan.id} is active on {join_names(orphan.nodes)}, but is not in the configuration (orphaned)",
+            msg(
+                "{id} is active on {join_names}, but is not in the configuration (orphaned)",
+                id=orphan.id,
+                join_names=join_names(orphan.nodes),
+            ),
             _SEE_PACEMAKER,
         )
     devices = {device.id for device in report.fence_devices}
@@ -181,7 +216,10 @@ def _resource_problems(report: ClusterReport) -> Iterator[Problem]:
                 failure.resource,
                 failure.node,
                 _describe_count(failure),
-                f"remove the cause, then run 'crm_resource --cleanup --resource {failure.resource}'",
+                msg(
+                    "remove the cause, then run 'crm_resource --cleanup --resource {resource}'",
+                    resource=failure.resource,
+                ),
                 occurrences=max(failure.fail_count, 1),
             )
 
@@ -192,17 +230,17 @@ def _fencing_problems(reading: Reading, cluster: str) -> Iterator[Problem]:
     in_groups = [one for top in report.resources.values() for one in top.primitives if one.is_fence_device]
     devices = {device.id: device for device in (*report.fence_devices, *in_groups)}
     if not devices and not reading.cib.has_watchdog_fencing:
-        message = "fencing is enabled without a fence device, so the groups of a lost node cannot fail over"
-        yield Problem("fence-device-failed", cluster, None, message, "add a fence device with pcs or crm")
+        message = msg("fencing is enabled without a fence device, so the groups of a lost node cannot fail over")
+        yield Problem("fence-device-failed", cluster, None, message, msg("add a fence device with pcs or crm"))
     members = {name for name, node in report.nodes.items() if node.kind == "member"}
     for name, device in devices.items():
         ids = name, reading.cib.find_top(name)
         if device.target_role == STOPPED:
-            message = f"fence device {name} is disabled, so Pacemaker cannot use it"
-            yield Problem("fence-device-failed", name, None, message, "enable it with pcs or crm")
+            message = msg("fence device {name} is disabled, so Pacemaker cannot use it", name=name)
+            yield Problem("fence-device-failed", name, None, message, msg("enable it with pcs or crm"))
         elif members <= {ban.node for ban in report.bans if ban.resource in ids}:
-            message = f"fence device {name} is banned from every node, so Pacemaker cannot use it"
-            yield Problem("fence-device-failed", name, None, message, "remove a ban with pcs or crm")
+            message = msg("fence device {name} is banned from every node, so Pacemaker cannot use it", name=name)
+            yield Problem("fence-device-failed", name, None, message, msg("remove a ban with pcs or crm"))
 
 
 def _maintenance_problems(
@@ -213,12 +251,16 @@ def _maintenance_problems(
         if one.node:
             command = f"sundog node resume {one.node}"
         note = notes.get(subject)
-        reason = one.setting if note is None else f"{note.reason} ({note.by})"
-        message = f"{subject} is drained: {reason}" if one.done == "drained" else f"{subject} is suspended: {reason}"
-        remedy = f"to end it, run '{command}'"
+        reason = one.setting if note is None else msg("{reason} ({by})", reason=note.reason, by=note.by)
+        message = (
+            msg("{subject} is drained: {reason}", subject=subject, reason=reason)
+            if one.done == "drained"
+            else msg("{subject} is suspended: {reason}", subject=subject, reason=reason)
+        )
+        remedy = msg("to end it, run '{command}'", command=command)
         obstacle = overdue.get(subject)
         if obstacle:
-            message = f"the maintenance of {subject} is overdue; {obstacle.what}"
+            message = msg("the maintenance of {subject} is overdue; {what}", subject=subject, what=obstacle.what)
             remedy = obstacle.remedy or remedy
         yield Problem(
             "maintenance", subject, one.node or None, message, remedy, one.group or None, planned=not obstacle
@@ -232,16 +274,16 @@ def find_agent_problems(node: str, alerting: Mapping[str, Any], settings_error: 
             "config-not-in-force",
             node,
             node,
-            f"the agent keeps its earlier settings: {settings_error}",
-            "correct the file, which is then read again",
+            msg("the agent keeps its earlier settings: {settings_error}", settings_error=settings_error),
+            msg("correct the file, which is then read again"),
         )
     if alerting["state"] in (status_report.SILENT, status_report.FAILING):
         yield Problem(
             "alertd-down",
             "alertd",
             node,
-            f"alertd on {node} is absent or hangs",
-            "see 'journalctl -u sundog-pacemaker'",
+            msg("alertd on {node} is absent or hangs", node=node),
+            msg("see 'journalctl -u sundog-pacemaker'"),
         )
         return
     for channel in alerting["channels"]:
@@ -250,6 +292,15 @@ def find_agent_problems(node: str, alerting: Mapping[str, Any], settings_error: 
                 "alert-channel-failed",
                 channel["alert"],
                 node,
-                f"{node} cannot deliver to alert {channel['alert']}: {channel['error']}",
-                f"check the receiver, then run 'sundog alert test {channel['alert']}' on {node}",
+                msg(
+                    "{node} cannot deliver to alert {alert}: {error}",
+                    node=node,
+                    alert=channel["alert"],
+                    error=channel["error"],
+                ),
+                msg(
+                    "check the receiver, then run 'sundog alert test {alert}' on {node}",
+                    alert=channel["alert"],
+                    node=node,
+                ),
             )

@@ -9,6 +9,7 @@ from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.health.problem import join_names
 from sundog.json_types import Answer
+from sundog.messages import msg
 from sundog.pacemaker import group_states
 from sundog.pacemaker.agent import PacemakerAgent
 from sundog.pacemaker.changes import check_node, find_group
@@ -147,35 +148,35 @@ class ClusterQueries:
         if state.condition in (group_states.STOP_FAILED, group_states.BLOCKED):
             return {"group": name, "step": "blocked", "to": None, "code": "stop-failed", "reason": state.why}
         if not reading.report.resources[name].is_managed:
-            return {"group": name, "step": "blocked", "to": None, "code": "suspended", "reason": "it is suspended"}
+            return {"group": name, "step": "blocked", "to": None, "code": "suspended", "reason": msg("it is suspended")}
         step = "moving" if state.condition == group_states.CHANGING else "waiting"
         return {"group": name, "step": step, "to": None, "code": "", "reason": ""}
 
     def _find_hazards(self, node: str, remaining: list[str]) -> Iterator[SwitchOffHazard]:
         doubt = explain_no_leader(self._view)
         if doubt:
-            yield {"code": "cut-off", "message": doubt, "remedy": "see 'sundog health'"}
+            yield {"code": "cut-off", "message": doubt, "remedy": msg("see 'sundog health'")}
         active = self._view.maintenance.get(describe_subject(node=node))
         if active is None or active.done != "drained":
             yield {
                 "code": "not-drained",
-                "message": f"{node} is not drained",
-                "remedy": f"run 'sundog node drain {node}'",
+                "message": msg("{node} is not drained", node=node),
+                "remedy": msg("run 'sundog node drain {node}'", node=node),
             }
         if remaining:
-            message = f"{node} still runs {join_names(remaining)}"
-            yield {"code": "groups-left", "message": message, "remedy": "see 'sundog status'"}
+            message = msg("{node} still runs {join_names}", node=node, join_names=join_names(remaining))
+            yield {"code": "groups-left", "message": message, "remedy": msg("see 'sundog status'")}
         orphans = [one.id for one in self._last_reading().report.orphans if node in one.nodes]
         if orphans:
-            message = f"{node} still runs {join_names(orphans)}"
-            yield {"code": "stray", "message": message, "remedy": "see 'sundog health'"}
+            message = msg("{node} still runs {join_names}", node=node, join_names=join_names(orphans))
+            yield {"code": "stray", "message": message, "remedy": msg("see 'sundog health'")}
 
     async def _check_vote(self, node: str, node_id: str) -> list[SwitchOffHazard]:
         try:
             async with self._command_lock:
                 if await in_thread(self._agent.loop, lambda: self._agent.tools.has_quorum_without(node_id)):
                     return []
-            message = f"the other nodes would lose quorum without {node}"
+            message = msg("the other nodes would lose quorum without {node}", node=node)
         except SundogError as error:
-            message = f"the votes are unknown: {error.what}"
-        return [{"code": "vote-needed", "message": message, "remedy": "see 'corosync-quorumtool -s'"}]
+            message = msg("the votes are unknown: {what}", what=error.what)
+        return [{"code": "vote-needed", "message": message, "remedy": msg("see 'corosync-quorumtool -s'")}]

@@ -21,6 +21,7 @@ from sundog.daemon.operations import (
     user_rights,
 )
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.pacemaker.agent import PacemakerAgent
 from sundog.pacemaker.changes import ClusterChanger
 from sundog.pacemaker.cib import LinkedGroups
@@ -89,7 +90,7 @@ class AgentServer(BaseControlServer):
         if call.name == "maintain":
             subject = describe_subject(call.params["group"])
             note = self._agent.notes.maintenance.get(subject)
-            author = note.by if note else "a user of Pacemaker"
+            author = note.by if note else msg("a user of Pacemaker")
             check_group_suspension(call.caller.user, call.params, author if subject in view.maintenance else None)
 
     async def _explain(self, call: SharedCall, group: str) -> Answer:
@@ -117,13 +118,13 @@ class AgentServer(BaseControlServer):
         self, call: SharedCall, request: str, group: str, node: str, reason: str, by: str, for_s: int, fail_over: bool
     ) -> Answer:
         if not 0 <= for_s <= MAX_MAINTENANCE_S:
-            raise BadRequest(f"for_s must be from 0 to {MAX_MAINTENANCE_S}")
+            raise BadRequest(msg("for_s must be from 0 to {max_maintenance_s}", max_maintenance_s=MAX_MAINTENANCE_S))
         verb = "drain" if node and request == "suspend" else request
         call.log_request(by, f"{verb} {f'node {node}' if node else group or 'the cluster'}", group)
         if request == "resume":
             return await self._change(lambda: self._changer.resume(group, node), group)
         now = int(time.time())
-        note = MaintenanceNote(one_line(reason), one_line(by) or "a program", now, now + for_s if for_s else 0)
+        note = MaintenanceNote(one_line(reason), one_line(by) or msg("a program"), now, now + for_s if for_s else 0)
         return await self._change(lambda: self._changer.suspend(group, node, note), group)
 
     async def _change(self, change: Callable[[], Awaitable[str]], group: str) -> Answer:
@@ -131,12 +132,12 @@ class AgentServer(BaseControlServer):
             try:
                 return {"ok": True, "text": await change()}
             except SundogError as error:
-                text = f"the request has failed: {error}"
+                text = msg("the request has failed: {error}", error=error)
                 self._agent.log("PCMK-REFUSED", "warning", text, one_line(group), fields={"error": error.code})
                 raise
 
     async def _send_test_alerts(self, call: SharedCall, alert: str, by: str) -> Answer:
-        call.log_request(by, f"test alert {alert}" if alert else "test all alerts")
+        call.log_request(by, msg("test alert {alert}", alert=alert) if alert else msg("test all alerts"))
         results = await self._agent.child_runner.call(
             "sundog.pacemaker.alertd_main:send_tests",
             _ALERT_TEST_TIMEOUT_S,

@@ -6,6 +6,7 @@ from sundog.control.replies.common import StateCause, UnsupportedOperation
 from sundog.control.replies.groups import GroupFailure, GroupStatus
 from sundog.control.replies.status import ClusterState, MaintenanceEntry, NodeStatus
 from sundog.daemon.status.cluster_status import format_utc
+from sundog.messages import join, msg
 from sundog.pacemaker import group_states, offers
 from sundog.pacemaker.cluster_view import ClusterView
 from sundog.pacemaker.group_states import GroupState, describe_failure, describe_resources
@@ -65,8 +66,8 @@ def explain_no_leader(view: ClusterView) -> str:
         return error.what
     assert view.reading is not None
     if view.reading.report.dc is None:
-        return "Pacemaker has no DC"
-    return "" if view.reading.report.has_quorum else "Pacemaker has no quorum"
+        return msg("Pacemaker has no DC")
+    return "" if view.reading.report.has_quorum else msg("Pacemaker has no quorum")
 
 
 def _is_known(view: ClusterView) -> bool:
@@ -109,14 +110,14 @@ def build_group(view: ClusterView, reading: Reading, name: str) -> GroupStatus:
     reasons = [
         group.why,
         *(preference.describe() for preference in reading.cib.list_preferences(name)),
-        *(f"constraint {ban.constraint} bans it from {ban.node}" for ban in bans),
+        *(msg("constraint {constraint} bans it from {node}", constraint=ban.constraint, node=ban.node) for ban in bans),
     ]
     status: GroupStatus = {
         "state": group.state,
         "owner": group.owner,
         "epoch": view.epochs[name],
         "wanted": group.wanted,
-        "why": f"its state is not confirmed: {doubt}" if doubt else "; ".join(filter(None, reasons)),
+        "why": msg("its state is not confirmed: {doubt}", doubt=doubt) if doubt else join("; ", filter(None, reasons)),
         "cause": {"code": "other", "detail": doubt} if doubt else _build_cause(group),
         "since_s": round(view.clock() - seen.at, 1),
         "since": format_utc(int(seen.time)),

@@ -8,6 +8,7 @@ from typing import Optional, Sequence
 from xml.etree.ElementTree import Element, tostring
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.pacemaker.cib import move_constraint_id
 from sundog.pacemaker.crm_mon import START_REMEDY
 from sundog.pacemaker.model import PacemakerDown
@@ -37,13 +38,24 @@ class PacemakerTools:
             done = self._run([f"{DIRECTORY}/{name}", *command[1:]], timeout_s=TIMEOUT_S, input=input)
         except CommandMissing:
             raise PacemakerDown(
-                f"Pacemaker is not installed on this host: there is no {DIRECTORY}/{name}",
-                "run the agent on a node of the Pacemaker cluster",
+                msg(
+                    "Pacemaker is not installed on this host: there is no {directory}/{name}",
+                    directory=DIRECTORY,
+                    name=name,
+                ),
+                msg("run the agent on a node of the Pacemaker cluster"),
             ) from None
         if done.timed_out:
-            raise PacemakerDown(f"Pacemaker does not respond: {name} did not end within {TIMEOUT_S:g} s", START_REMEDY)
+            raise PacemakerDown(
+                msg(
+                    "Pacemaker does not respond: {name} did not end within {timeout_s:g} s",
+                    name=name,
+                    timeout_s=TIMEOUT_S,
+                ),
+                START_REMEDY,
+            )
         if done.rc == _DISCONNECTED:
-            raise PacemakerDown("Pacemaker is not running on this node", START_REMEDY)
+            raise PacemakerDown(msg("Pacemaker is not running on this node"), START_REMEDY)
         return done
 
     def _output(self, *command: str, input: Optional[str] = None) -> str:
@@ -72,7 +84,12 @@ class PacemakerTools:
         states = re.findall(r"\bS_[A-Z_]+\b", done.said)
         if not done.ok or not states:
             raise PacemakerDown(
-                f"the controller on {node} does not respond: {clean(done.last_line, 200)}", START_REMEDY
+                msg(
+                    "the controller on {node} does not respond: {last_line}",
+                    node=node,
+                    last_line=clean(done.last_line, 200),
+                ),
+                START_REMEDY,
             )
         return str(states[-1])
 
@@ -87,7 +104,7 @@ class PacemakerTools:
         needed = re.search(r"(?m)^Quorum: +([0-9]+)", text)
         votes = dict(re.findall(r"(?m)^ +([0-9]+) +([0-9]+) ", text))
         if total is None or needed is None or node_id not in votes:
-            raise SundogError("the output of corosync-quorumtool does not list the node's votes")
+            raise SundogError(msg("the output of corosync-quorumtool does not list the node's votes"))
         return int(total[1]) - int(votes[node_id]) >= int(needed[1])
 
     def apply(self, change: Change) -> None:

@@ -3,6 +3,7 @@
 from xml.etree import ElementTree
 from xml.etree.ElementTree import Element
 
+from sundog.messages import msg
 from sundog.pacemaker.model import UnreadableOutput
 
 MAX_BYTES = 32 << 20
@@ -10,13 +11,18 @@ MAX_BYTES = 32 << 20
 
 def parse_document(text: str, command: str) -> Element:
     """Return the root element of the output of `command`. Raises UnreadableOutput."""
-    remedy = f"run '{command}' to see its output"
+    remedy = msg("run '{command}' to see its output", command=command)
     if len(text) > MAX_BYTES:
-        raise UnreadableOutput(f"the output of '{command}' is larger than {MAX_BYTES >> 20} MiB", remedy)
+        raise UnreadableOutput(
+            msg("the output of '{command}' is larger than {max_bytes} MiB", command=command, max_bytes=MAX_BYTES >> 20),
+            remedy,
+        )
     # A document type can define entities. Pacemaker writes none, and escapes every '<' in a value.
     if "<!DOCTYPE" in text:
-        raise UnreadableOutput(f"the output of '{command}' has a DOCTYPE", remedy)
+        raise UnreadableOutput(msg("the output of '{command}' has a DOCTYPE", command=command), remedy)
     try:
         return ElementTree.fromstring(text)
     except ElementTree.ParseError as error:
-        raise UnreadableOutput(f"the output of '{command}' is not valid XML: {error}", remedy) from None
+        raise UnreadableOutput(
+            msg("the output of '{command}' is not valid XML: {error}", command=command, error=error), remedy
+        ) from None

@@ -11,6 +11,8 @@ from __future__ import annotations
 import os
 import sys
 
+from sundog.messages import msg
+
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Any
@@ -126,7 +128,7 @@ class Platform:
 SOLARIS = Platform(
     "solaris",
     "SMF",
-    "SMF instances",
+    msg("SMF instances"),
     "SMF_FMRI",
     {
         "accounts": "sundog.solaris.accounts:RbacAccounts",
@@ -142,7 +144,7 @@ SOLARIS = Platform(
 LINUX = Platform(
     "linux",
     "systemd",
-    "systemd units",
+    msg("systemd units"),
     "SUNDOG_UNIT",
     {
         "accounts": "sundog.linux.accounts:UnixGroupAccounts",

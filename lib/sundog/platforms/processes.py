@@ -10,6 +10,7 @@ import time
 from typing import Collection, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.system.run import Run
 
 #: The code of a resource's State while a signal or a debugger has stopped its processes.
@@ -34,7 +35,7 @@ class ProcessTracker:
     """The processes of this host by service. Each call blocks, and raises SundogError if it cannot list them."""
 
     #: The command that shows an operator where a process is blocked.
-    stack_command = "ps -l -p {pid}"
+    stack_command = msg("ps -l -p {pid}")
 
     def list_members(self, run: Run, name: str) -> list[int]:
         """Return the pids of all processes that the service's methods have started, and of those methods.
@@ -82,7 +83,10 @@ class ProcessTracker:
                 return
             if time.monotonic() >= deadline:
                 command = self.stack_command.format(pid=remaining[0])
-                raise ProcessStuck(f"process {remaining[0]} does not exit", f"'{command}' shows where it is blocked")
+                raise ProcessStuck(
+                    msg("process {remaining} does not exit", remaining=remaining[0]),
+                    msg("'{command}' shows where it is blocked", command=command),
+                )
             time.sleep(_POLL_INTERVAL_S)
 
     def terminate(self, run: Run, name: str, term_at: float, kill_at: float) -> None:
@@ -107,7 +111,7 @@ class ProcessTracker:
 
 
 def describe_stopped(pids: Sequence[int]) -> str:
-    return f"all its processes are stopped, by a signal or a debugger: {' '.join(map(str, pids))}"
+    return msg("all its processes are stopped, by a signal or a debugger: {pids}", pids=" ".join(map(str, pids)))
 
 
 def as_all_stopped(pids: Sequence[int]) -> Optional[StoppedProcesses]:

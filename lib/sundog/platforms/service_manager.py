@@ -31,6 +31,7 @@ from typing import Mapping, NamedTuple, Optional, Sequence
 
 from sundog.config.model import Cluster
 from sundog.errors import SundogError
+from sundog.messages import join, msg
 from sundog.units import STOPPED, Unit, UnitStates, UnitStatus
 
 #: In place of a method in `FailedRun`: the start succeeded, and then the processes ended without a stop.
@@ -50,8 +51,16 @@ class UnitSetupFailed(SundogError):
         groups: dict[str, list[str]] = {}
         for name, cause in causes.items():
             groups.setdefault(cause, []).append(name)
-        clauses = (f"cannot set up the {units_noun} of {', '.join(names)}: {cause}" for cause, names in groups.items())
-        return cls("; ".join(clauses), causes)
+        clauses = (
+            msg(
+                "cannot set up the {units_noun} of {names}: {cause}",
+                units_noun=units_noun,
+                names=", ".join(names),
+                cause=cause,
+            )
+            for cause, names in groups.items()
+        )
+        return cls(join("; ", clauses), causes)
 
 
 class StartRecord(NamedTuple):

@@ -10,6 +10,7 @@ from typing import Optional
 
 from sundog.core.messages.frames import Block
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.net.codec import FrameError, pack, unpack
 from sundog.net.frame import mac
 from sundog.net.key_files import accepted_keys, derive_witness_key
@@ -45,7 +46,7 @@ class WitnessClient(QuorumDeviceClient):
         self.within_s = within_s
         self.holder = holder
         self._block_key = b""  # signs the blocks; b"" if they are unsigned
-        self.where = f"witness {address} port {port}"
+        self.where = msg("witness {address} port {port}", address=address, port=port)
         self._sock: Optional[socket.socket] = None
         self._out: MessageSigner
         self._in: MessageSigner
@@ -66,9 +67,12 @@ class WitnessClient(QuorumDeviceClient):
         self._exchange(None, witness_messages.CLEAR)
         if self.store_id == store_id:
             raise QuorumDeviceRefused(
-                f"{self.where} has kept its old votes: it is in use, or runs an earlier version",
-                f"if no cluster uses it, stop the witness, remove the subdirectory of {self.cluster} from its "
-                "directory, and start it again",
+                msg("{where} has kept its old votes: it is in use, or runs an earlier version", where=self.where),
+                msg(
+                    "if no cluster uses it, stop the witness, remove the subdirectory of {cluster} from its "
+                    "directory, and start it again",
+                    cluster=self.cluster,
+                ),
             )
 
     def _exchange(self, block: Optional[Block], flag: int) -> tuple[Block, ...]:
@@ -84,11 +88,14 @@ class WitnessClient(QuorumDeviceClient):
             self._send(witness_handshake.prefix_length(self._out.seal(request)), deadline)
             raw = self._receive(deadline)
             if raw[:1] == witness_handshake.REFUSAL:
-                raise QuorumDeviceRefused(f"{self.where} refuses: {witness_handshake.printable(raw[1:])}")
+                raise QuorumDeviceRefused(
+                    msg("{where} refuses: {raw}", where=self.where, raw=witness_handshake.printable(raw[1:]))
+                )
             return self._accept_reply(witness_messages.decode_reply(self._in.open(raw)))
         except OSError as error:
             failed = QuorumDeviceFailed(
-                f"{self.where}: {error.strerror or error}", "check that sundogd --witness is running there"
+                msg("{where}: {error}", where=self.where, error=error.strerror or error),
+                msg("check that sundogd --witness is running there"),
             )
             self._back_off(failed)
             raise failed from None
@@ -107,9 +114,17 @@ class WitnessClient(QuorumDeviceClient):
     def _accept_reply(self, state: witness_messages.WitnessState) -> tuple[Block, ...]:
         if state.store_id == self.store_id and state.number < self._highest_number:
             raise QuorumDeviceRefused(
-                f"{self.where} was rolled back: it is at write {state.number}, but had reached {self._highest_number}",
-                f"an older copy of its files was restored: stop the witness, remove the subdirectory of {self.cluster} "
-                "from its directory, and start it again; it then has a new store ID",
+                msg(
+                    "{where} was rolled back: it is at write {number}, but had reached {highest_number}",
+                    where=self.where,
+                    number=state.number,
+                    highest_number=self._highest_number,
+                ),
+                msg(
+                    "an older copy of its files was restored: stop the witness, remove the subdirectory of "
+                    "{cluster} from its directory, and start it again; it then has a new store ID",
+                    cluster=self.cluster,
+                ),
             )
         self.store_id = state.store_id
         self._highest_number = state.number
@@ -122,19 +137,34 @@ class WitnessClient(QuorumDeviceClient):
         text = raw[_MAC_BYTES:] if self._block_key else raw
         if not hmac.compare_digest(self._sign_block(text), raw):
             raise QuorumDeviceRefused(
-                f"{self.where}: the block of {name} was not signed with the cluster key",
-                f"if the witness was given another key, stop it, remove the subdirectory of {self.cluster} from its "
-                "directory, and start it again; it then has a new store ID",
+                msg("{where}: the block of {name} was not signed with the cluster key", where=self.where, name=name),
+                msg(
+                    "if the witness was given another key, stop it, remove the subdirectory of {cluster} from "
+                    "its directory, and start it again; it then has a new store ID",
+                    cluster=self.cluster,
+                ),
             )
         try:
             block: Block = unpack(Block, text)
         except FrameError as error:
             raise QuorumDeviceRefused(
-                f"{self.where}: the block of {name} was written by another version of Sundog ({error})",
-                "run the same version on every node",
+                msg(
+                    "{where}: the block of {name} was written by another version of Sundog ({error})",
+                    where=self.where,
+                    name=name,
+                    error=error,
+                ),
+                msg("run the same version on every node"),
             ) from None
         if block.writer != name:
-            raise QuorumDeviceRefused(f"{self.where}: the block of {name} names {block.writer} as its writer")
+            raise QuorumDeviceRefused(
+                msg(
+                    "{where}: the block of {name} names {writer} as its writer",
+                    where=self.where,
+                    name=name,
+                    writer=block.writer,
+                )
+            )
         return block
 
     # ---- the connection
@@ -148,7 +178,13 @@ class WitnessClient(QuorumDeviceClient):
         self._send(hello, deadline)
         challenge = self._receive(deadline)
         if challenge[:1] == witness_handshake.REFUSAL:
-            raise QuorumDeviceRefused(f"{self.where} refuses: {witness_handshake.printable(challenge[1:])}")
+            raise QuorumDeviceRefused(
+                msg(
+                    "{where} refuses: {challenge}",
+                    where=self.where,
+                    challenge=witness_handshake.printable(challenge[1:]),
+                )
+            )
         key = self._select_key(hello, challenge)
         try:
             self._send(
@@ -156,11 +192,17 @@ class WitnessClient(QuorumDeviceClient):
                 deadline,
             )
         except AuthenticationFailed as error:
-            self._send(witness_handshake.build_refusal(f"node {self.name}: {error}"), deadline)
+            self._send(
+                witness_handshake.build_refusal(msg("node {name}: {error}", name=self.name, error=error)), deadline
+            )
             raise QuorumDeviceRefused(
-                f"{self.where}: {error}",
-                f"put the same key file on every node, and put the file from 'sundog key witness {self.holder} FILE' "
-                f"on the witness, under clusters.{self.cluster}",
+                msg("{where}: {error}", where=self.where, error=error),
+                msg(
+                    "put the same key file on every node, and put the file from 'sundog key witness {holder} "
+                    "FILE' on the witness, under clusters.{cluster}",
+                    holder=self.holder,
+                    cluster=self.cluster,
+                ),
             ) from None
         self._out, self._in = witness_handshake.create_signers(key, hello, challenge, self.name)
         self._pause_s = 0.0
@@ -191,7 +233,8 @@ class WitnessClient(QuorumDeviceClient):
         size = LENGTH.unpack(self._receive_exactly(LENGTH.size, deadline))[0]
         if not 0 < size <= witness_handshake.MAX_MESSAGE_BYTES:
             raise AuthenticationFailed(
-                f"{self.where}: a message of {size} bytes", "check that a witness listens on that port"
+                msg("{where}: a message of {size} bytes", where=self.where, size=size),
+                msg("check that a witness listens on that port"),
             )
         return self._receive_exactly(size, deadline)
 
@@ -202,7 +245,7 @@ class WitnessClient(QuorumDeviceClient):
             self._sock.settimeout(max(0.001, deadline - time.monotonic()))
             part = self._sock.recv(size - len(raw))
             if not part:
-                raise ConnectionResetError("it closed the connection")
+                raise ConnectionResetError(msg("it closed the connection"))
             raw += part
         return bytes(raw)
 

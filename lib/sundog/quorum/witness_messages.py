@@ -8,6 +8,7 @@ opaque bytes, so nodes of two versions can share a witness that knows neither fo
 import struct
 from typing import Mapping, Optional
 
+from sundog.messages import msg
 from sundog.net.tcp.witness_handshake import AuthenticationFailed
 from sundog.records import dataclass
 
@@ -36,7 +37,7 @@ def encode_request(reached: int, block: Optional[bytes]) -> bytes:
 def decode_request(text: bytes) -> tuple[int, Optional[bytes]]:
     """Return (number, block) of a request. Raises `AuthenticationFailed`."""
     if len(text) < _REQUEST.size:
-        raise AuthenticationFailed("the request is too short")
+        raise AuthenticationFailed(msg("the request is too short"))
     reached, writes = _REQUEST.unpack_from(text)
     return reached, text[_REQUEST.size :] if writes else None
 
@@ -61,7 +62,7 @@ def decode_reply(text: bytes) -> WitnessState:
             at += size + length
         name = store_id.decode("ascii")
     except (struct.error, UnicodeDecodeError):
-        raise AuthenticationFailed("the reply is malformed") from None
+        raise AuthenticationFailed(msg("the reply is malformed")) from None
     if at != len(text):
-        raise AuthenticationFailed("the reply is malformed")
+        raise AuthenticationFailed(msg("the reply is malformed"))
     return WitnessState(name, number, blocks)

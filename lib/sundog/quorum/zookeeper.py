@@ -20,6 +20,7 @@ from sundog.config.model import ZooKeeperHolder
 from sundog.core.messages.frames import Block
 from sundog.core.vote import paxos
 from sundog.errors import ConfigProblem
+from sundog.messages import msg
 from sundog.net.codec import FrameError, pack, unpack
 from sundog.net.key_files import accepted_keys
 from sundog.quorum.device import QuorumDeviceClient, QuorumDeviceFailed, QuorumDeviceRefused
@@ -48,8 +49,8 @@ def require_kazoo() -> None:
         import kazoo.client  # noqa: F401
     except ImportError:
         raise ConfigProblem(
-            "ledger: zookeeper needs the Python package kazoo, which is not installed",
-            "python3 -m pip install kazoo, for the Python that runs sundogd",
+            msg("ledger: zookeeper needs the Python package kazoo, which is not installed"),
+            msg("python3 -m pip install kazoo, for the Python that runs sundogd"),
         ) from None
 
 
@@ -175,8 +176,8 @@ class ZooKeeperClient(QuorumDeviceClient):
 
     def _path_gone_error(self) -> QuorumDeviceRefused:
         return PathGone(
-            f"{self.where}: {self.holder.path} is gone, and the cluster's ledger with it",
-            "restore it, or continue from the nodes' copy of the ledger: sundog quorum force",
+            msg("{where}: {path} is gone, and the cluster's ledger with it", where=self.where, path=self.holder.path),
+            msg("restore it, or continue from the nodes' copy of the ledger: sundog quorum force"),
         )
 
     def _acl(self) -> Any:
@@ -192,16 +193,23 @@ class ZooKeeperClient(QuorumDeviceClient):
             form = int(plain["format"])
         except (ValueError, KeyError, TypeError):
             raise QuorumDeviceRefused(
-                f"{self.where}: {path} holds data that is not Sundog's", "set another path under zookeeper"
+                msg("{where}: {path} holds data that is not Sundog's", where=self.where, path=path),
+                msg("set another path under zookeeper"),
             ) from None
         if cluster != self.cluster:
             raise QuorumDeviceRefused(
-                f"{self.where}: {path} belongs to the Sundog cluster {cluster}",
-                "give every cluster a path of its own under zookeeper",
+                msg(
+                    "{where}: {path} belongs to the Sundog cluster {cluster}",
+                    where=self.where,
+                    path=path,
+                    cluster=cluster,
+                ),
+                msg("give every cluster a path of its own under zookeeper"),
             )
         if form != FORMAT:
             raise QuorumDeviceRefused(
-                f"{self.where}: {path} was written by another version of Sundog", "run the same version on every node"
+                msg("{where}: {path} was written by another version of Sundog", where=self.where, path=path),
+                msg("run the same version on every node"),
             )
 
     # ---- the znode
@@ -222,8 +230,8 @@ class ZooKeeperClient(QuorumDeviceClient):
         if f"{stat.czxid:016x}" != self.store_id:
             self._version = None
             raise QuorumDeviceRefused(
-                f"{self.where}: {self._blocks_at} was deleted and created again",
-                "it now has a new store ID; see 'sundog log'",
+                msg("{where}: {blocks_at} was deleted and created again", where=self.where, blocks_at=self._blocks_at),
+                msg("it now has a new store ID; see 'sundog log'"),
             )
         self._blocks = blocks
         self._version = stat.version
@@ -232,8 +240,8 @@ class ZooKeeperClient(QuorumDeviceClient):
         text = pack(ZnodeContents(tuple(blocks.values())))
         if len(text) + _MAC_BYTES > MAX_ZNODE_BYTES:
             raise QuorumDeviceFailed(
-                f"{self.where}: {len(text)} bytes exceed the size limit of a znode",
-                "reduce the number of groups in the cluster",
+                msg("{where}: {count} bytes exceed the size limit of a znode", where=self.where, count=len(text)),
+                msg("reduce the number of groups in the cluster"),
             )
         return self._mac(text, self.key) + text
 
@@ -242,15 +250,20 @@ class ZooKeeperClient(QuorumDeviceClient):
         text = raw[_MAC_BYTES:]
         if not any(hmac.compare_digest(self._mac(text, candidate), mac) for candidate in accepted_keys(self.key)):
             raise QuorumDeviceRefused(
-                f"{self.where}: {self._blocks_at} was written with another key",
-                "put the same key file on every node; check who else may write to that path",
+                msg("{where}: {blocks_at} was written with another key", where=self.where, blocks_at=self._blocks_at),
+                msg("put the same key file on every node; check who else may write to that path"),
             )
         try:
             slots: ZnodeContents = unpack(ZnodeContents, text)
         except FrameError as error:
             raise QuorumDeviceRefused(
-                f"{self.where}: {self._blocks_at} was written by another version of Sundog ({error})",
-                "run the same version on every node",
+                msg(
+                    "{where}: {blocks_at} was written by another version of Sundog ({error})",
+                    where=self.where,
+                    blocks_at=self._blocks_at,
+                    error=error,
+                ),
+                msg("run the same version on every node"),
             ) from None
         return slots
 
@@ -263,11 +276,11 @@ class ZooKeeperClient(QuorumDeviceClient):
     def _exchange_error(self, error: BaseException) -> QuorumDeviceFailed:
         reason = str(error) or type(error).__name__
         remedy = (
-            "check that user and password_file match the path's ACL"
+            msg("check that user and password_file match the path's ACL")
             if type(error).__name__ in ("NoAuthError", "AuthFailedError")
-            else "check that a majority of its servers are running: echo srvr | nc SERVER 2181"
+            else msg("check that a majority of its servers are running: echo srvr | nc SERVER 2181")
         )
-        return QuorumDeviceFailed(f"{self.where}: {reason}", remedy)
+        return QuorumDeviceFailed(msg("{where}: {reason}", where=self.where, reason=reason), remedy)
 
 
 def drop_old_ledgers(blocks: dict[str, Block]) -> dict[str, Block]:

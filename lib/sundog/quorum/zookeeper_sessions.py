@@ -18,6 +18,7 @@ from typing import Any, Optional
 
 from sundog.config.model import ZooKeeperHolder
 from sundog.errors import ConfigProblem
+from sundog.messages import msg
 from sundog.net import pinned_tls
 from sundog.net.key_files import read_password, require_private_file
 
@@ -46,8 +47,8 @@ def load_tls_context(holder: ZooKeeperHolder) -> Optional[ssl.SSLContext]:
             context.load_cert_chain(file)
     except (OSError, ssl.SSLError) as error:
         raise ConfigProblem(
-            f"zookeeper.tls: {file}: {error}",
-            "use PEM format; a client certificate's file must also contain its private key",
+            msg("zookeeper.tls: {file}: {error}", file=file, error=error),
+            msg("use PEM format; a client certificate's file must also contain its private key"),
         ) from None
     return context
 
@@ -140,7 +141,7 @@ class Ensemble:
                 return session.client
             if session.refused:
                 self.switch_server()
-                raise AuthFailedError(f"{session.server} refuses the login")
+                raise AuthFailedError(msg("{server} refuses the login", server=session.server))
             now = time.monotonic()
             if now >= session.until or session.failed:
                 self._last_error = f"{session.server}: {session.failed or 'no answer'}"

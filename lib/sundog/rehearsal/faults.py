@@ -5,6 +5,7 @@ from random import Random
 from typing import Iterator, NamedTuple, Sequence
 
 from sundog.config.model import Cluster, ZooKeeperHolder
+from sundog.messages import msg
 from sundog.rehearsal.environment import ALL, BUILT_IN, POWER, frame_links_of, networks_of
 
 HOST = "host"
@@ -27,8 +28,8 @@ class Fault(NamedTuple):
 def single_faults(cluster: Cluster) -> list[Fault]:
     """Return every single fault, the most severe first, because there may not be time for all of them."""
     shared = {
-        **{name: f"network {name}" for name in networks_of(cluster)},
-        **{name: f"link {name}" for name in (*cluster.links, *cluster.heartbeat_disks)},
+        **{name: msg("network {name}", name=name) for name in networks_of(cluster)},
+        **{name: msg("link {name}", name=name) for name in (*cluster.links, *cluster.heartbeat_disks)},
         **{name: f"{holder.kind} {name}" for name, holder in cluster.holders.items()},
     }
     # An ensemble of three or more servers tolerates the loss of one.
@@ -38,25 +39,29 @@ def single_faults(cluster: Cluster) -> list[Fault]:
         if isinstance(device, ZooKeeperHolder) and len(device.servers) >= 3
     ]
     return [
-        *(Fault(f"{node} crashes", HOST, node) for node in cluster.nodes),
+        *(Fault(msg("{node} crashes", node=node), HOST, node) for node in cluster.nodes),
         *(
-            Fault(f"{node} and its controller lose power", HOST, node, POWER)
+            Fault(msg("{node} and its controller lose power", node=node), HOST, node, POWER)
             for node, levels in cluster.fence.items()
             if any(level.type in BUILT_IN for level in levels)
         ),
-        *(Fault(f"{text} fails", PART, ALL, name) for name, text in shared.items() if name not in redundant),
         *(
-            Fault(f"ping target {target} fails", PART, ALL, target)
+            Fault(msg("{text} fails", text=text), PART, ALL, name)
+            for name, text in shared.items()
+            if name not in redundant
+        ),
+        *(
+            Fault(msg("ping target {target} fails", target=target), PART, ALL, target)
             for target in (cluster.arbiter.targets if cluster.arbiter else ())
         ),
         *(
-            Fault(f"{node} loses {shared[name]}", PART, node, name)
+            Fault(msg("{node} loses {shared}", node=node, shared=shared[name]), PART, node, name)
             for node in cluster.nodes
             for name in (*frame_links_of(cluster, node), *cluster.networks, *cluster.holders, *cluster.heartbeat_disks)
         ),
-        *(Fault(f"the coordinator of {node} restarts", COORDINATOR, node) for node in cluster.nodes),
+        *(Fault(msg("the coordinator of {node} restarts", node=node), COORDINATOR, node) for node in cluster.nodes),
         *(
-            Fault(f"a resource of {name} fails", RESOURCE, part=name)
+            Fault(msg("a resource of {name} fails", name=name), RESOURCE, part=name)
             for name, group in cluster.groups.items()
             if group.resources
         ),

@@ -9,6 +9,7 @@ from sundog.core.messages.frames import Body
 from sundog.core.node import Node
 from sundog.core.vote import paxos
 from sundog.kinds import FENCES, MOVE
+from sundog.messages import msg
 from sundog.rehearsal.environment import SimulatedEnvironment
 from sundog.rehearsal.simulated_replication import RehearsedReplication
 
@@ -93,11 +94,13 @@ class RehearsalHost:
         lost = {
             name: self.site.unreachable_resource(self.name, group) for name, group in self.site.cluster.groups.items()
         }
-        self.submit_event(events.PreflightChecked({name: "no network" for name, resource in lost.items() if resource}))
+        self.submit_event(
+            events.PreflightChecked({name: msg("no network") for name, resource in lost.items() if resource})
+        )
         for name in sorted(self.online):
             if lost[name]:
                 self._serves(name, self.name, False)
-                self.submit_event(events.ResourceUnhealthy(name, lost[name], failed_check("no network", MOVE)))
+                self.submit_event(events.ResourceUnhealthy(name, lost[name], failed_check(msg("no network"), MOVE)))
 
     def break_resource(self, group: str) -> None:
         """Fail a random resource of the group. The next health check detects the failure, and a restart fixes it."""
@@ -108,7 +111,7 @@ class RehearsalHost:
                 group,
                 resource.watch.every_s * self.site.random.random(),
                 self._report_failure,
-                events.ResourceUnhealthy(group, resource.name, failed_check("it has failed")),
+                events.ResourceUnhealthy(group, resource.name, failed_check(msg("it has failed"))),
             )
 
     def _report_failure(self, failure: events.ResourceUnhealthy) -> None:
@@ -151,7 +154,7 @@ class RehearsalHost:
 
     def _exchange(self, write: effects.WriteDisk) -> None:
         if not self.site.reaches_quorum_device(self.name, write.device):
-            self.submit_event(events.DiskReplied(write.device, write.request, None, "no answer"))
+            self.submit_event(events.DiskReplied(write.device, write.request, None, msg("no answer")))
             return
         blocks = self.site.blocks.setdefault(write.device, {})
         if write.block is not None:

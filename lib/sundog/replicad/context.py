@@ -6,6 +6,7 @@ from typing import Callable, Optional
 
 from sundog.errors import NoThread
 from sundog.failfast.server import now
+from sundog.messages import msg
 from sundog.records import dataclass
 from sundog.replicad.faults import EXPECTED_ERRORS, FaultError, classify_error, log_line
 from sundog.replicad.rollback_retention import RemovedStandbyBases
@@ -111,12 +112,20 @@ class DatasetCopy:
         except EXPECTED_ERRORS as error:
             fault = replace(classify_error(error, node), code=FaultCode.NO_POOL)
             if is_pool_missing(error):
-                remedy = f"check the disks of {node}; if it never had the pool, run 'zpool create {pool} DISK' there"
-                fault = ReplicationFault(FaultCode.NO_POOL, f"{node} has no pool {pool}", remedy)
+                remedy = msg(
+                    "check the disks of {node}; if it never had the pool, run 'zpool create {pool} DISK' there",
+                    node=node,
+                    pool=pool,
+                )
+                fault = ReplicationFault(
+                    FaultCode.NO_POOL, msg("{node} has no pool {pool}", node=node, pool=pool), remedy
+                )
             elif has_other_hostid(error):
-                remedy = (
-                    f"if {node} was reinstalled and no other host uses these disks, "
-                    f"run 'zpool import -f -N -o cachefile=none {pool}' there"
+                remedy = msg(
+                    "if {node} was reinstalled and no other host uses these disks, run 'zpool import -f -N "
+                    "-o cachefile=none {pool}' there",
+                    node=node,
+                    pool=pool,
                 )
                 fault = replace(fault, remedy=remedy)
             raise FaultError(fault) from None

@@ -4,6 +4,7 @@ import threading
 from typing import Optional, Sequence
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.replication.damage import rebuild_command
 from sundog.replication.duties import FaultCode, ReplicationFault
 from sundog.replication.model import PlanRefused, RefusalCode
@@ -28,10 +29,10 @@ _REFUSALS = {
 _ZFS_FAILURES = {
     ZfsFailure.NO_SPACE: (
         FaultCode.NO_SPACE,
-        "free space in the pool on {node}, or raise the quota: zfs list -o space",
+        msg("free space in the pool on {node}, or raise the quota: zfs list -o space"),
     ),
-    ZfsFailure.BUSY: (FaultCode.BUSY, "end the programs that use this dataset on {node}"),
-    ZfsFailure.SUSPENDED: (FaultCode.NO_POOL, "run 'zpool status -x' on {node}"),
+    ZfsFailure.BUSY: (FaultCode.BUSY, msg("end the programs that use this dataset on {node}")),
+    ZfsFailure.SUSPENDED: (FaultCode.NO_POOL, msg("run 'zpool status -x' on {node}")),
 }
 
 
@@ -48,10 +49,12 @@ class SourceFull(FaultError):
     """The source has no space for a round. The standby is not to blame."""
 
     def __init__(self, node: str, dataset: str) -> None:
-        detail = f"{node}: there is no space for a snapshot of {dataset}"
-        remedy = (
-            f"delete files or your own snapshots in {dataset} on {node}; "
-            "if that frees nothing within a minute, free space elsewhere in the pool, or add a disk"
+        detail = msg("{node}: there is no space for a snapshot of {dataset}", node=node, dataset=dataset)
+        remedy = msg(
+            "delete files or your own snapshots in {dataset} on {node}; if that frees nothing within a "
+            "minute, free space elsewhere in the pool, or add a disk",
+            dataset=dataset,
+            node=node,
         )
         super().__init__(ReplicationFault(FaultCode.NO_SPACE, detail, remedy))
 
@@ -60,8 +63,8 @@ def old_copy_fault(group: str, node: str, has_kept: bool) -> ReplicationFault:
     command = rebuild_command(group, node, has_kept)
     return ReplicationFault(
         FaultCode.NO_SPACE,
-        f"{node}: the pool has no room for a new copy beside the old one",
-        f"to drop the old copy, run '{command}'",
+        msg("{node}: the pool has no room for a new copy beside the old one", node=node),
+        msg("to drop the old copy, run '{command}'", command=command),
     )
 
 
@@ -71,31 +74,34 @@ def refusal(detail: str, remedy: str = "") -> FaultError:
 
 def property_fault(node: str, rejections: Sequence[str]) -> ReplicationFault:
     """Return the fault for properties that the ZFS of `node` rejects. Only the first rejection is quoted."""
-    more = f", and {len(rejections) - 1} more" if len(rejections) > 1 else ""
+    more = msg(", and {count} more", count=len(rejections) - 1) if len(rejections) > 1 else ""
     return ReplicationFault(
         FaultCode.PROPERTY_REJECTED,
         f"{node}: {rejections[0]}"[: MAX_DETAIL_LENGTH - len(more)] + more,
-        f"change the property on the source, or give the pool on {node} the feature ('zpool upgrade') or the space "
-        "that it needs",
+        msg(
+            "change the property on the source, or give the pool on {node} the feature ('zpool upgrade') or "
+            "the space that it needs",
+            node=node,
+        ),
     )
 
 
-def classify_error(error: Exception, node: str, peer: str = "the peer") -> ReplicationFault:
+def classify_error(error: Exception, node: str, peer: str = msg("the peer")) -> ReplicationFault:
     """Return the fault for one of EXPECTED_ERRORS. It has occurred on `node`, possibly in talking to `peer`."""
     if isinstance(error, FaultError):
         return error.fault
     if isinstance(error, MessageTooLarge):
-        return ReplicationFault(FaultCode.FAILED, str(error), "destroy snapshots that are no longer needed")
+        return ReplicationFault(FaultCode.FAILED, str(error), msg("destroy snapshots that are no longer needed"))
     if isinstance(error, ChannelBroken):
         return ReplicationFault(
             FaultCode.UNREACHABLE,
-            f"{node} has no connection to {peer}: {error}"[:MAX_DETAIL_LENGTH],
-            f"check the replication link, and run 'svcs -x sundog/replication' on {peer}",
+            msg("{node} has no connection to {peer}: {error}", node=node, peer=peer, error=error)[:MAX_DETAIL_LENGTH],
+            msg("check the replication link, and run 'svcs -x sundog/replication' on {peer}", peer=peer),
         )
     if isinstance(error, TransferCancelled):
-        return ReplicationFault(FaultCode.REFUSED, f"{node} has given up the round")
+        return ReplicationFault(FaultCode.REFUSED, msg("{node} has given up the round", node=node))
     if not isinstance(error, SundogError):
-        return ReplicationFault(FaultCode.FAILED, f"{node}: {error}"[:MAX_DETAIL_LENGTH])
+        return ReplicationFault(FaultCode.FAILED, msg("{node}: {error}", node=node, error=error)[:MAX_DETAIL_LENGTH])
     code, remedy = FaultCode.FAILED, error.remedy
     if isinstance(error, CopyInUse):
         code = FaultCode.REFUSED
@@ -104,8 +110,10 @@ def classify_error(error: Exception, node: str, peer: str = "the peer") -> Repli
     elif isinstance(error, ZfsError) and error.failure in _ZFS_FAILURES:
         code, template = _ZFS_FAILURES[error.failure]
         remedy = template.format(node=node)
-    said = f" ({error.said})" if error.said else ""
-    return ReplicationFault(code, f"{node}: {error.what}{said}"[:MAX_DETAIL_LENGTH], remedy)
+    said = msg(" ({said})", said=error.said) if error.said else ""
+    return ReplicationFault(
+        code, msg("{node}: {what}{said}", node=node, what=error.what, said=said)[:MAX_DETAIL_LENGTH], remedy
+    )
 
 
 def log_line(text: str) -> None:

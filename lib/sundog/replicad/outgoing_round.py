@@ -3,6 +3,7 @@
 import threading
 from typing import Optional
 
+from sundog.messages import msg
 from sundog.replicad.context import ServiceContext
 from sundog.replicad.faults import log_line, refusal
 from sundog.replicad.peer_protocol import WantedStream
@@ -58,11 +59,11 @@ class OutgoingRound:
     def serve(self, channel: PeerChannel, wanted: WantedStream) -> None:
         """Send one stream. Raises one of EXPECTED_ERRORS."""
         if wanted.round != self.manifest.round.guid:
-            raise refusal(f"{self._standby} asks for a round that is no longer offered")
+            raise refusal(msg("{standby} asks for a round that is no longer offered", standby=self._standby))
         # On illumos the token alone says what is sent.
         is_token_decisive = self._context.zfs.capabilities.stream_format != "solaris"
         if wanted.resume_token and is_token_decisive and read_snapshot_guid(wanted.resume_token) != wanted.guid:
-            raise refusal(f"{self._standby} has sent the resume token of another snapshot")
+            raise refusal(msg("{standby} has sent the resume token of another snapshot", standby=self._standby))
         stream = resolve_stream(self.manifest, self._dataset, wanted.guid, wanted.base)
         request = SendRequest(stream.snapshot, stream.base, stream.is_encrypted, wanted.resume_token)
         if stream.base is None:

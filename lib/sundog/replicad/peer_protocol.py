@@ -12,6 +12,7 @@ import enum
 from typing import Optional
 
 from sundog.json_types import Plain
+from sundog.messages import msg
 from sundog.records import dataclass
 from sundog.replicad.faults import FaultError, classify_error
 from sundog.replication.duties import Duty, DutyList, ReplicationFault, TimelineEnd, decode_message, encode_message
@@ -84,7 +85,7 @@ def check_reply(message: Plain) -> ServiceReply:
     try:
         reply = decode_message(ServiceReply, message)
     except ValueError as error:
-        raise ChannelBroken(f"the peer sent an invalid reply: {error}") from None
+        raise ChannelBroken(msg("the peer sent an invalid reply: {error}", error=error)) from None
     if reply.fault is not None:
         raise FaultError(reply.fault, reply.zfs_failure)
     return reply

@@ -9,6 +9,7 @@ from typing import Callable, Optional
 
 from sundog.errors import SundogError
 from sundog.failfast.server import now
+from sundog.messages import msg
 from sundog.replicad.context import DatasetCopy, ServiceContext
 from sundog.replication.duties import CopyState, FaultCode, ReplicaReport, ReplicationFault
 from sundog.replication.local_pool import is_pool_suspended, pool_of
@@ -56,7 +57,9 @@ class PoolWatch:
         if is_suspended:
             node = self._context.duties.node
             fault = ReplicationFault(
-                FaultCode.NO_POOL, f"{node}: pool {self._pool} is suspended", f"run 'zpool status -x' on {node}"
+                FaultCode.NO_POOL,
+                msg("{node}: pool {pool} is suspended", node=node, pool=self._pool),
+                msg("run 'zpool status -x' on {node}", node=node),
             )
             copy = replace(copy, state=CopyState.UNKNOWN, fault=fault)
         return replace(report, copy=copy, standbys=standbys, is_suspended=is_suspended)

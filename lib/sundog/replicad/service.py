@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import Optional
 
 from sundog import directories
+from sundog.messages import msg
 from sundog.net.key_files import load_key
 from sundog.net.tcp.certificate import create_certificate
 from sundog.replicad.context import DatasetCopy, ServiceContext, ServiceSettings, start_thread
@@ -145,8 +146,14 @@ class ReplicationService:
         address, port = endpoint
         return ReplicationFault(
             FaultCode.UNREACHABLE,
-            f"{self._context.duties.node} cannot listen on {address} port {port}: {self._unbound[endpoint]}",
-            "check the address with 'ipadm show-addr', and the port with 'netstat -an'",
+            msg(
+                "{node} cannot listen on {address} port {port}: {unbound}",
+                node=self._context.duties.node,
+                address=address,
+                port=port,
+                unbound=self._unbound[endpoint],
+            ),
+            msg("check the address with 'ipadm show-addr', and the port with 'netstat -an'"),
         )
 
     def _serve(self, channel: PeerChannel) -> None:
@@ -160,13 +167,17 @@ class ReplicationService:
         try:
             request = decode_message(ServiceRequest, message)
         except ValueError as error:
-            return ServiceReply(ReplicationFault(FaultCode.FAILED, f"{node} cannot read the request: {error}"[:200]))
+            return ServiceReply(
+                ReplicationFault(
+                    FaultCode.FAILED, msg("{node} cannot read the request: {error}", node=node, error=error)[:200]
+                )
+            )
         try:
             return self._find_role(request).serve(channel, request)
         except ChannelBroken:
             raise
         except EXPECTED_ERRORS as error:
-            return failure_reply(error, node, "its peer")
+            return failure_reply(error, node, msg("its peer"))
 
     def _find_role(self, request: ServiceRequest) -> ActiveRole:
         """Return the role that may serve the request. Both nodes must agree on the source and the epoch."""
@@ -181,15 +192,24 @@ class ReplicationService:
 
         if not wants_source and not context.has_coordinator:
             raise refusal(
-                f"the replication service on {node} has no connection to its coordinator",
-                f"run 'svcs -x sundog/coordinator' on {node}",
+                msg("the replication service on {node} has no connection to its coordinator", node=node),
+                msg("run 'svcs -x sundog/coordinator' on {node}", node=node),
             )
         worker = self._workers.get(replica.group)
         found = worker.await_role(is_expected, DUTY_WAIT_S) if worker else None
         if found is None:
             raise refusal(
-                f"{node} does not know {replica.source} as the source of {replica.group} at epoch {replica.epoch}",
-                f"if this lasts, run 'zpool status -x' on {node}, and then 'svcadm restart sundog/replication'",
+                msg(
+                    "{node} does not know {source} as the source of {group} at epoch {epoch}",
+                    node=node,
+                    source=replica.source,
+                    group=replica.group,
+                    epoch=replica.epoch,
+                ),
+                msg(
+                    "if this lasts, run 'zpool status -x' on {node}, and then 'svcadm restart sundog/replication'",
+                    node=node,
+                ),
             )
         return found
 
@@ -230,10 +250,15 @@ class ReplicationService:
         source = role if isinstance(role, SourceRole) else None
         if task.kind in (TaskKind.SYNC, TaskKind.VERIFY, TaskKind.REBUILD):
             if source is None:
-                raise refusal(f"{node} is not the source of {task.group}")
+                raise refusal(msg("{node} is not the source of {group}", node=node, group=task.group))
             return source.run_task(task)
         if task.kind is TaskKind.RELEASE and duty is not None:
-            raise FaultError(ReplicationFault(FaultCode.BUSY, f"{task.dataset} is still replicated for {duty.group}"))
+            raise FaultError(
+                ReplicationFault(
+                    FaultCode.BUSY,
+                    msg("{dataset} is still replicated for {group}", dataset=task.dataset, group=duty.group),
+                )
+            )
         if task.kind is TaskKind.RELEASE:
             for stage in (task.stage,) if task.stage else (ReleaseStage.BEGIN, ReleaseStage.END):
                 is_retained = self._advance_release(copy, stage)

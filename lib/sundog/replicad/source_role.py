@@ -5,6 +5,7 @@ import threading
 import time
 from typing import Callable, Optional, Sequence
 
+from sundog.messages import msg
 from sundog.replicad.context import DatasetCopy, ServiceContext, start_thread
 from sundog.replicad.faults import EXPECTED_ERRORS, log_line, refusal
 from sundog.replicad.peer_protocol import ServiceReply, ServiceRequest
@@ -97,7 +98,13 @@ class SourceRole:
         sender = self._senders.get(request.replica.standby)
         outgoing = sender.outgoing if sender else None
         if outgoing is None or request.stream is None:
-            raise refusal(f"{self._context.duties.node} offers no round to {request.replica.standby}")
+            raise refusal(
+                msg(
+                    "{node} offers no round to {standby}",
+                    node=self._context.duties.node,
+                    standby=request.replica.standby,
+                )
+            )
         outgoing.serve(channel, request.stream)
         return ServiceReply()
 
@@ -105,7 +112,7 @@ class SourceRole:
         """Synchronise, verify or rebuild the task's standbys, or all. Raises FaultError."""
         for node in task.nodes:
             if node not in self._senders:
-                raise refusal(f"{node} is not a standby of {task.group}")
+                raise refusal(msg("{node} is not a standby of {group}", node=node, group=task.group))
         pending = [self._senders[node].submit(task.kind, task.kept) for node in task.nodes or self._senders]
         for each in pending:
             each.done.wait()

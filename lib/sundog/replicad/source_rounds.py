@@ -10,6 +10,7 @@ from dataclasses import replace
 from typing import Collection, NamedTuple, Optional
 
 from sundog.failfast.server import now
+from sundog.messages import msg
 from sundog.replicad.context import DatasetCopy, ServiceContext
 from sundog.replicad.faults import EXPECTED_ERRORS, FaultError, SourceFull, log_line
 from sundog.replicad.offline_changes import OfflineChanges
@@ -128,12 +129,22 @@ class SourceRounds:
         """Refuse to let a standby drop its copy, unless this one is in use and has no known damage."""
         node, dataset, group = self._context.duties.node, self._copy.dataset, self.duty.group
         if self.duty.final is not None or not self._copy.guard.is_claimed(0):
-            detail = f"group {group} does not run on {node}, so the standby may have the only good copy"
-            raise FaultError(ReplicationFault(FaultCode.REFUSED, detail, f"run 'sundog group online {group}' first"))
+            detail = msg(
+                "group {group} does not run on {node}, so the standby may have the only good copy",
+                group=group,
+                node=node,
+            )
+            raise FaultError(
+                ReplicationFault(FaultCode.REFUSED, detail, msg("run 'sundog group online {group}' first", group=group))
+            )
         if may_have_data_errors(dataset):
             pool = pool_of(dataset)
-            detail = f"pool {pool} has data errors on {node}, so the standby may have the only good copy"
-            raise FaultError(ReplicationFault(FaultCode.REFUSED, detail, "see 'sundog health'"))
+            detail = msg(
+                "pool {pool} has data errors on {node}, so the standby may have the only good copy",
+                pool=pool,
+                node=node,
+            )
+            raise FaultError(ReplicationFault(FaultCode.REFUSED, detail, msg("see 'sundog health'")))
 
     def give_up_if_short(self, standbys: Collection[str]) -> bool:
         """Stop keeping snapshots for these standbys if that endangers the pool, and return whether it did."""
@@ -214,7 +225,7 @@ class SourceRounds:
             for step in steps:
                 self._run_with_reserve(step)
         except ZfsError as error:
-            self._copy.log_cleanup_error(f"{error}; this is tried again later")
+            self._copy.log_cleanup_error(msg("{error}; this is tried again later", error=error))
 
     def _recall(self) -> tuple[PoolView, SnapshotNeeds]:
         if self._stopped.is_set():

@@ -6,6 +6,7 @@ import time
 from dataclasses import replace
 from typing import Callable, Optional, Sequence
 
+from sundog.messages import msg
 from sundog.replicad.context import DatasetCopy, ServiceContext, start_thread
 from sundog.replicad.faults import EXPECTED_ERRORS, FaultError, log_line, property_fault, refusal
 from sundog.replicad.incoming_round import IncomingRound
@@ -73,7 +74,7 @@ class StandbyRole:
         try:
             while not job.replied.wait(KEEPALIVE_INTERVAL_S):
                 if channel.has_input():
-                    raise ChannelBroken("the source has given up its request")
+                    raise ChannelBroken(msg("the source has given up its request"))
                 channel.send_keepalive()
         except ChannelBroken:
             job.is_cancelled = True
@@ -134,7 +135,9 @@ class StandbyRole:
         manifest = decode_manifest(job.request.manifest.encode())
         source = next((peer for peer in self._duty.peers if peer.node == self._duty.source), None)
         if source is None:
-            raise refusal(f"{self._context.duties.node} has no address of {self._duty.source}")
+            raise refusal(
+                msg("{node} has no address of {source}", node=self._context.duties.node, source=self._duty.source)
+            )
         incoming = IncomingRound(self._context, self._copy, source, job.request.replica, manifest, is_cancelled)
         try:
             cleanup = incoming.apply()

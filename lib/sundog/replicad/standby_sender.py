@@ -5,6 +5,7 @@ from dataclasses import replace
 from typing import Callable, Optional
 
 from sundog.failfast.server import now
+from sundog.messages import join, msg
 from sundog.replicad.context import ServiceContext
 from sundog.replicad.faults import EXPECTED_ERRORS, FaultError, FaultLog, SourceFull, classify_error
 from sundog.replicad.outgoing_round import OutgoingRound
@@ -44,7 +45,9 @@ class SenderTask:
         self.kind = kind
         self.kept = kept
         self.requested_at = now()
-        self.outcome = TaskOutcome(node, ReplicationFault(FaultCode.REFUSED, "the group has moved or was restarted"))
+        self.outcome = TaskOutcome(
+            node, ReplicationFault(FaultCode.REFUSED, msg("the group has moved or was restarted"))
+        )
         self.done = threading.Event()
 
 
@@ -73,7 +76,7 @@ class StandbySender:
         self._limiter = limiter
         self._on_round = on_round
         self._addressing = address_replica(context.duties, rounds.duty, peer.node)
-        self._log = FaultLog(f"replication of {rounds.duty.dataset} to {peer.node}")
+        self._log = FaultLog(msg("replication of {dataset} to {node}", dataset=rounds.duty.dataset, node=peer.node))
         self._report = StandbyReport(peer.node, known.round, known.taken_at, known.epoch)
         self._acknowledged: Optional[OfferedRound] = None
         self._unacknowledged: Optional[Manifest] = None
@@ -95,15 +98,17 @@ class StandbySender:
         elif self.is_given_up and (fault is None or fault.code in _CONTACT_FAULTS):
             duty = self._rounds.duty
             steps = (
-                f"run 'sundog replica resume {duty.group}'" if duty.paused else "",
+                msg("run 'sundog replica resume {group}'", group=duty.group) if duty.paused else "",
                 fault.remedy if fault else "",
-                f"{self.node} gets a full copy when replication continues",
+                msg("{node} gets a full copy when replication continues", node=self.node),
             )
             fault = ReplicationFault(
                 FaultCode.GIVEN_UP,
-                f"the source was short of space, and no longer keeps the snapshots that {self.node} needs"
-                + (f"; {fault.detail}" if fault else ""),
-                "; ".join(filter(None, steps)),
+                msg(
+                    "the source was short of space, and no longer keeps the snapshots that {node} needs", node=self.node
+                )
+                + (msg("; {detail}", detail=fault.detail) if fault else ""),
+                join("; ", filter(None, steps)),
             )
         return replace(
             report,
@@ -285,8 +290,8 @@ class StandbySender:
         duty = self._rounds.duty
         fault = ReplicationFault(
             FaultCode.DIFFERS,
-            f"the copy of {duty.dataset} on {self.node} differs from the source",
-            f"run 'sundog replica sync {duty.group}', which keeps the standby's own data aside",
+            msg("the copy of {dataset} on {node} differs from the source", dataset=duty.dataset, node=self.node),
+            msg("run 'sundog replica sync {group}', which keeps the standby's own data aside", group=duty.group),
         )
         compared = describe_comparison(manifest, self._context.zfs.capabilities.has_written)
         return TaskOutcome(self.node, fault if differences else None, manifest.round.guid, differences, compared)
@@ -300,8 +305,11 @@ class StandbySender:
             raise FaultError(
                 ReplicationFault(
                     FaultCode.FAILED,
-                    f"{self.node} has completed no round since the group or the replication service started",
-                    f"run 'sundog replica sync {group}' first",
+                    msg(
+                        "{node} has completed no round since the group or the replication service started",
+                        node=self.node,
+                    ),
+                    msg("run 'sundog replica sync {group}' first", group=group),
                 )
             )
         return self._acknowledged.manifest

@@ -12,6 +12,7 @@ from typing import Iterator, Sequence
 
 from sundog import directories
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.platforms.processes import is_process_alive, send_signal
 from sundog.replication.model import PlanStep, PoolView, PromoteClone, Rename
 from sundog.replication.planning.names import is_within
@@ -74,7 +75,10 @@ class DrillSite:
                     yield
                     return
             if time.monotonic() >= deadline:
-                raise SundogError(f"a drill of {self.dataset} is still running on this host", "wait until it has ended")
+                raise SundogError(
+                    msg("a drill of {dataset} is still running on this host", dataset=self.dataset),
+                    msg("wait until it has ended"),
+                )
             os.close(os.open(self._end_request, os.O_WRONLY | os.O_CREAT, 0o600))
             time.sleep(_POLL_INTERVAL_S)
 
@@ -102,7 +106,7 @@ class DrillSite:
         call_zfs("read", pool, "get", "-H", "-o", "value", "type", pool)
         try:
             # Never -R: if a clone was promoted, other datasets may depend on it.
-            call_zfs("destroy", self.top, "destroy", "-r", self.top, harmless=("does not exist",))
+            call_zfs("destroy", self.top, "destroy", "-r", self.top, harmless=(msg("does not exist"),))
         except SundogError:
             kill_processes(spared)
             raise
@@ -125,7 +129,7 @@ class DrillSite:
 
         for mount in mnttab.list_mounts(run):
             if is_within(mount.place, self.directory):
-                raise SundogError(f"{mount.place} is still mounted", f"umount -f {mount.place}")
+                raise SundogError(msg("{place} is still mounted", place=mount.place), f"umount -f {mount.place}")
         shutil.rmtree(self.directory, ignore_errors=True)
         with contextlib.suppress(FileNotFoundError):
             os.unlink(self.marker)
@@ -168,7 +172,7 @@ def evict_drill(dataset: str) -> None:
                 if os.path.exists(site.marker):
                     site.remove()
         except (SundogError, OSError) as error:
-            log(f"sundog: the drill of {dataset} is not removed yet: {error}")
+            log(msg("sundog: the drill of {dataset} is not removed yet: {error}", dataset=dataset, error=error))
 
     if os.path.exists(site.marker):
         thread = threading.Thread(target=evict, daemon=True)

@@ -14,6 +14,7 @@ from enum import Enum
 from functools import lru_cache
 from typing import Any, Optional, TypeVar, Union, get_args, get_origin, get_type_hints
 
+from sundog.messages import msg
 from sundog.records import dataclass
 
 SERVICE_FMRI = "svc:/system/sundog/replication:default"
@@ -304,7 +305,7 @@ def _decode(kind: Any, plain: Any, where: str) -> Any:
         return None if plain is None else _decode(get_args(kind)[0], plain, where)
     if get_origin(kind) is tuple:
         if not isinstance(plain, list):
-            raise ValueError(f"{where} is not a list")
+            raise ValueError(msg("{where} is not a list", where=where))
         return tuple(_decode(get_args(kind)[0], item, where) for item in plain)
     if issubclass(kind, Enum):
         return _decode_member(kind, plain, where)
@@ -312,7 +313,7 @@ def _decode(kind: Any, plain: Any, where: str) -> Any:
         return _decode_object(kind, plain, where)
     if type(plain) is kind or (kind is float and type(plain) is int):
         return kind(plain)
-    raise ValueError(f"{where} is not of type {kind.__name__}")
+    raise ValueError(msg("{where} is not of type {name}", where=where, name=kind.__name__))
 
 
 def _decode_member(kind: type[Enum], plain: Any, where: str) -> Enum:
@@ -321,12 +322,12 @@ def _decode_member(kind: type[Enum], plain: Any, where: str) -> Enum:
             return member
     if kind is FaultCode:  # a cause of a later version is still a failure
         return FaultCode.FAILED
-    raise ValueError(f"{where} has the unknown value {plain!r}")
+    raise ValueError(msg("{where} has the unknown value {plain!r}", where=where, plain=plain))
 
 
 def _decode_object(kind: type, plain: Any, where: str) -> Any:
     if not isinstance(plain, dict):
-        raise ValueError(f"{where} is not an object")
+        raise ValueError(msg("{where} is not an object", where=where))
     fields = {
         name: _decode(field_type, plain[name], f"{where}.{name}")
         for name, field_type in _field_types(kind).items()
@@ -335,4 +336,4 @@ def _decode_object(kind: type, plain: Any, where: str) -> Any:
     try:
         return kind(**fields)
     except TypeError as error:
-        raise ValueError(f"{where} lacks a field: {error}") from error
+        raise ValueError(msg("{where} lacks a field: {error}", where=where, error=error)) from error

@@ -5,6 +5,7 @@ from dataclasses import replace
 from typing import Callable, Optional, Sequence
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.replication import model
 from sundog.replication.model import HOLD_TAG, Plan, PlanStep, PoolView, Tree, store_name
 from sundog.replication.planning.anchor import is_rolled_back, read_anchor
@@ -110,7 +111,12 @@ def run_job(zfs: Zfs, dataset: str, plan_stage: Callable[[PoolView], Plan], view
             except ZfsError as error:
                 if not (isinstance(step, model.SetProperties) and step.is_optional):
                     raise
-                log(f"sundog: {describe_rejection(step, error)}; the dataset is used without that setting")
+                log(
+                    msg(
+                        "sundog: {rejection}; the dataset is used without that setting",
+                        rejection=describe_rejection(step, error),
+                    )
+                )
         if plan.is_last:
             run_cleanup(zfs, plan.cleanup)
             return
@@ -118,7 +124,12 @@ def run_job(zfs: Zfs, dataset: str, plan_stage: Callable[[PoolView], Plan], view
 
 def describe_rejection(step: model.SetProperties, error: ZfsError) -> str:
     settings = ", ".join(f"{name}={value}" for name, value in step.properties.items())
-    return f"cannot set {settings} on {step.dataset} ({error.said or error.failure.value})"
+    return msg(
+        "cannot set {settings} on {dataset} ({said})",
+        settings=settings,
+        dataset=step.dataset,
+        said=error.said or error.failure.value,
+    )
 
 
 class JobProgress:
@@ -146,7 +157,8 @@ class JobProgress:
         self._stages += 1
         if self._recent.count(plan) >= 2 or self._stages > MAX_STAGES:
             raise JobDoesNotEnd(
-                f"{self._dataset} keeps changing while Sundog works on it", "stop the program that uses this copy"
+                msg("{dataset} keeps changing while Sundog works on it", dataset=self._dataset),
+                msg("stop the program that uses this copy"),
             )
         self._recent = [*self._recent[-7:], plan]
 
@@ -157,7 +169,7 @@ def run_cleanup(zfs: Zfs, steps: Sequence[PlanStep], report: Callable[[str], Non
         try:
             run_step(zfs, step)
         except ZfsError as error:
-            report(f"{error}; this is tried again later")
+            report(msg("{error}; this is tried again later", error=error))
 
 
 def run_step(zfs: Zfs, step: PlanStep) -> None:
@@ -204,6 +216,6 @@ def _create_store(zfs: Zfs, step: model.CreateStore) -> None:
         parent = step.dataset.rpartition("/")[0]
         raise model.PlanRefused(
             model.RefusalCode.NO_DATASET,
-            f"{parent}, the parent of the replicated dataset, does not exist",
-            f"create it there with the same mount point as on the source: zfs create -p {parent}",
+            msg("{parent}, the parent of the replicated dataset, does not exist", parent=parent),
+            msg("create it there with the same mount point as on the source: zfs create -p {parent}", parent=parent),
         ) from None

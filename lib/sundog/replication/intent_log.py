@@ -12,6 +12,7 @@ import os
 
 from sundog import directories
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.replication.execution import confirm_writes
 from sundog.replication.model import Dataset, PoolView
 from sundog.replication.planning.copies import may_have_unreplayed_writes
@@ -90,7 +91,7 @@ class IntentLogs:
         for argv in ([mnttab.MOUNT, "-F", "zfs", name, self._place], [UMOUNT, self._place]):
             result = run(argv, timeout_s=zfs_command.MOUNT_TIMEOUT_S)
             if not result.ok:
-                raise CommandFailed(result, f"mount {name} once, so that ZFS replays its last writes")
+                raise CommandFailed(result, msg("mount {name} once, so that ZFS replays its last writes", name=name))
 
 
 def _mount_in_place(states: list[MountState]) -> list[MountState]:

@@ -6,6 +6,7 @@ import json
 import re
 from typing import Any
 
+from sundog.messages import msg
 from sundog.replication.model import (
     MAX_DATASETS,
     MAX_HISTORY,
@@ -44,7 +45,7 @@ def decode_manifest(data: bytes) -> Manifest:
     try:
         version, *fields = _as_list(json.loads(data))
         if version != VERSION:
-            raise ValueError("its version is unknown")
+            raise ValueError(msg("its version is unknown"))
         round_fields, stream_format, datasets = fields
         manifest = Manifest(
             decode_round(round_fields),
@@ -55,8 +56,8 @@ def decode_manifest(data: bytes) -> Manifest:
     except (ValueError, RecursionError) as error:
         raise PlanRefused(
             RefusalCode.BAD_MANIFEST,
-            f"the source's description of the round is invalid: {error}",
-            "install the same version of Sundog on both nodes",
+            msg("the source's description of the round is invalid: {error}", error=error),
+            msg("install the same version of Sundog on both nodes"),
         ) from None
     return manifest
 
@@ -75,15 +76,19 @@ def _check_size(data: bytes) -> None:
     if len(data) > MAX_MANIFEST_BYTES:
         raise PlanRefused(
             RefusalCode.TOO_LARGE,
-            f"the description of the round takes {len(data)} bytes, and the limit is {MAX_MANIFEST_BYTES}",
-            "destroy snapshots or user properties that are no longer needed",
+            msg(
+                "the description of the round takes {count} bytes, and the limit is {max_manifest_bytes}",
+                count=len(data),
+                max_manifest_bytes=MAX_MANIFEST_BYTES,
+            ),
+            msg("destroy snapshots or user properties that are no longer needed"),
         )
 
 
 def _decode_dataset(value: Any) -> ManifestDataset:
     name, snapshots, properties, origin, is_volume, is_encrypted = _as_list(value)
     if not (isinstance(properties, dict) and isinstance(is_volume, bool) and isinstance(is_encrypted, bool)):
-        raise ValueError("a field of a dataset has the wrong type")
+        raise ValueError(msg("a field of a dataset has the wrong type"))
     pairs = map(_as_list, _as_list(snapshots, MAX_SNAPSHOTS))
     return ManifestDataset(
         _as_text(name, DATASET_NAME),
@@ -101,18 +106,18 @@ def _check_tree(manifest: Manifest) -> None:
     for dataset in manifest.datasets:
         parent = earlier.get(dataset.name.rpartition("/")[0])
         if dataset.name in earlier or (dataset.name and (parent is None or parent.is_volume)):
-            raise ValueError(f"dataset '{dataset.name}' occurs twice or has no parent")
+            raise ValueError(msg("dataset '{dataset}' occurs twice or has no parent", dataset=dataset.name))
         earlier[dataset.name] = dataset
         if not dataset.snapshots or len({each.name for each in dataset.snapshots}) < len(dataset.snapshots):
-            raise ValueError(f"dataset '{dataset.name}' has no snapshot, or two with one name")
+            raise ValueError(msg("dataset '{dataset}' has no snapshot, or two with one name", dataset=dataset.name))
         for snapshot in dataset.snapshots:
             if snapshot.guid in owners:
-                raise ValueError(f"the GUID of snapshot {snapshot.name} occurs twice")
+                raise ValueError(msg("the GUID of snapshot {snapshot} occurs twice", snapshot=snapshot.name))
             owners[snapshot.guid] = dataset
     if len(owners) > MAX_SNAPSHOTS:
-        raise ValueError(f"it has more than {MAX_SNAPSHOTS} snapshots")
+        raise ValueError(msg("it has more than {max_snapshots} snapshots", max_snapshots=MAX_SNAPSHOTS))
     if not earlier or earlier[""].snapshots[-1].guid != manifest.round.guid:
-        raise ValueError("the round is not the last snapshot of its root")
+        raise ValueError(msg("the round is not the last snapshot of its root"))
     _check_origins(manifest, owners)
 
 
@@ -122,7 +127,7 @@ def _check_origins(manifest: Manifest, owners: dict[int, ManifestDataset]) -> No
         path: set[str] = set()
         while dataset.origin is not None and dataset.name not in checked:
             if dataset.origin not in owners or dataset.name in path:
-                raise ValueError(f"dataset '{dataset.name}' has an impossible origin")
+                raise ValueError(msg("dataset '{dataset}' has an impossible origin", dataset=dataset.name))
             path.add(dataset.name)
             dataset = owners[dataset.origin]
         checked |= path
@@ -130,17 +135,17 @@ def _check_origins(manifest: Manifest, owners: dict[int, ManifestDataset]) -> No
 
 def _as_list(value: Any, limit: int = 8) -> list[Any]:
     if not isinstance(value, list) or len(value) > limit:
-        raise ValueError(f"expected an array of at most {limit} items")
+        raise ValueError(msg("expected an array of at most {limit} items", limit=limit))
     return value
 
 
 def _as_number(value: Any) -> int:
     if type(value) is not int or not 0 <= value < 1 << 64:
-        raise ValueError("expected an unsigned 64-bit number")
+        raise ValueError(msg("expected an unsigned 64-bit number"))
     return value
 
 
 def _as_text(value: Any, pattern: re.Pattern[str]) -> str:
     if not isinstance(value, str) or not pattern.fullmatch(value):
-        raise ValueError(f"{ascii(value):.60} is not a valid name or value")
+        raise ValueError(msg("{ascii:.60} is not a valid name or value", ascii=ascii(value)))
     return value

@@ -19,6 +19,7 @@ from typing import Iterator, Optional
 
 from sundog import directories
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.system.lock import exclusive_lock
 from sundog.system.log import log
 
@@ -60,7 +61,10 @@ class ReceiveGuard:
         self._make_directories()
         with exclusive_lock(self._lock_path, wait=False) as is_locked:
             if not is_locked or self.is_claimed(epoch):
-                raise CopyInUse(f"{self._dataset} is in use by its group on this node", "stop the group there")
+                raise CopyInUse(
+                    msg("{dataset} is in use by its group on this node", dataset=self._dataset),
+                    msg("stop the group there"),
+                )
             self._await_orphans()
             _write_number(self._receiver_path, os.getpid())
             try:
@@ -86,8 +90,8 @@ class ReceiveGuard:
                 self._kill_receiver()
             time.sleep(_POLL_INTERVAL_S)
         raise CopyInUse(
-            f"a receive into {self._dataset} does not end",
-            f"check the pool: zpool status {self._dataset.split('/')[0]}",
+            msg("a receive into {dataset} does not end", dataset=self._dataset),
+            msg("check the pool: zpool status {split}", split=self._dataset.split("/")[0]),
         )
 
     def drop_claim(self) -> None:
@@ -103,8 +107,11 @@ class ReceiveGuard:
         if pid is None or pid == os.getpid():
             return
         log(
-            f"sundog: the replication service (process {pid}) has not ended its receive into {self._dataset}; "
-            "killing it"
+            msg(
+                "sundog: the replication service (process {pid}) has not ended its receive into {dataset}; killing it",
+                pid=pid,
+                dataset=self._dataset,
+            )
         )
         for member in (pid, *list_session(pid)):
             with contextlib.suppress(ProcessLookupError):

@@ -7,6 +7,7 @@ import time
 from typing import Optional, Sequence
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.replication import receive_guard
 from sundog.replication.execution import confirm_writes, new_token, read_view, run_job, run_step
 from sundog.replication.intent_log import IntentLogs
@@ -90,8 +91,8 @@ def _require_round(view: PoolView, guid: int) -> None:
     latest = describe_copy(view).round
     if latest is None or guid not in (latest.guid, *list_ancestors(view, latest)):
         raise RoundMissing(
-            f"{view.live.root} on this host lacks the last round of the previous owner",
-            "start the group on that node, and run 'sundog replica verify'",
+            msg("{root} on this host lacks the last round of the previous owner", root=view.live.root),
+            msg("start the group on that node, and run 'sundog replica verify'"),
         )
 
 

@@ -70,6 +70,7 @@ from typing import Any
 
 from sundog.errors import ConfigProblem
 from sundog.kinds import Family, Problem, usable
+from sundog.messages import msg
 
 RESOURCES = Family(
     "sundog.resource",
@@ -77,8 +78,8 @@ RESOURCES = Family(
     {
         "PLATFORMS": ("solaris",),  # the platforms on which it works: "solaris", which includes illumos, and "linux"
         "METHODS_S": (600, 600),  # the service manager's timeouts of the start and stop methods
-        "STARTING": "is starting",  # progress text, as in "pool tank is starting"
-        "STOPPING": "is stopping",
+        "STARTING": msg("is starting"),  # progress text, as in "pool tank is starting"
+        "STOPPING": msg("is stopping"),
         "IN_CONTRACT": False,  # its processes stay in the contract of its SMF instance, and SMF kills them
         "MAY_RUN_SERVER": False,  # it may start a server that is not in that contract
         "CARRIES": False,  # it may store the programs of resources that depend on it
@@ -96,8 +97,11 @@ RESOURCES = Family(
         "DRILL_ROLE": "",
     },
 )
-_SYSTEM_NAMES = {"solaris": "Solaris and illumos", "linux": "Linux"}
-_KEY_REMEDIES = {"fmri": "name the systemd unit with the key unit", "unit": "name the SMF instance with the key fmri"}
+_SYSTEM_NAMES = {"solaris": msg("Solaris and illumos"), "linux": "Linux"}
+_KEY_REMEDIES = {
+    "fmri": msg("name the systemd unit with the key unit"),
+    "unit": msg("name the SMF instance with the key fmri"),
+}
 
 module = RESOURCES.module
 names = RESOURCES.names
@@ -120,10 +124,18 @@ def platform_problems(type_name: str, params: Any, platform_name: str) -> list[P
     system = _SYSTEM_NAMES[platform_name]
     if platform_name not in trait(type_name, "PLATFORMS"):
         available = ", ".join(name for name in usable(parameters()) if platform_name in trait(name, "PLATFORMS"))
-        return [Problem(f"type {type_name} is not available on {system}", f"use one of these types: {available}")]
+        return [
+            Problem(
+                msg("type {type_name} is not available on {system}", type_name=type_name, system=system),
+                msg("use one of these types: {available}", available=available),
+            )
+        ]
     values = params._asdict() if hasattr(params, "_asdict") else vars(params)
     return [
-        Problem(f"the key {key} has no meaning on {system}", _KEY_REMEDIES.get(key, "remove it"))
+        Problem(
+            msg("the key {key} has no meaning on {system}", key=key, system=system),
+            _KEY_REMEDIES.get(key, msg("remove it")),
+        )
         for key, value in values.items()
         if getattr(value, "platform", "") not in ("", platform_name)
     ]

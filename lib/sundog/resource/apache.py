@@ -4,6 +4,7 @@ import posixpath
 import re
 from typing import Any, Collection, Mapping
 
+from sundog.messages import msg
 from sundog.resource.parts.application.facts import ServerFacts
 from sundog.resource.parts.application.hooks import ApplicationHooks
 from sundog.resource.parts.application.processes import list_processes
@@ -12,9 +13,9 @@ from sundog.resource.parts.application.server_log import explain_failure
 from sundog.resource.parts.application.shell import SH
 from sundog.resource.parts.application.web_server import WebServer, WebServerParams, parse_address
 
-TITLE = "Apache HTTP Server"
+TITLE = msg("Apache HTTP Server")
 DRILL_ROLE = "web-server"
-EXAMPLE = "{type: apache, config: /shop/web/httpd.conf}"
+EXAMPLE = msg("{type: apache, config: /shop/web/httpd.conf}")
 PLATFORMS = ("solaris", "linux")
 IN_CONTRACT = ASKS_ALONE = IS_SURVEYED = True
 
@@ -48,9 +49,9 @@ class ApacheServer(WebServer):
     SERVICES = ("*apache*",)
     PACKAGED_UNITS = {"apache2.service": "/etc/apache2/apache2.conf", "httpd.service": "/etc/httpd/conf/httpd.conf"}
     SUBJECT_OPTION = "-f"
-    STOP_STAGES = (StopStage("graceful stop", "WINCH", 0.25), StopStage("immediate stop", "TERM", 1.0))
+    STOP_STAGES = (StopStage(msg("graceful stop"), "WINCH", 0.25), StopStage(msg("immediate stop"), "TERM", 1.0))
     ERROR_LINE = r"Syntax error|:(emerg|alert|crit|error)\]|^\(\d+\)|^(\S+: )?AH(?!00558|00557|00112)\d+"
-    REMEDIES = {r"No MPM loaded": "add a LoadModule line for mpm_event_module to the configuration"}
+    REMEDIES = {r"No MPM loaded": msg("add a LoadModule line for mpm_event_module to the configuration")}
 
     def is_run_by_service(self, name: str, words: Collection[str]) -> bool:
         is_default = (name, self.subject) == (PLATFORM_SERVICE, PLATFORM_CONFIG) and "-f" not in words
@@ -76,7 +77,7 @@ class ApacheServer(WebServer):
         is_valid, dump = self.capture(setup, self._command(setup, "-t", "-D", "DUMP_RUN_CFG", "-D", "DUMP_INCLUDES"))
         pid_file = re.search(r'(?m)^PidFile: "(.*)"', dump)
         if not is_valid:
-            raise explain_failure(self, "refuses its configuration", dump)
+            raise explain_failure(self, msg("refuses its configuration"), dump)
         variables.update(re.findall(r"(?m)^Define: (\w+)=(.*)$", dump))
         files = re.findall(r"(?m)^ +\((?:\*|\d+)\) (/.*)$", dump) or [self.subject]
         text = _expand(self.shell.read(*dict.fromkeys(files)), variables)
@@ -117,9 +118,11 @@ class ApacheServer(WebServer):
         """A full Apache is as silent as a hung one. It logs that it is full, but only once after each start."""
         log = self.shell.read_end(setup.settings["log"] or self.log_file, _SEARCHED_LOG_BYTES)
         if not _FULL.search(_STARTED.split(log)[-1]):
-            return ServerReply(ReplyKind.SILENT, "no response")
-        warning = f"{self.title} has run out of workers; find the slow requests, or raise MaxRequestWorkers"
-        return ServerReply(ReplyKind.NOT_READY, "the server does not respond, because it is full", warning)
+            return ServerReply(ReplyKind.SILENT, msg("no response"))
+        warning = msg(
+            "{title} has run out of workers; find the slow requests, or raise MaxRequestWorkers", title=self.title
+        )
+        return ServerReply(ReplyKind.NOT_READY, msg("the server does not respond, because it is full"), warning)
 
 
 def _arguments(configuration: str, directive: str) -> list[str]:

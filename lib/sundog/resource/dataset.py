@@ -10,6 +10,7 @@ from typing import Annotated, Mapping, NamedTuple, Optional
 from sundog.config.fields import Field, Size, strangers
 from sundog.errors import ConfigProblem
 from sundog.kinds import Activity, Condition, Permit, Problem, State
+from sundog.messages import msg
 from sundog.resource.parts import mount_operations, pool_mounting
 from sundog.resource.parts.mount_operations import Mountpoint
 from sundog.solaris.host import Host
@@ -17,11 +18,11 @@ from sundog.solaris.storage import mnttab, zfs, zpool
 from sundog.system.log import log
 from sundog.system.run import CommandFailed
 
-TITLE = "ZFS dataset"
+TITLE = msg("ZFS dataset")
 DRILL_ROLE = "dataset"
-EXAMPLE = "{type: dataset, dataset: shopweb/orders, quota: 200G}"
-STARTING = "is being mounted"
-STOPPING = "is being unmounted"
+EXAMPLE = msg("{type: dataset, dataset: shopweb/orders, quota: 200G}")
+STARTING = msg("is being mounted")
+STOPPING = msg("is being unmounted")
 CARRIES = True
 
 MANAGED_PROPERTIES = "canmount,mountpoint,quota"
@@ -34,7 +35,7 @@ class DatasetMissing(ConfigProblem):
 class DatasetName(Field):
     """The name POOL/NAME of a file system below the pool's root dataset."""
 
-    kind = "the name of a ZFS file system"
+    kind = msg("the name of a ZFS file system")
     example = "shopweb/orders"
     exclusive = "dataset"
 
@@ -42,7 +43,7 @@ class DatasetName(Field):
     def objection(cls, text: str) -> str:
         parts = text.split("/")
         if len(parts) < 2 or not all(parts):
-            return "it is not POOL/NAME"
+            return msg("it is not POOL/NAME")
         return strangers(text, "/_-.:")
 
     @property
@@ -72,8 +73,12 @@ def start(host: Host, params: Params, permit: Permit) -> None:
             result = host.run([zfs.ZFS, "set", f"{name}={value}", params.dataset], timeout_s=zfs.MOUNT_TIMEOUT_S)
             if name == "quota" and "less than current used" in result.said:  # no other host could set it either
                 log(
-                    f"sundog: {params.dataset} uses more than {params.quota}, so its quota is unchanged; raise the "
-                    "resource's quota"
+                    msg(
+                        "sundog: {dataset} uses more than {quota}, so its quota is unchanged; raise the "
+                        "resource's quota",
+                        dataset=params.dataset,
+                        quota=params.quota,
+                    )
                 )
             elif not result.ok:
                 raise CommandFailed(result)
@@ -92,7 +97,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
             zfs.mount(host.run, file_system.name)
     # Unlike an import, zfs mount does not apply sharenfs and sharesmb.
     for error in zfs.share_pool(host.run, params.dataset):
-        log(f"sundog: {error}")
+        log(msg("sundog: {error}", error=error))
 
 
 def wanted_properties(params: Params, current: Mapping[str, str]) -> dict[str, str]:
@@ -104,8 +109,12 @@ def wanted_properties(params: Params, current: Mapping[str, str]) -> dict[str, s
     }
     if not wanted["mountpoint"].startswith("/"):
         raise ConfigProblem(
-            f"{params.dataset} cannot be mounted: its mountpoint is {wanted['mountpoint']}",
-            "set mountpoint in the resource",
+            msg(
+                "{dataset} cannot be mounted: its mountpoint is {mountpoint}",
+                dataset=params.dataset,
+                mountpoint=wanted["mountpoint"],
+            ),
+            msg("set mountpoint in the resource"),
         )
     return wanted
 
@@ -123,9 +132,12 @@ def read_properties(host: Host, params: Params) -> dict[str, str]:
     )
     if not result.ok and "does not exist" in result.said:
         raise DatasetMissing(
-            f"this host has no file system {params.dataset}",
-            f"add the resource of pool {params.dataset.pool} to its needs; if it was never created: zfs create "
-            f"{params.dataset}",
+            msg("this host has no file system {dataset}", dataset=params.dataset),
+            msg(
+                "add the resource of pool {pool} to its needs; if it was never created: zfs create {dataset}",
+                pool=params.dataset.pool,
+                dataset=params.dataset,
+            ),
         )
     if not result.ok:
         raise CommandFailed(result)
@@ -163,9 +175,17 @@ def list_mounts(host: Host, params: Params) -> list[mnttab.Mount]:
 def probe(host: Host, params: Params) -> State:
     mount = next((entry for entry in list_mounts(host, params) if entry.source == params.dataset), None)
     if mount is None:
-        return State(Condition.OFFLINE, f"{params.dataset} is not mounted")
+        return State(Condition.OFFLINE, msg("{dataset} is not mounted", dataset=params.dataset))
     if params.mountpoint is not None and mount.place != params.mountpoint:
-        return State(Condition.FAILED, f"{params.dataset} is mounted on {mount.place}, not {params.mountpoint}")
+        return State(
+            Condition.FAILED,
+            msg(
+                "{dataset} is mounted on {place}, not {mountpoint}",
+                dataset=params.dataset,
+                place=mount.place,
+                mountpoint=params.mountpoint,
+            ),
+        )
     return mount_operations.check_mount(host, mount.source, mount.place)
 
 
@@ -181,21 +201,26 @@ def holders(host: Host, params: Params) -> list[str]:
 def leaves(params: Params) -> Problem:
     """Warn that canmount=noauto remains. Undoing it at the pool's start would cost every pool start a command."""
     return Problem(
-        f"{params.dataset} is no longer a resource but keeps canmount=noauto: it will not be mounted, and applications "
-        "will find an empty directory",
-        f"first run this where its pool is imported: zfs set canmount=on {params.dataset}",
+        msg(
+            "{dataset} is no longer a resource but keeps canmount=noauto: it will not be mounted, and "
+            "applications will find an empty directory",
+            dataset=params.dataset,
+        ),
+        msg("first run this where its pool is imported: zfs set canmount=on {dataset}", dataset=params.dataset),
     )
 
 
 def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
     """Detect whether the dataset is mounted here. A local pool, or one with another GUID, does not count."""
-    guid = known.get(f"pool {params.dataset.pool}")
+    guid = known.get(msg("pool {pool}", pool=params.dataset.pool))
     mounted = list_mounts(host, params)
     pool = zpool.list_imported(host.run).get(params.dataset.pool) if mounted and guid else None
     if pool is None or pool.guid != guid:
         return None
     return Activity(
-        f"{mounted[0].source} is mounted on {mounted[0].place}", f"zfs unmount {mounted[0].source}", adoptable=True
+        msg("{source} is mounted on {place}", source=mounted[0].source, place=mounted[0].place),
+        f"zfs unmount {mounted[0].source}",
+        adoptable=True,
     )
 
 
@@ -206,7 +231,12 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
         return []
     return [
         Problem(
-            f"{mount.source} is mounted on {mount.place} here, the mount point of {params.dataset}",
+            msg(
+                "{source} is mounted on {place} here, the mount point of {dataset}",
+                source=mount.source,
+                place=mount.place,
+                dataset=params.dataset,
+            ),
             f"umount {mount.place}",
         )
     ]

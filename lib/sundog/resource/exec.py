@@ -23,6 +23,7 @@ from sundog.config.fields import AbsPath, Boolean, Command, Duration, Field, str
 from sundog.config.script_files import CLUSTERPRO, ScriptCommand, ScriptEnvironment
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import CommandAbsent, CommandRefused, CommandStatus, Condition, Permit, Problem, State
+from sundog.messages import msg
 from sundog.platforms.processes import StoppedProcesses, as_all_stopped, wait_for_exit
 from sundog.resource.parts import exec_environment, host_dependencies
 from sundog.resource.parts.exec_shell import (
@@ -58,7 +59,7 @@ if TYPE_CHECKING:
 
 TITLE = "command"
 DRILL_ROLE = "command"
-EXAMPLE = "{type: exec, start: '/opt/app/bin/app --daemon', stop: /opt/app/bin/stop, user: app}"
+EXAMPLE = msg("{type: exec, start: '/opt/app/bin/app --daemon', stop: /opt/app/bin/stop, user: app}")
 PLATFORMS = ("solaris", "linux")
 IN_CONTRACT = ASKS_ALONE = RUNS_COMMANDS = True
 
@@ -83,13 +84,13 @@ MAX_PROBE_OUTPUT = 200  # characters kept of the probe command's first line
 class CommandTimeout(Duration):
     """The timeout of a command."""
 
-    kind = "a timeout"
-    example = "30s or 5m, at most 12h"
+    kind = msg("a timeout")
+    example = msg("30s or 5m, at most 12h")
 
     @classmethod
     def objection(cls, text: str) -> str:
         problem = super().objection(text)
-        return problem or ("it is longer than 12h" if Duration(text).seconds > MAX_TIMEOUT_S else "")
+        return problem or (msg("it is longer than 12h") if Duration(text).seconds > MAX_TIMEOUT_S else "")
 
 
 class LeftNoProcess(ConfigProblem):
@@ -99,12 +100,12 @@ class LeftNoProcess(ConfigProblem):
 class CommandUser(Field):
     """A user of the host or of a zone."""
 
-    kind = "the name of a user"
+    kind = msg("the name of a user")
     example = "postgres"
 
     @classmethod
     def objection(cls, text: str) -> str:
-        return "it is empty" if not text else strangers(text, "-_.")
+        return msg("it is empty") if not text else strangers(text, "-_.")
 
 
 class Params(NamedTuple):
@@ -173,7 +174,11 @@ def newer_keys(params: Params) -> list[str]:
     limits = {"timeout": params.timeout, "stop_timeout": params.stop_timeout}
     return [
         *(key for key in ("oneshot", "pidfile", "background", "environment") if getattr(params, key) is not None),
-        *(f"{key} above 9m" for key, limit in limits.items() if limit and limit.seconds > LEGACY_MAX_TIMEOUT_S),
+        *(
+            msg("{key} above 9m", key=key)
+            for key, limit in limits.items()
+            if limit and limit.seconds > LEGACY_MAX_TIMEOUT_S
+        ),
     ]
 
 
@@ -223,13 +228,15 @@ def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
     command = ":kill" if _is_stopped_by_smf(params) else method_line("exec", "stop")
     return {
         **(host_dependencies.stop_before(*host_dependencies.ACCOUNT_SERVICES) if params.user else {}),
-        "start method": {"timeout_seconds": f"count: {started_within_s(params)}"},
-        "stop method": {
-            "type": "astring: method",
-            "exec": f"astring: {quote_value(command)}",
-            "timeout_seconds": f"count: {stopped_within_s(params)}",
+        "start method": {
+            "timeout_seconds": msg("count: {started_within_s}", started_within_s=started_within_s(params))
         },
-        "startd framework": {"duration": f"astring: {'contract' if can_die(params) else 'transient'}"},
+        "stop method": {
+            "type": msg("astring: method"),
+            "exec": msg("astring: {quote_value}", quote_value=quote_value(command)),
+            "timeout_seconds": msg("count: {stopped_within_s}", stopped_within_s=stopped_within_s(params)),
+        },
+        "startd framework": {"duration": msg("astring: {value}", value="contract" if can_die(params) else "transient")},
     }
 
 
@@ -259,7 +266,12 @@ def start(host: Host, params: Params, permit: Permit) -> None:
         except SundogError as kill_error:
             if isinstance(error, CommandStatus):
                 raise CommandStatus(
-                    f"{error.what}, and its processes may still be running: {kill_error.what}", error.remedy
+                    msg(
+                        "{what}, and its processes may still be running: {what2}",
+                        what=error.what,
+                        what2=kill_error.what,
+                    ),
+                    error.remedy,
                 ) from None
         raise
 
@@ -288,7 +300,7 @@ def _start_instance(host: Host, params: Params, fmri: str, permit: Permit) -> No
 
         if params.oneshot or not exec_legacy.may_leave_no_process(host.run, fmri, params.start, permit.known):
             raise _no_process_error(params, _describe_log())
-        log("sundog: the start command dates from 0.1.0 and left no process, so it counts as a one-shot")
+        log(msg("sundog: the start command dates from 0.1.0 and left no process, so it counts as a one-shot"))
         exec_legacy.start_placeholder(fmri)
 
 
@@ -307,14 +319,19 @@ def _start_in_zone(host: Host, params: Params, fmri: str) -> None:
     elif not is_oneshot(params):
         time.sleep(BACKGROUND_STARTUP_S)
         if not signal_members(host.run, fmri):
-            raise _no_process_error(params, f"the log: {commands.log_command}")
+            raise _no_process_error(params, msg("the log: {log_command}", log_command=commands.log_command))
 
 
 def _no_process_error(params: Params, log_description: str) -> LeftNoProcess:
     return LeftNoProcess(
-        f"start command {program_name(params.start)} left no process running (set oneshot: true if it is "
-        "meant to leave none)",
-        f"if it starts a server, find out why the server exited in {log_description}",
+        msg(
+            "start command {program_name} left no process running (set oneshot: true if it is meant to leave none)",
+            program_name=program_name(params.start),
+        ),
+        msg(
+            "if it starts a server, find out why the server exited in {log_description}",
+            log_description=log_description,
+        ),
     )
 
 
@@ -327,9 +344,13 @@ def _start_in_background(host: Host, params: Params, fmri: str) -> None:
     status = process.wait(pid, BACKGROUND_STARTUP_S) if can_die(params) else None
     if status is not None:
         raise LeftNoProcess(
-            f"start command {program_name(params.start)} exited at once with status {status}, although it runs in "
-            "the background (set oneshot: true if it may exit)",
-            f"see its output in {_describe_log()}",
+            msg(
+                "start command {program_name} exited at once with status {status}, although it runs in the "
+                "background (set oneshot: true if it may exit)",
+                program_name=program_name(params.start),
+                status=status,
+            ),
+            msg("see its output in {log}", log=_describe_log()),
         )
 
 
@@ -337,8 +358,8 @@ def _describe_log() -> str:
     """Return how to find this instance's log. The operator reads the message in a status, far from that log."""
     fmri = own_unit()
     if not _is_exec_unit(fmri):
-        return f"the log of this instance: {platforms.current().commands.show_log('').strip()}"
-    return f"the log: {platforms.current().commands.show_log(fmri.rpartition('/')[2])}"
+        return msg("the log of this instance: {show_log}", show_log=platforms.current().commands.show_log("").strip())
+    return msg("the log: {show_log}", show_log=platforms.current().commands.show_log(fmri.rpartition("/")[2]))
 
 
 def _pidfile_of(params: Params, fmri: str) -> Optional[str]:
@@ -364,7 +385,9 @@ def _run(host: Host, action: str, command: Command, params: Params, fmri: str) -
     timeout_s = command_timeout_s(action, params) * host.stretch
     status = commands.run_logged(shell_line(command, params.user, variables), timeout_s)
     if status != 0:
-        raise make_command_error(action, command, status, timeout_s, f"the log: {commands.log_command}")
+        raise make_command_error(
+            action, command, status, timeout_s, msg("the log: {log_command}", log_command=commands.log_command)
+        )
     return 0
 
 
@@ -401,7 +424,7 @@ def _stop(host: Host, params: Params, fmri: str) -> None:
         except CommandFailed as error:
             if params.zone:
                 raise
-            log(f"sundog: leaving the remaining processes for SMF to kill: {error}")
+            log(msg("sundog: leaving the remaining processes for SMF to kill: {error}", error=error))
 
 
 def end(host: Host, params: Params, fmri: str) -> None:
@@ -515,18 +538,22 @@ def probe(host: Host, params: Params) -> State:
     result = _run_probe(host, params, params.probe)
     output = clean(next((line for line in result.said.splitlines() if line.strip()), ""), MAX_PROBE_OUTPUT)
     if result.flooded:
-        return State(Condition.UNKNOWN, f"the probe command prints too much output: {output}")
+        return State(Condition.UNKNOWN, msg("the probe command prints too much output: {output}", output=output))
     if result.timed_out:
         return State(
             Condition.UNKNOWN,
-            f"the probe command timed out after {result.took_s:.0f} s" + (f": {output}" if output else ""),
+            msg("the probe command timed out after {took_s:.0f} s", took_s=result.took_s)
+            + (f": {output}" if output else ""),
         )
     if result.rc == 0:
         return State(Condition.ONLINE, output)
     if error_class_for(result.rc) is CommandRefused:
-        return State(Condition.OFFLINE, output or f"the probe command exited with status {result.rc}")
-    problem = "cannot be run" if error_class_for(result.rc) is CommandAbsent else "was killed by a signal"
-    return State(Condition.UNKNOWN, f"the probe command {problem}: {output or program_name(params.probe)}")
+        return State(Condition.OFFLINE, output or msg("the probe command exited with status {rc}", rc=result.rc))
+    problem = msg("cannot be run") if error_class_for(result.rc) is CommandAbsent else msg("was killed by a signal")
+    return State(
+        Condition.UNKNOWN,
+        msg("the probe command {problem}: {output}", problem=problem, output=output or program_name(params.probe)),
+    )
 
 
 def _run_probe(host: Host, params: Params, command: str) -> CommandResult:
@@ -536,7 +563,7 @@ def _run_probe(host: Host, params: Params, command: str) -> CommandResult:
         line = shell_line(command, params.user, variables)
         return _in_zone(host, params, host.fmri).run(line, host.check_timeout_s)
     # Only the shell changes to the home directory, which may be on a file system that hangs.
-    home = "cd >/dev/null 2>&1; " if params.user is not None else ""
+    home = msg("cd >/dev/null 2>&1; ") if params.user is not None else ""
     user = look_up_user(params.user)
     return host.run_as(user, [SHELL, "-c", home + shell_line(command, params.user, variables)], timeout_s=timeout_s)
 
@@ -564,13 +591,13 @@ def settles_s(params: Params) -> float:
 def check_processes(host: Host, params: Params) -> State:
     """Check the resource by its processes. SMF itself notices at once when they all exit."""
     if not _is_exec_unit(host.fmri):
-        return State(Condition.UNKNOWN, "no probe command")
+        return State(Condition.UNKNOWN, msg("no probe command"))
     if params.zone:
         commands = _in_zone(host, params, host.fmri)
         if not commands.is_zone_running():  # the zone's own resource reports a failure of the zone
-            return State(Condition.UNKNOWN, f"zone {params.zone} is not running")
+            return State(Condition.UNKNOWN, msg("zone {zone} is not running", zone=params.zone))
         if not commands.has_started():
-            return State(Condition.OFFLINE, f"zone {params.zone} has booted since the start command ran")
+            return State(Condition.OFFLINE, msg("zone {zone} has booted since the start command ran", zone=params.zone))
     if is_oneshot(params):
         return _state_of_oneshot(host)
     stopped = find_stopped(host, params)
@@ -580,18 +607,18 @@ def check_processes(host: Host, params: Params) -> State:
     if path is not None:
         main = _find_main_process(host, params, host.fmri, path)
         if not main.pid and params.background == "true":
-            return State(Condition.OFFLINE, f"{program_name(params.start)} has exited")
+            return State(Condition.OFFLINE, msg("{program_name} has exited", program_name=program_name(params.start)))
         return (
-            State(Condition.ONLINE, f"process {main.pid} is running")
+            State(Condition.ONLINE, msg("process {pid} is running", pid=main.pid))
             if main.pid
             else State(Condition.OFFLINE, main.problem)
         )
     members = list_members(host.run, host.fmri)
     if not members:
-        return State(Condition.OFFLINE, "none of its processes is running")
+        return State(Condition.OFFLINE, msg("none of its processes is running"))
     if exec_environment.read_placeholder_pid(host.fmri) in members:
-        return State(Condition.ONLINE, "its start command has succeeded")
-    return State(Condition.ONLINE, "its processes are running")
+        return State(Condition.ONLINE, msg("its start command has succeeded"))
+    return State(Condition.ONLINE, msg("its processes are running"))
 
 
 def find_stopped(host: Host, params: Params) -> Optional[StoppedProcesses]:
@@ -605,7 +632,7 @@ def find_stopped(host: Host, params: Params) -> Optional[StoppedProcesses]:
     pid = _find_main_process(host, params, host.fmri, path).pid
     if not pid or not _is_stopped(host, params, pid):
         return None
-    return StoppedProcesses((pid,), f"its main process {pid} is stopped, by a signal or a debugger")
+    return StoppedProcesses((pid,), msg("its main process {pid} is stopped, by a signal or a debugger", pid=pid))
 
 
 def _is_stopped(host: Host, params: Params, pid: int) -> bool:
@@ -618,10 +645,10 @@ def _state_of_oneshot(host: Host) -> State:
     """Return the state of a one-shot. Without a probe command, only the service manager knows that it has run."""
     state = _read_unit_state(host)
     if state is None:
-        return State(Condition.UNKNOWN, "its start or stop command is running")
+        return State(Condition.UNKNOWN, msg("its start or stop command is running"))
     if state in ("online", "active"):
-        return State(Condition.ONLINE, "its start command has succeeded")
-    return State(Condition.OFFLINE, f"its instance is {state}")
+        return State(Condition.ONLINE, msg("its start command has succeeded"))
+    return State(Condition.OFFLINE, msg("its instance is {state}", state=state))
 
 
 def _read_unit_state(host: Host) -> Optional[str]:

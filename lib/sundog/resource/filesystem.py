@@ -10,6 +10,7 @@ from typing import Annotated, Mapping, NamedTuple, Optional
 from sundog.config.fields import AbsPath, Field, Word, strangers
 from sundog.errors import SundogError
 from sundog.kinds import MOVE, Activity, Condition, Permit, Problem, State
+from sundog.messages import msg
 from sundog.resource.parts import mount_operations
 from sundog.resource.parts.mount_operations import FileSystemBusy, MountOptions, Mountpoint
 from sundog.solaris.host import Host
@@ -17,13 +18,13 @@ from sundog.solaris.storage import mnttab
 from sundog.system.log import log
 from sundog.system.run import CommandFailed, CommandResult
 
-TITLE = "file system on a shared disk"
+TITLE = msg("file system on a shared disk")
 DRILL_ROLE = "other-storage"
-EXAMPLE = "{type: filesystem, device: /dev/dsk/c0t1d0s0, mountpoint: /shop}"
+EXAMPLE = msg("{type: filesystem, device: /dev/dsk/c0t1d0s0, mountpoint: /shop}")
 #: Without logging, fsck reads the whole disk.
 METHODS_S = (7200, 600)
-STARTING = "is being mounted"
-STOPPING = "is being unmounted"
+STARTING = msg("is being mounted")
+STOPPING = msg("is being unmounted")
 CARRIES = True
 
 FSCK = "/usr/sbin/fsck"
@@ -46,7 +47,7 @@ class NotRepaired(SundogError):
 class BlockDevice(AbsPath):
     """A block device with a file system on it."""
 
-    kind = "the block device of a disk"
+    kind = msg("the block device of a disk")
     example = "/dev/dsk/c0t1d0s0"
     exclusive = "disk"
     fragile = True
@@ -54,8 +55,8 @@ class BlockDevice(AbsPath):
     @classmethod
     def objection(cls, text: str) -> str:
         if not text.startswith("/dev/"):
-            return "it is not below /dev"
-        return "it is the raw device" if "/rdsk/" in text else super().objection(text)
+            return msg("it is not below /dev")
+        return msg("it is the raw device") if "/rdsk/" in text else super().objection(text)
 
     @property
     def raw(self) -> str:
@@ -65,14 +66,14 @@ class BlockDevice(AbsPath):
 class FileSystemType(Field):
     """A file system type that `mount -F` supports."""
 
-    kind = "a file system type"
-    example = "ufs, pcfs, hsfs or udfs"
+    kind = msg("a file system type")
+    example = msg("ufs, pcfs, hsfs or udfs")
 
     @classmethod
     def objection(cls, text: str) -> str:
         if text in ("zfs", "nfs"):
-            return f"use the resource type {'zpool' if text == 'zfs' else 'nas'} for that"
-        return strangers(text, "") or ("" if 0 < len(text) <= 8 else "it must have 1 to 8 letters")
+            return msg("use the resource type {value} for that", value="zpool" if text == "zfs" else "nas")
+        return strangers(text, "") or ("" if 0 < len(text) <= 8 else msg("it must have 1 to 8 letters"))
 
 
 class RepairMode(Word):
@@ -111,15 +112,18 @@ def run_fsck(host: Host, params: Params) -> None:
     command = [FSCK, "-F", params.fstype or "ufs"]
     if host.run([*command, "-m", params.device.raw], timeout_s=QUERY_TIMEOUT_S).rc != FSCK_NEEDS_CHECK:
         return
-    log(f"sundog: {params.device} was not cleanly unmounted; running fsck")
+    log(msg("sundog: {device} was not cleanly unmounted; running fsck", device=params.device))
     options = ["-y"] if params.repair == "all" else ["-o", "p"]
     result = host.run([*command, *options, params.device.raw], timeout_s=FSCK_TIMEOUT_S)
     if result.timed_out:
         raise CommandFailed(result)
     if not result.ok:
         raise NotRepaired(
-            f"{params.device} is damaged, and fsck cannot repair it without confirmation",
-            f"run 'fsck {params.device.raw}', which may discard files; 'repair: all' does that automatically",
+            msg("{device} is damaged, and fsck cannot repair it without confirmation", device=params.device),
+            msg(
+                "run 'fsck {raw}', which may discard files; 'repair: all' does that automatically",
+                raw=params.device.raw,
+            ),
             result.last_line or None,
         )
 
@@ -134,8 +138,16 @@ def stop(host: Host, params: Params) -> None:
     remaining = list_mountpoints(host, params)
     if remaining:  # the next host would write to it as well
         raise FileSystemBusy(
-            f"cannot unmount {params.device}: another file system is mounted over it on {remaining[0]}",
-            f"run 'umount {remaining[0]}' until 'mount -p' no longer lists {params.device}",
+            msg(
+                "cannot unmount {device}: another file system is mounted over it on {remaining}",
+                device=params.device,
+                remaining=remaining[0],
+            ),
+            msg(
+                "run 'umount {remaining}' until 'mount -p' no longer lists {device}",
+                remaining=remaining[0],
+                device=params.device,
+            ),
         )
 
 
@@ -172,7 +184,7 @@ def probe(host: Host, params: Params) -> State:
         return state
     result = read_first_block(host, params)
     if result.timed_out:
-        return State(Condition.UNKNOWN, f"{params.device} does not respond")
+        return State(Condition.UNKNOWN, msg("{device} does not respond", device=params.device))
     return state if result.ok else unreadable_state(params)
 
 
@@ -182,7 +194,11 @@ def second_look(host: Host, params: Params) -> State:
     A busy disk or a path change only delays the read; a silent disk has failed.
     """
     result = read_first_block(host, params, mount_operations.FALLBACK_CHECK_TIMEOUT_S)
-    return State(Condition.UNKNOWN, f"{params.device} can be read") if result.ok else unreadable_state(params)
+    return (
+        State(Condition.UNKNOWN, msg("{device} can be read", device=params.device))
+        if result.ok
+        else unreadable_state(params)
+    )
 
 
 def read_first_block(host: Host, params: Params, timeout_s: float = READ_TIMEOUT_S) -> CommandResult:
@@ -190,7 +206,7 @@ def read_first_block(host: Host, params: Params, timeout_s: float = READ_TIMEOUT
 
 
 def unreadable_state(params: Params) -> State:
-    return State(Condition.FAILED, f"this host cannot read {params.device}", MOVE)
+    return State(Condition.FAILED, msg("this host cannot read {device}", device=params.device), MOVE)
 
 
 def holders(host: Host, params: Params) -> list[str]:
@@ -208,7 +224,7 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
     if not mountpoints:
         return None
     return Activity(
-        f"{params.device} is mounted on {mountpoints[0]}",
+        msg("{device} is mounted on {mountpoints}", device=params.device, mountpoints=mountpoints[0]),
         f"umount {mountpoints[0]}",
         adoptable=mountpoints == [params.mountpoint],
         writes=True,
@@ -220,7 +236,11 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     problems = mount_operations.mountpoint_problems(host, params.device, params.mountpoint)
     problems += [
         Problem(
-            f"{params.device} is mounted on {mountpoint} here although its group does not run here",
+            msg(
+                "{device} is mounted on {mountpoint} here although its group does not run here",
+                device=params.device,
+                mountpoint=mountpoint,
+            ),
             f"umount {mountpoint}",
         )
         for mountpoint in list_mountpoints(host, params)
@@ -235,17 +255,23 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
     if is_mounted_at_boot(params.device):
         problems.append(
             Problem(
-                f"{VFSTAB} mounts {params.device} at boot, when another host may be writing to it",
-                f"write 'no' in the column 'mount at boot' of {VFSTAB}",
+                msg(
+                    "{vfstab} mounts {device} at boot, when another host may be writing to it",
+                    vfstab=VFSTAB,
+                    device=params.device,
+                ),
+                msg("write 'no' in the column 'mount at boot' of {vfstab}", vfstab=VFSTAB),
             )
         )
     if not os.path.exists(params.device):
         return [
             *problems,
             Problem(
-                f"this host has no disk {params.device}",
-                "connect it ('format' lists the disks); if it has another name here, give it the same name on all "
-                "hosts with a symbolic link in /dev/dsk",
+                msg("this host has no disk {device}", device=params.device),
+                msg(
+                    "connect it ('format' lists the disks); if it has another name here, give it the same name "
+                    "on all hosts with a symbolic link in /dev/dsk"
+                ),
             ),
         ]
     fstype = params.fstype or "ufs"
@@ -253,8 +279,13 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
     if not result.timed_out and result.out.strip() != fstype:
         problems.append(
             Problem(
-                f"this host finds no {fstype} file system on {params.device}: {result.last_line}",
-                f"compare the output of 'fstyp {params.device.raw}' here and on a host that can mount it",
+                msg(
+                    "this host finds no {fstype} file system on {device}: {last_line}",
+                    fstype=fstype,
+                    device=params.device,
+                    last_line=result.last_line,
+                ),
+                msg("compare the output of 'fstyp {raw}' here and on a host that can mount it", raw=params.device.raw),
             )
         )
     return problems

@@ -11,6 +11,7 @@ from typing import Annotated, Iterator, Mapping, NamedTuple, Optional
 from sundog.config.fields import DIGITS, LETTERS, Cidr, Field, ZoneName, strangers
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import MOVE, Activity, Condition, Permit, Problem, State
+from sundog.messages import join, msg
 from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm
 from sundog.solaris.net.addresses import is_same_address, to_number
@@ -18,12 +19,12 @@ from sundog.solaris.net.ipadm import AddressObject
 from sundog.system.prefetch import Query
 from sundog.system.run import Run
 
-TITLE = "floating IP address"
+TITLE = msg("floating IP address")
 DRILL_ROLE = "address"
-EXAMPLE = "{type: floating-ip, address: 10.0.0.100/24}"
+EXAMPLE = msg("{type: floating-ip, address: 10.0.0.100/24}")
 METHODS_S = (120, 120)
-STARTING = "is being configured"
-STOPPING = "is being removed"
+STARTING = msg("is being configured")
+STOPPING = msg("is being removed")
 ON_NETWORK = CLUSTER_WIDE = STOP_MAY_MISS = True
 USES_METHOD_SERVER = True
 LATE_IMPORTS = ("ipaddress",)
@@ -50,14 +51,14 @@ class AddressNotReady(SundogError):
 class InterfaceName(Field):
     """An IP interface: letters, digits and '_', beginning with a letter and ending with a digit."""
 
-    kind = "the name of an interface"
-    example = "net0, as 'ipadm show-if' prints it"
+    kind = msg("the name of an interface")
+    example = msg("net0, as 'ipadm show-if' prints it")
 
     @classmethod
     def objection(cls, text: str) -> str:
         if not text or text[0] not in LETTERS or text[-1] not in DIGITS:
-            return "it must begin with a letter and end with a digit"
-        return strangers(text, "_.") or ("it is longer than 31 characters" if len(text) > 31 else "")
+            return msg("it must begin with a letter and end with a digit")
+        return strangers(text, "_.") or (msg("it is longer than 31 characters") if len(text) > 31 else "")
 
     @property
     def beneath(self) -> tuple[tuple[str, str], ...]:
@@ -206,13 +207,26 @@ def wait_until_usable(host: Host, name: str, cidr: Cidr) -> None:
         if state == "duplicate":
             arp_entry = describe_arp_entry(host, cidr)
             raise AddressInUse(
-                f"address {cidr} is in use by another machine on {name.partition('/')[0]}",
-                f"find that machine with 'arp {cidr.address}' and 'is using my IP address' in /var/adm/messages; a "
-                "node may have failed to release the address",
+                msg(
+                    "address {cidr} is in use by another machine on {partition}",
+                    cidr=cidr,
+                    partition=name.partition("/")[0],
+                ),
+                msg(
+                    "find that machine with 'arp {address}' and 'is using my IP address' in /var/adm/messages; "
+                    "a node may have failed to release the address",
+                    address=cidr.address,
+                ),
                 arp_entry or None,
             )
         raise AddressNotReady(
-            f"address {cidr} is {state} on {name.partition('/')[0]} after {DUPLICATE_DETECTION_TIMEOUT_S:g} s",
+            msg(
+                "address {cidr} is {state} on {partition} after {duplicate_detection_timeout_s:g} s",
+                cidr=cidr,
+                state=state,
+                partition=name.partition("/")[0],
+                duplicate_detection_timeout_s=DUPLICATE_DETECTION_TIMEOUT_S,
+            ),
             f"ipadm show-if {name.partition('/')[0]}; dladm show-link",
         )
 
@@ -251,25 +265,37 @@ def probe(host: Host, params: Params) -> State:
 
         return zone_address.check_address(host, params.zone, params.address.address)
     if existing is None:
-        return State(Condition.OFFLINE, f"address {params.address} is not on this host")
+        return State(Condition.OFFLINE, msg("address {address} is not on this host", address=params.address))
     if params.zone is not None and ipadm.address_zones(host.run).get(existing.name) != params.zone:
-        return State(Condition.FAILED, f"address {params.address} is not in zone {params.zone}")
+        return State(
+            Condition.FAILED, msg("address {address} is not in zone {zone}", address=params.address, zone=params.zone)
+        )
     if existing.state == "ok":
         warning = duplicate_warning(host, existing, params) or "".join(map(str, _prefix_problems(params, addresses)))
-        return State(Condition.ONLINE, f"{existing.name} is ok", warning=warning)
+        return State(Condition.ONLINE, msg("{existing} is ok", existing=existing.name), warning=warning)
     if existing.state == "tentative":
-        return State(Condition.UNKNOWN, f"{existing.name} is tentative")
+        return State(Condition.UNKNOWN, msg("{existing} is tentative", existing=existing.name))
     if existing.state == "inaccessible":  # the interface has no link (ipadm_addr.c: IFF_RUNNING is off)
         return State(
-            Condition.FAILED, f"address {params.address} is inaccessible: {existing.interface} has no link", MOVE
+            Condition.FAILED,
+            msg(
+                "address {address} is inaccessible: {interface} has no link",
+                address=params.address,
+                interface=existing.interface,
+            ),
+            MOVE,
         )
     if existing.state == "duplicate":
         arp_entry = describe_arp_entry(host, params.address)
         return State(
             Condition.FAILED,
-            f"address {params.address} is in use by another machine{f': {arp_entry}' if arp_entry else ''}",
+            msg(
+                "address {address} is in use by another machine{value}",
+                address=params.address,
+                value=f": {arp_entry}" if arp_entry else "",
+            ),
         )
-    return State(Condition.FAILED, f"address {params.address} is {existing.state}")
+    return State(Condition.FAILED, msg("address {address} is {state}", address=params.address, state=existing.state))
 
 
 def duplicate_warning(host: Host, existing: AddressObject, params: Params) -> str:
@@ -280,7 +306,11 @@ def duplicate_warning(host: Host, existing: AddressObject, params: Params) -> st
         return "".join(address_conflicts.probe_interface(host.run, interface, address, most=1))
 
     mac = address_conflicts.probe_with_cache(existing.interface, params.address.address, first_responder)
-    return f"duplicate address: another machine, {mac}, also uses {params.address.address}" if mac else ""
+    return (
+        msg("duplicate address: another machine, {mac}, also uses {address}", mac=mac, address=params.address.address)
+        if mac
+        else ""
+    )
 
 
 def conflicts(host: Host, params: Params) -> list[Problem]:
@@ -304,8 +334,13 @@ def conflicts(host: Host, params: Params) -> list[Problem]:
         return []  # this host cannot send a query in that network
     return _prefix_problems(params, addresses) + [
         Problem(
-            f"another machine uses {params.address.address}: {mac} on {interface}",
-            "choose a free address, or remove it from that machine",
+            msg(
+                "another machine uses {address}: {mac} on {interface}",
+                address=params.address.address,
+                mac=mac,
+                interface=interface,
+            ),
+            msg("choose a free address, or remove it from that machine"),
         )
         for mac in macs
     ]
@@ -335,8 +370,12 @@ def link_problems(host: Host, params: Params, known: Mapping[str, str]) -> list[
         return []
     return [
         Problem(
-            f"this host has no interface or link {params.interface} for {params.address}",
-            "list them with 'ipadm show-if' and 'dladm show-link'",
+            msg(
+                "this host has no interface or link {interface} for {address}",
+                interface=params.interface,
+                address=params.address,
+            ),
+            msg("list them with 'ipadm show-if' and 'dladm show-link'"),
         )
     ]
 
@@ -352,7 +391,17 @@ def interface_problems(host: Host, name: str, params: Params) -> list[Problem]:
     # The start creates a missing interface, and an interface is down until it has an address that is up.
     if state in ("", "ok", "down"):
         return []
-    return [Problem(f"interface {name} is {state}, so {params.address} cannot be used", f"dladm show-link {name}")]
+    return [
+        Problem(
+            msg(
+                "interface {name} is {state}, so {address} cannot be used",
+                name=name,
+                state=state,
+                address=params.address,
+            ),
+            f"dladm show-link {name}",
+        )
+    ]
 
 
 def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
@@ -364,7 +413,7 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
     for entry in addresses:
         if is_same_address(entry.address, params.address.address) and entry.state not in ("disabled", "down"):
             return Activity(
-                f"address {params.address} is on {entry.name}",
+                msg("address {address} is on {entry}", address=params.address, entry=entry.name),
                 f"ipadm delete-addr {entry.name}",
                 adoptable=entry is find_address_object(params, addresses),
             )
@@ -382,7 +431,11 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
         return [
             *problems,
             Problem(
-                f"address {params.address} is on {existing.name} here although its group does not run here",
+                msg(
+                    "address {address} is on {existing} here although its group does not run here",
+                    address=params.address,
+                    existing=existing.name,
+                ),
                 f"ipadm delete-addr {existing.name}",
             ),
         ]
@@ -403,8 +456,11 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     ):
         problems.append(
             Problem(
-                f"interface {name} has no address in the global zone, and its first address cannot belong to a zone",
-                f"ipadm create-addr -T static -a ADDRESS/PREFIX {name}/v4",
+                msg(
+                    "interface {name} has no address in the global zone, and its first address cannot belong to a zone",
+                    name=name,
+                ),
+                msg("ipadm create-addr -T static -a ADDRESS/PREFIX {name}/v4", name=name),
             )
         )
     return [*problems, *duplicate_problems(host, name, params, addresses)]
@@ -435,7 +491,7 @@ def duplicate_problems(host: Host, interface: str, params: Params, addresses: li
 
     def list_responders(interface: str, address: str) -> str:
         macs = address_conflicts.probe_interface(host.run, interface, address, source=source)
-        return " and ".join(macs) if len(macs) > 1 else ""
+        return join(msg(" and "), macs) if len(macs) > 1 else ""
 
     responders = address_conflicts.probe_with_cache(
         interface, params.address.address, list_responders, address_conflicts.CONFLICT_PROBE_INTERVAL_S, "both."
@@ -443,8 +499,12 @@ def duplicate_problems(host: Host, interface: str, params: Params, addresses: li
     return (
         [
             Problem(
-                f"duplicate address: two machines use {params.address.address}, {responders}",
-                "one of them is not a node of the cluster: give it another address",
+                msg(
+                    "duplicate address: two machines use {address}, {responders}",
+                    address=params.address.address,
+                    responders=responders,
+                ),
+                msg("one of them is not a node of the cluster: give it another address"),
             )
         ]
         if responders
@@ -485,7 +545,11 @@ def refuse_unmanaged_address(params: Params, addresses: list[AddressObject]) -> 
     for entry in addresses:
         if entry is not existing and is_same_address(entry.address, params.address.address):
             raise ConfigProblem(
-                f"address {params.address} is configured on this host outside the cluster, as {entry.name}",
+                msg(
+                    "address {address} is configured on this host outside the cluster, as {entry}",
+                    address=params.address,
+                    entry=entry.name,
+                ),
                 f"ipadm delete-addr {entry.name}",
             )
 
@@ -497,8 +561,10 @@ def find_interface(params: Params, addresses: list[AddressObject]) -> str:
     for entry in _subnet_addresses(params.address, addresses):
         return entry.interface
     raise ConfigProblem(
-        f"no interface of this host has an address in the network of {params.address}",
-        "use an address in this host's subnet, one for each site; set interface only if that network is on its link",
+        msg("no interface of this host has an address in the network of {address}", address=params.address),
+        msg(
+            "use an address in this host's subnet, one for each site; set interface only if that network is on its link"
+        ),
     )
 
 
@@ -527,7 +593,10 @@ def _prefix_problems(params: Params, addresses: list[AddressObject]) -> list[Pro
         return []
     return [
         Problem(
-            f"the network of {cidr} is wider than this host's subnet, and hides the routes to the rest of it",
-            f"write {cidr.address}/{prefix}",
+            msg(
+                "the network of {cidr} is wider than this host's subnet, and hides the routes to the rest of it",
+                cidr=cidr,
+            ),
+            msg("write {address}/{prefix}", address=cidr.address, prefix=prefix),
         )
     ]

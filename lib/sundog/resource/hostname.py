@@ -17,14 +17,15 @@ from sundog import runtime
 from sundog.config.fields import AbsPath, Address, Duration, Field, strangers
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Condition, Permit, Problem, State
+from sundog.messages import join, msg
 from sundog.resource.parts.pending_update import PendingUpdate
 from sundog.solaris.host import Host
 from sundog.system.log import log
 
-TITLE = "DNS name"
-EXAMPLE = "{type: hostname, name: shop.example.com, server: 10.0.0.53, key_file: /etc/sundog/dns.key}"
+TITLE = msg("DNS name")
+EXAMPLE = msg("{type: hostname, name: shop.example.com, server: 10.0.0.53, key_file: /etc/sundog/dns.key}")
 METHODS_S = (120, 60)
-STARTING = "is being updated in DNS"
+STARTING = msg("is being updated in DNS")
 ASKS_ALONE = MAY_FINISH_LATER = True
 NEEDS = ("dns",)
 
@@ -41,7 +42,7 @@ PORT = 53
 A = 1
 AAAA = 28
 NO_SUCH_NAME = 3
-COPY_KEY_REMEDY = (
+COPY_KEY_REMEDY = msg(
     "copy it from a host that has it; the cluster distributes only files that 'sundog secret set' has written"
 )
 
@@ -60,7 +61,7 @@ class DnsQueryFailed(SundogError):
 class DnsName(Field):
     """A fully qualified DNS name."""
 
-    kind = "a DNS name"
+    kind = msg("a DNS name")
     example = "shop.example.com"
     exclusive = "name"
     is_dns_record = True
@@ -69,7 +70,7 @@ class DnsName(Field):
     def objection(cls, text: str) -> str:
         labels = text.rstrip(".").split(".")
         if len(labels) < 2 or not all(0 < len(label) < 64 for label in labels) or len(text) > 253:
-            return "it is not a fully qualified name"
+            return msg("it is not a fully qualified name")
         return strangers(text, ".-_")
 
     @property
@@ -109,7 +110,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
         _update(host, params, is_urgent=True)
     except DnsQueryFailed as error:
         pending.create(error.what)
-        log(f"sundog: {_describe_pending(params, error.what)}")
+        log(msg("sundog: {pending}", pending=_describe_pending(params, error.what)))
 
 
 def keep(host: Host, params: Params) -> None:
@@ -132,7 +133,7 @@ def _pending_update(params: Params) -> PendingUpdate:
 
 
 def _describe_pending(params: Params, reason: str) -> str:
-    return f"the DNS update of {params.name} is pending: {reason}"
+    return msg("the DNS update of {params} is pending: {reason}", params=params.name, reason=reason)
 
 
 def _update(host: Host, params: Params, is_urgent: bool = False, guard: Sequence[str] = ()) -> None:
@@ -160,22 +161,43 @@ def _update(host: Host, params: Params, is_urgent: bool = False, guard: Sequence
             return
         raise
     if result.timed_out and state.condition is not Condition.ONLINE:
-        raise DnsQueryFailed(f"{params.server} does not respond to updates of {params.name}")
+        raise DnsQueryFailed(
+            msg("{server} does not respond to updates of {params}", server=params.server, params=params.name)
+        )
     # A server ignores an update of an alias, but reports success (RFC 2136, 3.4.2.2).
     if result.ok and state.condition is Condition.OFFLINE:
         raise NameNotChanged(
-            f"{params.server} accepted the update, but {state.detail}",
-            "set server to the zone's primary server; if the name is an alias (CNAME), delete the alias",
+            msg("{server} accepted the update, but {detail}", server=params.server, detail=state.detail),
+            msg("set server to the zone's primary server; if the name is an alias (CNAME), delete the alias"),
         )
     if not result.ok and state.condition is Condition.ONLINE:
-        log(f"sundog: {state.detail} already, but {params.server} refuses updates of it: {result.last_line}")
+        log(
+            msg(
+                "sundog: {detail} already, but {server} refuses updates of it: {last_line}",
+                detail=state.detail,
+                server=params.server,
+                last_line=result.last_line,
+            )
+        )
     elif not result.ok:
         # Without its key, nsupdate sends the update unsigned, and its last line shows only the server's refusal.
         if params.key_file is not None and not os.access(params.key_file, os.R_OK):
-            raise NameNotChanged(f"the key for {params.name}, {params.key_file}, cannot be read here", COPY_KEY_REMEDY)
+            raise NameNotChanged(
+                msg(
+                    "the key for {params}, {key_file}, cannot be read here",
+                    params=params.name,
+                    key_file=params.key_file,
+                ),
+                COPY_KEY_REMEDY,
+            )
         raise NameNotChanged(
-            f"{params.server} did not accept the update of {params.name} to {address}",
-            "allow the update in the server's named.conf, with update-policy or allow-update and the key",
+            msg(
+                "{server} did not accept the update of {params} to {address}",
+                server=params.server,
+                params=params.name,
+                address=address,
+            ),
+            msg("allow the update in the server's named.conf, with update-policy or allow-update and the key"),
             result.last_line or None,
         )
 
@@ -184,7 +206,7 @@ def find_nsupdate() -> str:
     """Return the path of nsupdate. Raises ConfigProblem."""
     found = next((path for path in NSUPDATE if os.path.exists(path)), "")
     if not found:
-        raise ConfigProblem("this host has no nsupdate", "pkg install network/dns/bind")
+        raise ConfigProblem(msg("this host has no nsupdate"), "pkg install network/dns/bind")
     return found
 
 
@@ -197,7 +219,8 @@ def target_address(params: Params) -> str:
             sock.connect((str(params.server), PORT))
         except OSError as error:
             raise DnsQueryFailed(
-                f"this host has no route to {params.server}: {error.strerror}", "netstat -rn; ipadm show-addr"
+                msg("this host has no route to {server}: {error}", server=params.server, error=error.strerror),
+                "netstat -rn; ipadm show-addr",
             ) from None
         return str(sock.getsockname()[0])
 
@@ -214,7 +237,7 @@ def stop(host: Host, params: Params) -> None:
 def probe(host: Host, params: Params) -> State:
     reason = _pending_update(params).read_reason()
     if reason is not None:
-        return State(Condition.ONLINE, "its update is pending", warning=_describe_pending(params, reason))
+        return State(Condition.ONLINE, msg("its update is pending"), warning=_describe_pending(params, reason))
     try:
         return _look_up(params)
     except DnsQueryFailed as error:
@@ -226,8 +249,16 @@ def _look_up(params: Params, is_urgent: bool = False) -> State:
     wanted = target_address(params)
     resolved = query_addresses(params.server, params.name, AAAA if ":" in wanted else A, is_urgent)
     if resolved == [wanted]:
-        return State(Condition.ONLINE, f"{params.name} is {wanted}")
-    return State(Condition.OFFLINE, f"{params.name} is {' and '.join(resolved) or 'unknown'}, not {wanted}")
+        return State(Condition.ONLINE, msg("{params} is {wanted}", params=params.name, wanted=wanted))
+    return State(
+        Condition.OFFLINE,
+        msg(
+            "{params} is {resolved}, not {wanted}",
+            params=params.name,
+            resolved=join(msg(" and "), resolved) or "unknown",
+            wanted=wanted,
+        ),
+    )
 
 
 def query_addresses(server: str, name: str, kind: int, is_urgent: bool = False) -> list[str]:
@@ -237,7 +268,7 @@ def query_addresses(server: str, name: str, kind: int, is_urgent: bool = False) 
     try:
         packet = dns_messages.build_query(name, kind, recursive=False)
     except dns_messages.MalformedMessage:
-        raise DnsQueryFailed(f"{server} does not respond to queries for {name}") from None
+        raise DnsQueryFailed(msg("{server} does not respond to queries for {name}", server=server, name=name)) from None
     with socket.socket(address_family(server), socket.SOCK_DGRAM) as sock:
         sock.settimeout(START_ANSWER_S if is_urgent else ANSWER_S)
         for _ in range(1 if is_urgent else TRIES):
@@ -249,7 +280,7 @@ def query_addresses(server: str, name: str, kind: int, is_urgent: bool = False) 
                 continue
             if dns_messages.is_reply_to(packet, answer) and len(answer) >= len(packet):
                 return addresses(answer, len(packet), kind, server)
-    raise DnsQueryFailed(f"{server} does not respond to queries for {name}")
+    raise DnsQueryFailed(msg("{server} does not respond to queries for {name}", server=server, name=name))
 
 
 def addresses(answer: bytes, at: int, kind: int, server: str) -> list[str]:
@@ -259,12 +290,14 @@ def addresses(answer: bytes, at: int, kind: int, server: str) -> list[str]:
     try:
         header = dns_messages.parse_header(answer)
         if header.rcode not in (0, NO_SUCH_NAME):
-            raise DnsQueryFailed(f"{server} refused the query with response code {header.rcode}")
+            raise DnsQueryFailed(
+                msg("{server} refused the query with response code {rcode}", server=server, rcode=header.rcode)
+            )
         if header.is_truncated or not header.is_authoritative:
-            raise DnsQueryFailed(f"{server} sent a truncated or non-authoritative response")
+            raise DnsQueryFailed(msg("{server} sent a truncated or non-authoritative response", server=server))
         return sorted(dns_messages.parse_addresses(answer, kind))
     except dns_messages.MalformedMessage:
-        raise DnsQueryFailed(f"{server} sent a malformed response") from None
+        raise DnsQueryFailed(msg("{server} sent a malformed response", server=server)) from None
 
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
@@ -281,14 +314,24 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
             return [
                 *problems,
                 Problem(
-                    f"the key for {params.name}, {params.key_file}, cannot be read here: {error.strerror}",
+                    msg(
+                        "the key for {params}, {key_file}, cannot be read here: {error}",
+                        params=params.name,
+                        key_file=params.key_file,
+                        error=error.strerror,
+                    ),
                     COPY_KEY_REMEDY,
                 ),
             ]
         if stat.S_IMODE(mode) & 0o077:
             problems.append(
                 Problem(
-                    f"other users can read the key for {params.name}, {params.key_file}", f"chmod 600 {params.key_file}"
+                    msg(
+                        "other users can read the key for {params}, {key_file}",
+                        params=params.name,
+                        key_file=params.key_file,
+                    ),
+                    f"chmod 600 {params.key_file}",
                 )
             )
     return problems
@@ -306,8 +349,8 @@ def standby_warnings(host: Host, params: Params, known: Mapping[str, str]) -> li
         try:
             _look_up(params)
         except DnsQueryFailed as error:
-            remedy = f"ping {params.server}; dig @{params.server} {params.name}"
-            _standby_problems[key] = [Problem(f"{error.what}, when queried from this host", remedy)]
+            remedy = msg("ping {server}; dig @{server} {params}", server=params.server, params=params.name)
+            _standby_problems[key] = [Problem(msg("{what}, when queried from this host", what=error.what), remedy)]
         else:
             _standby_problems.pop(key, None)
 

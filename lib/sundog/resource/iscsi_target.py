@@ -12,6 +12,7 @@ from typing import Annotated, Mapping, NamedTuple, Optional, Sequence
 from sundog.config.fields import Field, Fmri, Word, strangers
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Activity, Condition, Permit, Problem, State, accept
+from sundog.messages import msg
 from sundog.resource import service
 from sundog.resource.parts import host_dependencies
 from sundog.solaris import smf
@@ -20,16 +21,16 @@ from sundog.solaris.storage import comstar, zfs
 from sundog.solaris.storage.comstar import ITADM, STMFADM, run_change
 from sundog.system.run import CommandFailed, CommandResult
 
-TITLE = "iSCSI target"
-EXAMPLE = "{type: iscsi-target, target: 'iqn.2026-01.com.example:shop', volumes: [shopweb/disk1]}"
+TITLE = msg("iSCSI target")
+EXAMPLE = msg("{type: iscsi-target, target: 'iqn.2026-01.com.example:shop', volumes: [shopweb/disk1]}")
 METHODS_S = (300, 300)
-STARTING = "is being brought online"
-STOPPING = "is being taken offline"
+STARTING = msg("is being brought online")
+STOPPING = msg("is being taken offline")
 
 SERVICES = ("svc:/system/stmf:default", "svc:/network/iscsi/target:default")
-ALREADY_EXISTS = "already exists"
-ALREADY_CONFIGURED = "already configured"
-NOT_FOUND = "not found"
+ALREADY_EXISTS = msg("already exists")
+ALREADY_CONFIGURED = msg("already configured")
+NOT_FOUND = msg("not found")
 RETRY_DELAYS_S = (0.1, 0.2, 0.5, 1.0, *[2.0] * 20)
 
 
@@ -40,22 +41,24 @@ class LogicalUnitMismatch(SundogError):
 class IscsiName(Field):
     """The name of an initiator or a target (RFC 7143, 4.2.7), spelt as COMSTAR lists it."""
 
-    kind = "the name of an iSCSI node"
+    kind = msg("the name of an iSCSI node")
     example = "iqn.2026-01.com.example:shop"
 
     @classmethod
     def objection(cls, text: str) -> str:
         if text.startswith("eui."):
-            return "" if re.fullmatch("[0-9A-F]{16}", text[4:]) else "it must have 16 upper-case hexadecimal digits"
+            return (
+                "" if re.fullmatch("[0-9A-F]{16}", text[4:]) else msg("it must have 16 upper-case hexadecimal digits")
+            )
         if not text.startswith("iqn.") or text != text.lower():
-            return "it must begin with 'iqn.' and be in lower case"
-        return strangers(text, ".-:") or ("it is longer than 223 characters" if len(text) > 223 else "")
+            return msg("it must begin with 'iqn.' and be in lower case")
+        return strangers(text, ".-:") or (msg("it is longer than 223 characters") if len(text) > 223 else "")
 
 
 class TargetName(IscsiName):
     """The name of a target, which only one resource may use."""
 
-    exclusive = "iSCSI target"
+    exclusive = msg("iSCSI target")
     before_address = True
 
     @property
@@ -63,19 +66,19 @@ class TargetName(IscsiName):
         """Apply the rule of validate_iscsi_name (libiscsit.c). stmfadm accepts an initiator name without a date."""
         if self.startswith("eui.") or re.match(r"iqn\.[0-9]{4}-(0[0-9]|1[0-2])\.", self):
             return ""
-        return "it does not begin with 'iqn.YYYY-MM.', a year and a month"
+        return msg("it does not begin with 'iqn.YYYY-MM.', a year and a month")
 
 
 class VolumeName(Field):
     """A volume of a pool (zfs create -V)."""
 
-    kind = "the name of a volume"
+    kind = msg("the name of a volume")
     example = "shopweb/disk1"
     exclusive = "volume"
 
     @classmethod
     def objection(cls, text: str) -> str:
-        return "it is not POOL/NAME" if "/" not in text or "" in text.split("/") else strangers(text, "/_-.:")
+        return msg("it is not POOL/NAME") if "/" not in text or "" in text.split("/") else strangers(text, "/_-.:")
 
     @property
     def file(self) -> str:
@@ -116,7 +119,7 @@ class ViewEntry(NamedTuple):
 
 def identity_key(volume: str) -> str:
     """Return the volume's key among the group's resource identities."""
-    return f"volume {volume}"
+    return msg("volume {volume}", volume=volume)
 
 
 def with_retries(host: Host) -> Host:
@@ -157,8 +160,13 @@ def start(host: Host, params: Params, permit: Permit) -> None:
         wanted = permit.known.get(identity_key(volume), "")
         if wanted and served.get(volume) != wanted:
             raise LogicalUnitMismatch(
-                f"{volume} has the GUID {served.get(volume)}, and the group's initiators know {wanted}",
-                f"if it was replaced on purpose: {accept()}",
+                msg(
+                    "{volume} has the GUID {served}, and the group's initiators know {wanted}",
+                    volume=volume,
+                    served=served.get(volume),
+                    wanted=wanted,
+                ),
+                msg("if it was replaced on purpose: {accept}", accept=accept()),
             )
     set_sync(host, params)
     remove_stale_views(host, params, [served[volume] for volume in params.volumes])
@@ -189,7 +197,11 @@ def group_membership_problems(host: Host, params: Params) -> list[Problem]:
     """
     return [
         Problem(
-            f"{name} is in the COMSTAR group {group} on this host, but needs a group of its own",
+            msg(
+                "{name} is in the COMSTAR group {group} on this host, but needs a group of its own",
+                name=name,
+                group=group,
+            ),
             f"stmfadm remove-{kind}-member -g {group} {name}",
         )
         for kind, names in (("tg", (params.target,)), ("hg", params.initiators))
@@ -203,8 +215,9 @@ def import_logical_unit(host: Host, volume: VolumeName) -> None:
     try:
         run_change(host.run, STMFADM, "import-lu", volume.file)
     except CommandFailed as failed:
-        failed.remedy = (
-            f"add the pool's resource to its needs; if it was never a logical unit: stmfadm create-lu {volume.file}"
+        failed.remedy = msg(
+            "add the pool's resource to its needs; if it was never a logical unit: stmfadm create-lu {file}",
+            file=volume.file,
         )
         raise
 
@@ -288,14 +301,17 @@ def probe(host: Host, params: Params) -> State:
     """Check the target and its units in COMSTAR. Two commands serve all targets of the host."""
     state = comstar.list_targets(host.run).get(params.target, "")
     if not state:
-        return State(Condition.OFFLINE, f"there is no target {params.target} on this host")
+        return State(Condition.OFFLINE, msg("there is no target {target} on this host", target=params.target))
     served = comstar.list_logical_units(host.run, online=True)
     missing = [volume for volume in params.volumes if volume not in served]
     if state != "Online" or missing:
         return State(
-            Condition.FAILED, f"{missing[0]} is not served" if missing else f"{params.target} is {state.lower()}"
+            Condition.FAILED,
+            msg("{missing} is not served", missing=missing[0])
+            if missing
+            else msg("{target} is {state}", target=params.target, state=state.lower()),
         )
-    return State(Condition.ONLINE, f"{params.target} is online")
+    return State(Condition.ONLINE, msg("{target} is online", target=params.target))
 
 
 def known(host: Host, params: Params) -> dict[str, str]:
@@ -317,14 +333,18 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
     volume = next((name for name in params.volumes if name in served), None)
     if volume is None:
         return None
-    return Activity(f"volume {volume} is served by COMSTAR", f"stmfadm delete-lu {served[volume]}", adoptable=True)
+    return Activity(
+        msg("volume {volume} is served by COMSTAR", volume=volume),
+        f"stmfadm delete-lu {served[volume]}",
+        adoptable=True,
+    )
 
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Check that COMSTAR and its iSCSI target service are installed, and that the names are free."""
     installed = smf.read_states(host.run, *SERVICES)
     missing = [
-        Problem(f"this host has no {fmri}", "pkg install storage-server, or network/iscsi/target")
+        Problem(msg("this host has no {fmri}", fmri=fmri), msg("pkg install storage-server, or network/iscsi/target"))
         for fmri in SERVICES
         if fmri not in installed
     ]
@@ -340,6 +360,10 @@ def check_start(host: Host, params: Params, files: Mapping[str, str]) -> None:
     for volume in params.volumes:
         if not zfs.has_dataset(host.run, volume):
             raise ConfigProblem(
-                f"this host has no volume {volume}",
-                f"correct its name, or: zfs create -V SIZE {volume}; stmfadm create-lu {volume.file}",
+                msg("this host has no volume {volume}", volume=volume),
+                msg(
+                    "correct its name, or: zfs create -V SIZE {volume}; stmfadm create-lu {file}",
+                    volume=volume,
+                    file=volume.file,
+                ),
             )

@@ -20,6 +20,7 @@ from sundog.config.application_fields import (
 from sundog.config.fields import AbsPath
 from sundog.config.monitor_fields import Port
 from sundog.errors import ConfigProblem
+from sundog.messages import msg
 from sundog.resource.parts.application.facts import ServerFacts
 from sundog.resource.parts.application.hooks import ApplicationHooks
 from sundog.resource.parts.application.processes import ServerProcess
@@ -34,13 +35,13 @@ from sundog.resource.parts.application.server import (
 )
 from sundog.resource.parts.application.server_log import explain_failure, quote_line
 
-TITLE = "MySQL or MariaDB server"
+TITLE = msg("MySQL or MariaDB server")
 DRILL_ROLE = "database"
-EXAMPLE = "{type: mysql, data: /shop/mysql}"
+EXAMPLE = msg("{type: mysql, data: /shop/mysql}")
 PLATFORMS = ("solaris", "linux")
 IN_CONTRACT = ASKS_ALONE = IS_SURVEYED = True
 
-QUERY = "select 1 from information_schema.schemata limit 1"
+QUERY = msg("select 1 from information_schema.schemata limit 1")
 CANNOT_CONNECT = 2002
 #: The files in which a server records the version of its data. MySQL 8.0 has none.
 VERSION_FILES = ("mysql_upgrade_info", "mariadb_upgrade_info", "mysql_upgrade_history")
@@ -78,7 +79,7 @@ class MySQLServer(Application):
     """Its settings are `options`, `socket` and `log`."""
 
     TYPE = "mysql"
-    PRODUCT = "MySQL or MariaDB"
+    PRODUCT = msg("MySQL or MariaDB")
     PROGRAMS = ("mariadbd", "mysqld")
     DIRECTORIES = (
         "/opt/ooce/mariadb-*/bin",  # OmniOS
@@ -95,13 +96,15 @@ class MySQLServer(Application):
     SERVICES = ("*mysql*", "*mariadb*", "*percona*")
     PACKAGED_UNITS = dict.fromkeys(("mariadb.service", "mysql.service", "mysqld.service"), "/var/lib/mysql")
     SUBJECT_OPTION = "--datadir"
-    STOP_STAGES = (StopStage("normal shutdown", "TERM", 1.0),)
+    STOP_STAGES = (StopStage(msg("normal shutdown"), "TERM", 1.0),)
     ERROR_LINE = r"\[ERROR\]|(?i:^error|fatal error)"
     REMEDIES = {
-        r"Unable to lock|Can't lock aria control file": "another server has the data open: stop that server",
-        r"unknown (variable|option)": "remove that option from the option file, or set bin to a version that has it",
+        r"Unable to lock|Can't lock aria control file": msg("another server has the data open: stop that server"),
+        r"unknown (variable|option)": msg(
+            "remove that option from the option file, or set bin to a version that has it"
+        ),
         r"(?i)upgrade after a crash|unsupported redo log": (
-            "start and stop the data once with the version that last ran it, by setting bin"
+            msg("start and stop the data once with the version that last ran it, by setting bin")
         ),
     }
 
@@ -111,7 +114,7 @@ class MySQLServer(Application):
 
     @property
     def title(self) -> str:
-        return f"the database server ({self.subject})"
+        return msg("the database server ({subject})", subject=self.subject)
 
     def parse_version(self, program: str, output: str) -> Optional[Installation]:
         version = re.search(r"Ver (\d+\.\d+\.\d+)(-MariaDB)?", output)
@@ -132,16 +135,26 @@ class MySQLServer(Application):
         """Choose the data's own release series. A later one converts the data for good, so only `bin` selects it."""
         if not self.shell.exists(f"{self.subject}/mysql"):
             raise ConfigProblem(
-                f"{self.subject} is not a MySQL or MariaDB data directory: it has no directory mysql",
-                "check that its storage is mounted, or create the database with mariadb-install-db or "
-                "'mysqld --initialize'",
+                msg(
+                    "{subject} is not a MySQL or MariaDB data directory: it has no directory mysql",
+                    subject=self.subject,
+                ),
+                msg(
+                    "check that its storage is mounted, or create the database with mariadb-install-db or "
+                    "'mysqld --initialize'"
+                ),
             )
         data = self._read_data_version()
         names = ", ".join(map(str, installed))
         if self.params.bin is not None:
             if data.product in ("", installed[0].product) and installed[0].numbers[:2] >= data.numbers[:2]:
                 return installed[0]
-            raise ConfigProblem(f"{self.subject} was written by {data}, and bin has {names}", "correct bin")
+            raise ConfigProblem(
+                msg(
+                    "{subject} was written by {data}, and bin has {names}", subject=self.subject, data=data, names=names
+                ),
+                msg("correct bin"),
+            )
         fitting = [
             installation
             for installation in installed
@@ -149,13 +162,23 @@ class MySQLServer(Application):
         ]
         if not fitting:
             raise ConfigProblem(
-                f"{self.subject} was written by {data}, but {self.shell.where} there is only {names}",
-                f"install {data}; to upgrade the data, set bin to the directory of the later version",
+                msg(
+                    "{subject} was written by {data}, but {where} there is only {names}",
+                    subject=self.subject,
+                    data=data,
+                    where=self.shell.where,
+                    names=names,
+                ),
+                msg("install {data}; to upgrade the data, set bin to the directory of the later version", data=data),
             )
         if len(set(map(release_series, fitting))) > 1:
             raise ConfigProblem(
-                f"{self.subject} does not show which version has written it, and there are {names}",
-                "set bin to the directory of the right one",
+                msg(
+                    "{subject} does not show which version has written it, and there are {names}",
+                    subject=self.subject,
+                    names=names,
+                ),
+                msg("set bin to the directory of the right one"),
             )
         return fitting[0]
 
@@ -200,11 +223,15 @@ class MySQLServer(Application):
         is_valid, output = self.capture(setup, [setup.installation.program, *options, "--print-defaults"])
         self.shell.script(': >"$1"', self.scratch_file, user=setup.user)  # an option may be a password
         if not is_valid:
-            raise explain_failure(self, "cannot read its option file", output)
+            raise explain_failure(self, msg("cannot read its option file"), output)
         ignored = _IGNORED_FILE.search(output)
         if ignored:
             raise ConfigProblem(
-                f"{self.title} would ignore its option file {ignored[1]}, because every user may write to it",
+                msg(
+                    "{title} would ignore its option file {ignored}, because every user may write to it",
+                    title=self.title,
+                    ignored=ignored[1],
+                ),
                 self.shell.for_operator(f"chmod o-w {ignored[1]}"),
             )
         pairs = (option.partition("\n")[0].strip().partition("=") for option in re.split(r"\s--", output)[1:])
@@ -216,21 +243,27 @@ class MySQLServer(Application):
         unreadable = self.shell.script(_FIND_UNREADABLE, *included, user=setup.user).out if included else ""
         if unreadable:
             raise ConfigProblem(
-                f"user {setup.user.name} cannot read {unreadable.splitlines()[0]}, which {config} includes",
-                "correct the owner or mode of that file",
+                msg(
+                    "user {user} cannot read {splitlines}, which {config} includes",
+                    user=setup.user.name,
+                    splitlines=unreadable.splitlines()[0],
+                    config=config,
+                ),
+                msg("correct the owner or mode of that file"),
             )
 
     def launch(self, setup: ServerSetup) -> int:
         if not setup.user.uid:
             raise ConfigProblem(
-                f"{self.title} would run as root", f"chown -R mysql {self.subject}, and do not set user to root"
+                msg("{title} would run as root", title=self.title),
+                msg("chown -R mysql {subject}, and do not set user to root", subject=self.subject),
             )
         socket = setup.settings["socket"]
         # The server would replace the socket of another instance without a word.
         if self.shell.exists(socket) and self.ask(setup, START_QUERY_S).kind is not ReplyKind.REFUSED:
             raise ConfigProblem(
-                f"another server listens at {socket}, the socket of {self.title}",
-                "stop that server, or give this one its own socket and port",
+                msg("another server listens at {socket}, the socket of {title}", socket=socket, title=self.title),
+                msg("stop that server, or give this one its own socket and port"),
             )
         self.shell.create_volatile_directory(posixpath.dirname(socket), setup.user)
         stale = [socket, f"{socket}.lock", f"{self.user_directory}/mysqld.pid"]
@@ -246,20 +279,22 @@ class MySQLServer(Application):
         login = ["--no-defaults", "--protocol=socket", f"--socket={socket}", f"--user={setup.user.name}"]
         result = self.shell.attempt([setup.settings["client"], *login, "-NBe", QUERY], setup.user, timeout_s)
         if result.timed_out:
-            return ServerReply(ReplyKind.SILENT, "no response")
+            return ServerReply(ReplyKind.SILENT, msg("no response"))
         if result.ok:
-            return ServerReply(ReplyKind.ANSWERS, "read succeeded")
+            return ServerReply(ReplyKind.ANSWERS, msg("read succeeded"))
         message = quote_line(result.last_line)
         # A client that has asked for TLS reports the server's error inside one of its own.
         numbers = re.findall(r"ERROR (\d+)|: (\d{4}) - ", result.err)
         if not numbers:
-            return ServerReply(ReplyKind.NOT_READY, f"{setup.settings['client']} fails: {message}")
+            return ServerReply(
+                ReplyKind.NOT_READY, msg("{client} fails: {message}", client=setup.settings["client"], message=message)
+            )
         number = int("".join(numbers[-1]))
         if number != CANNOT_CONNECT:
             return _classify_error(number, message)
         if self.shell.exists(socket):
-            return ServerReply(ReplyKind.REFUSED, f"the server accepts no connection: {message}")
-        return ServerReply(ReplyKind.BROKEN, f"its socket {socket} does not exist")
+            return ServerReply(ReplyKind.REFUSED, msg("the server accepts no connection: {message}", message=message))
+        return ServerReply(ReplyKind.BROKEN, msg("its socket {socket} does not exist", socket=socket))
 
 
 def _classify_error(number: int, message: str) -> ServerReply:
@@ -267,10 +302,12 @@ def _classify_error(number: int, message: str) -> ServerReply:
     from sundog.monitor.parts.sql.database_check import SqlErrorKind
 
     if number in CAUSES[SqlErrorKind.FAILURE]:
-        return ServerReply(ReplyKind.BROKEN, f"database failure: {message}")
+        return ServerReply(ReplyKind.BROKEN, msg("database failure: {message}", message=message))
     if number in CAUSES[SqlErrorKind.PASSING]:
-        return ServerReply(ReplyKind.NOT_READY, f"the server reports {message}")
-    return ServerReply(ReplyKind.ANSWERS, "the server responds", f"the health check cannot log in: {message}")
+        return ServerReply(ReplyKind.NOT_READY, msg("the server reports {message}", message=message))
+    return ServerReply(
+        ReplyKind.ANSWERS, msg("the server responds"), msg("the health check cannot log in: {message}", message=message)
+    )
 
 
 _hooks = ApplicationHooks(MySQLServer)

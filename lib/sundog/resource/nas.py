@@ -10,17 +10,18 @@ from typing import Annotated, Mapping, NamedTuple, Optional
 
 from sundog.config.fields import Field
 from sundog.kinds import MOVE, Condition, Permit, Problem, State
+from sundog.messages import msg
 from sundog.resource.parts import host_dependencies, mount_operations
 from sundog.resource.parts.mount_operations import MountOptions, Mountpoint
 from sundog.solaris.host import Host
 from sundog.system.run import CommandFailed
 
-TITLE = "NFS mount"
+TITLE = msg("NFS mount")
 DRILL_ROLE = "other-storage"
-EXAMPLE = "{type: nas, source: 'filer:/export/shop', mountpoint: /shop}"
+EXAMPLE = msg("{type: nas, source: 'filer:/export/shop', mountpoint: /shop}")
 METHODS_S = (120, 300)
-STARTING = "is being mounted"
-STOPPING = "is being unmounted"
+STARTING = msg("is being mounted")
+STOPPING = msg("is being unmounted")
 
 MOUNT_TIMEOUT_S = 110.0
 UNMOUNT_TIMEOUT_S = 30.0  # a forced unmount follows, with the same timeout
@@ -40,14 +41,14 @@ sys.exit(1)"""
 class NfsExport(Field):
     """An NFS export, written as HOST:/PATH."""
 
-    kind = "an NFS export"
+    kind = msg("an NFS export")
     example = "filer:/export/shop"
 
     @classmethod
     def objection(cls, text: str) -> str:
         if not text.partition(":/")[0] or ":/" not in text:
-            return "it is not HOST:/PATH"
-        return "it contains a space" if " " in text else super().objection(text)
+            return msg("it is not HOST:/PATH")
+        return msg("it contains a space") if " " in text else super().objection(text)
 
     @property
     def server(self) -> str:
@@ -73,7 +74,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
         host, "nfs", params.source, params.mountpoint, params.options or "", MOUNT_TIMEOUT_S
     )
     if not result.ok:
-        raise CommandFailed(result, f"ping {params.source.server}; showmount -e {params.source.server}")
+        raise CommandFailed(result, msg("ping {server}; showmount -e {server}", server=params.source.server))
 
 
 def stop(host: Host, params: Params) -> None:
@@ -95,9 +96,14 @@ def second_look(host: Host, params: Params) -> State:
         host, params, mount_operations.FALLBACK_CHECK_TIMEOUT_S, tries=int(mount_operations.FALLBACK_CHECK_TIMEOUT_S)
     ):
         return State(
-            Condition.UNKNOWN, f"{params.source.server} accepts connections, but {params.mountpoint} does not respond"
+            Condition.UNKNOWN,
+            msg(
+                "{server} accepts connections, but {mountpoint} does not respond",
+                server=params.source.server,
+                mountpoint=params.mountpoint,
+            ),
         )
-    return State(Condition.FAILED, f"this host cannot reach {params.source.server}", MOVE)
+    return State(Condition.FAILED, msg("this host cannot reach {server}", server=params.source.server), MOVE)
 
 
 def can_reach_server(host: Host, params: Params, timeout_s: float = CONNECT_TIMEOUT_S, tries: int = 1) -> bool:
@@ -128,7 +134,11 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
         return []
     return [
         Problem(
-            f"this host cannot reach {params.source.server}, port {server_port(params)}",
-            f"ping {params.source.server}; getent hosts {params.source.server}",
+            msg(
+                "this host cannot reach {server}, port {server_port}",
+                server=params.source.server,
+                server_port=server_port(params),
+            ),
+            msg("ping {server}; getent hosts {server}", server=params.source.server),
         )
     ]

@@ -16,6 +16,7 @@ from typing import Annotated, ContextManager, Mapping, NamedTuple, Optional
 from sundog.config.fields import AbsPath, Fmri
 from sundog.errors import SundogError
 from sundog.kinds import Activity, Condition, Permit, Problem, State
+from sundog.messages import msg
 from sundog.resource import service
 from sundog.resource.parts import host_dependencies, share_operations, smb_server_state
 from sundog.resource.parts.share_operations import SharedDirectory, ShareOptions
@@ -25,10 +26,10 @@ from sundog.solaris.storage import shares
 from sundog.system import lock
 from sundog.system.log import log
 
-TITLE = "NFS share"
-EXAMPLE = "{type: nfs-share, path: /shop/files, options: 'rw=@10.0.0.0/24'}"
-STARTING = "is being shared"
-STOPPING = "is being unshared"
+TITLE = msg("NFS share")
+EXAMPLE = msg("{type: nfs-share, path: /shop/files, options: 'rw=@10.0.0.0/24'}")
+STARTING = msg("is being shared")
+STOPPING = msg("is being unshared")
 
 SERVER = "svc:/network/nfs/server:default"
 INSTANCES = "svc:/system/sundog/resource/nfs-share:*"
@@ -61,13 +62,15 @@ RESTORE_CLIENTS_SCRIPT = (
 class ClientsDirectory(AbsPath):
     """The directory for client records. It is replaced as a whole, so a fixed name protects other data."""
 
-    kind = "the path of a dedicated directory"
+    kind = msg("the path of a dedicated directory")
     example = f"/shop/{CLIENTS_DIR_NAME}"
 
     @classmethod
     def objection(cls, text: str) -> str:
         return super().objection(text) or (
-            "" if text.endswith(f"/{CLIENTS_DIR_NAME}") else f"its last component must be {CLIENTS_DIR_NAME}"
+            ""
+            if text.endswith(f"/{CLIENTS_DIR_NAME}")
+            else msg("its last component must be {clients_dir_name}", clients_dir_name=CLIENTS_DIR_NAME)
         )
 
 
@@ -153,8 +156,11 @@ def restore_clients(host: Host, params: Params) -> bool:
     )
     if not result.ok:
         log(
-            f"sundog: NFSv4 clients of {params.path} will lose their locks: "
-            f"{result.last_line or 'the client records cannot be read'}"
+            msg(
+                "sundog: NFSv4 clients of {path} will lose their locks: {last_line}",
+                path=params.path,
+                last_line=result.last_line or msg("the client records cannot be read"),
+            )
         )
     return bool(result.out.strip())
 
@@ -178,7 +184,13 @@ def note_dropped_locks(path: str) -> None:
         with open(_unshared_note(path), "w", encoding="utf-8"):
             pass
     except OSError as error:
-        log(f"sundog: NFSv4 clients of {path} will lose their locks if it is shared here again: {error}")
+        log(
+            msg(
+                "sundog: NFSv4 clients of {path} will lose their locks if it is shared here again: {error}",
+                path=path,
+                error=error,
+            )
+        )
 
 
 def has_dropped_locks(path: str) -> bool:
@@ -215,7 +227,7 @@ def restore_shares(host: Host, previous: list[shares.Share]) -> None:
             try:
                 share_directory(host, entry.path, entry.options)
             except SundogError as error:
-                log(f"sundog: cannot share {entry.path} again: {error}")
+                log(msg("sundog: cannot share {path} again: {error}", path=entry.path, error=error))
 
 
 def stop(host: Host, params: Params) -> None:
@@ -225,7 +237,7 @@ def stop(host: Host, params: Params) -> None:
             return
         error = keep(host, params)
         if error:
-            log(f"sundog: cannot save the NFSv4 client records of {params.path}: {error}")
+            log(msg("sundog: cannot save the NFSv4 client records of {path}: {error}", path=params.path, error=error))
         if has_v4_clients():
             note_dropped_locks(params.path)
         shares.unshare(host.run, "nfs", params.path)
@@ -240,20 +252,20 @@ def keep(host: Host, params: Params) -> str:
         )
     except SundogError as error:
         return error.what
-    return "" if result.ok else result.last_line or "the copy timed out"
+    return "" if result.ok else result.last_line or msg("the copy timed out")
 
 
 def probe(host: Host, params: Params) -> State:
     state = share_operations.check_share(host, "nfs", SERVER, params.path)
     if state.condition is not Condition.ONLINE and is_share_changing():
-        return State(Condition.UNKNOWN, f"{state.detail} while another share starts or stops")
+        return State(Condition.UNKNOWN, msg("{detail} while another share starts or stops", detail=state.detail))
     return state
 
 
 def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
     if share_operations.find_share("nfs", params.path) is None:
         return None
-    return Activity(f"{params.path} is shared by NFS", f"unshare -F nfs {params.path}", adoptable=True)
+    return Activity(msg("{path} is shared by NFS", path=params.path), f"unshare -F nfs {params.path}", adoptable=True)
 
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:

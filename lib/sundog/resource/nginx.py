@@ -4,15 +4,16 @@ import posixpath
 import re
 from typing import Any, Collection, Iterator, Mapping, Optional
 
+from sundog.messages import msg
 from sundog.resource.parts.application.facts import ServerFacts
 from sundog.resource.parts.application.hooks import ApplicationHooks
 from sundog.resource.parts.application.server import ReplyKind, ServerReply, ServerSetup, StopStage
 from sundog.resource.parts.application.server_log import explain_failure
 from sundog.resource.parts.application.web_server import NGINX_TOKEN, WebServer, WebServerParams, parse_address
 
-TITLE = "nginx server"
+TITLE = msg("nginx server")
 DRILL_ROLE = "web-server"
-EXAMPLE = "{type: nginx, config: /shop/web/nginx.conf}"
+EXAMPLE = msg("{type: nginx, config: /shop/web/nginx.conf}")
 PLATFORMS = ("solaris", "linux")
 IN_CONTRACT = ASKS_ALONE = IS_SURVEYED = True
 
@@ -81,7 +82,7 @@ class NginxServer(WebServer):
     SERVICES = ("*nginx*",)
     PACKAGED_UNITS = {"nginx.service": "/etc/nginx/nginx.conf"}
     SUBJECT_OPTION = "-c"
-    STOP_STAGES = (StopStage("graceful shutdown", "QUIT", 0.25), StopStage("fast shutdown", "TERM", 1.0))
+    STOP_STAGES = (StopStage(msg("graceful shutdown"), "QUIT", 0.25), StopStage(msg("fast shutdown"), "TERM", 1.0))
     ERROR_LINE = r"\[(emerg|crit)\]"
 
     def is_run_by_service(self, name: str, words: Collection[str]) -> bool:
@@ -94,13 +95,13 @@ class NginxServer(WebServer):
         self.create_volatile_parents(setup, self.shell.read(self.subject))
         if program.startswith(OMNIOS_PREFIX):
             self.shell.script('mkdir -p "$1"', OMNIOS_TEMPORARY, user=setup.user)
-        options = ["-c", self.subject, "-g", f"pid {self.own_pid_file};"]
+        options = ["-c", self.subject, "-g", msg("pid {own_pid_file};", own_pid_file=self.own_pid_file)]
         is_valid, dump = self.capture(setup, [program, "-T", *options])
         if not is_valid and '"pid" directive is duplicate' in dump:
             options = options[:2]
             is_valid, dump = self.capture(setup, [program, "-T", *options])
         if not is_valid:
-            raise explain_failure(self, "refuses its configuration", dump)
+            raise explain_failure(self, msg("refuses its configuration"), dump)
         directives = parse_dump(dump)
         top_level = {words[0]: words[1] for context, words in directives if not context}
         listens = [(context, words[1]) for context, words in directives if words[0] == "listen" and "quic" not in words]
@@ -142,7 +143,7 @@ class NginxServer(WebServer):
 
     def explain_silence(self, setup: ServerSetup) -> ServerReply:
         """A full nginx closes new connections, so silence has no harmless cause."""
-        return ServerReply(ReplyKind.SILENT, "no response")
+        return ServerReply(ReplyKind.SILENT, msg("no response"))
 
 
 _hooks = ApplicationHooks(NginxServer)

@@ -19,14 +19,15 @@ from sundog.config.ocf_fields import (
     OcfValidation,
 )
 from sundog.kinds import MOVE, RESTART, Condition, Permit, Problem, State
+from sundog.messages import msg
 from sundog.resource.parts import host_dependencies
 from sundog.resource.parts.ocf.agent import OcfAgent
 from sundog.resource.parts.ocf.exit_codes import PERMANENT_ERRORS, REFUSALS, OcfCode
 from sundog.resource.parts.ocf.meta_data import LONGEST_TIMEOUT_S, read_meta_data
 from sundog.solaris.host import Host
 
-TITLE = "OCF resource agent"
-EXAMPLE = "{type: ocf, agent: 'heartbeat:symlink', params: {link: /etc/shop.conf, target: /shop/shop.conf}}"
+TITLE = msg("OCF resource agent")
+EXAMPLE = msg("{type: ocf, agent: 'heartbeat:symlink', params: {link: /etc/shop.conf, target: /shop/shop.conf}}")
 PLATFORMS = ("solaris", "linux")
 ASKS_ALONE = True
 MAY_RUN_SERVER = True
@@ -103,11 +104,13 @@ def _monitor(host: Host, params: Params, timeout_s: float, after_timeout: Condit
     result = OcfAgent(params).call("monitor", timeout_s, host.check_interval_s, 0 if is_probe else params.depth)
     if result.is_success:
         warning = str(result) if result.code == OcfCode.DEGRADED else ""
-        return State(Condition.ONLINE, f"agent {params.agent} reports that it runs", warning=warning)
+        return State(Condition.ONLINE, msg("agent {agent} reports that it runs", agent=params.agent), warning=warning)
     if result.code is None:
         return State(after_timeout, str(result))
     if result.code == OcfCode.ERR_UNIMPLEMENTED:
-        return State(Condition.UNKNOWN, str(result), warning=f"agent {params.agent} cannot check the resource")
+        return State(
+            Condition.UNKNOWN, str(result), warning=msg("agent {agent} cannot check the resource", agent=params.agent)
+        )
     # A probe also runs where the resource's storage is missing, and many agents then refuse their parameters.
     if result.code == OcfCode.NOT_RUNNING or is_probe and result.code in REFUSALS:
         return State(Condition.OFFLINE, str(result))
@@ -137,7 +140,7 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
 
 
 def newer_keys(params: Params) -> list[str]:
-    return ["type: ocf"]
+    return [msg("type: ocf")]
 
 
 def format_4_keys(params: Params) -> list[str]:
@@ -158,6 +161,8 @@ def started_within_s(params: Params) -> int:
 def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
     return {
         **host_dependencies.stop_before(*host_dependencies.ACCOUNT_SERVICES),
-        "start method": {"timeout_seconds": f"count: {started_within_s(params)}"},
-        "stop method": {"timeout_seconds": f"count: {stopped_within_s(params)}"},
+        "start method": {
+            "timeout_seconds": msg("count: {started_within_s}", started_within_s=started_within_s(params))
+        },
+        "stop method": {"timeout_seconds": msg("count: {stopped_within_s}", stopped_within_s=stopped_within_s(params))},
     }

@@ -19,6 +19,7 @@ from sundog.config.application_fields import (
 from sundog.config.fields import LETTERS, Boolean, strangers
 from sundog.errors import ConfigProblem
 from sundog.kinds import Problem
+from sundog.messages import join, msg
 from sundog.resource.parts.application.facts import ServerFacts
 from sundog.resource.parts.application.hooks import ApplicationHooks
 from sundog.resource.parts.application.processes import ServerProcess, list_processes, select_in_directory, send_signal
@@ -34,14 +35,14 @@ from sundog.resource.parts.application.server_log import explain_failure, quote_
 from sundog.resource.parts.application.shell import SH
 from sundog.system.run import CommandResult
 
-TITLE = "Oracle instance and listener"
+TITLE = msg("Oracle instance and listener")
 DRILL_ROLE = "database"
-EXAMPLE = "{type: oracle, home: /u01/app/oracle/product/19c, sid: SHOP, listener: LISTENER}"
+EXAMPLE = msg("{type: oracle, home: /u01/app/oracle/product/19c, sid: SHOP, listener: LISTENER}")
 PLATFORMS = ("solaris", "linux")
 IN_CONTRACT = ASKS_ALONE = IS_SURVEYED = True
 
-STATE_QUERY = "select 'STATE=' || status || ',' || database_role from v$instance, v$database;"
-BACKUP_QUERY = "select 'BACKUP=' || count(*) from v$backup where status = 'ACTIVE';"
+STATE_QUERY = msg("select 'STATE=' || status || ',' || database_role from v$instance, v$database;")
+BACKUP_QUERY = msg("select 'BACKUP=' || count(*) from v$backup where status = 'ACTIVE';")
 #: ps(1) of illumos shows only this much of a command line.
 SHOWN_ARGUMENTS = 79
 LISTENER_STOP_S = 20.0
@@ -49,7 +50,7 @@ LISTENER_STOP_S = 20.0
 _FEED_SQLPLUS = """program=$1; shift; printf '%s\\n' "$@" | "$program" -S -L '/ as sysdba'"""
 #: ORA-32004 only warns of an obsolete parameter.
 _ORA_ERROR = re.compile(r"ORA-(?!32004)(\d{5}).*")
-NOTHING_TO_RUN = Problem("the oracle resource has neither sid nor listener", "set one of them, or both")
+NOTHING_TO_RUN = Problem(msg("the oracle resource has neither sid nor listener"), msg("set one of them, or both"))
 
 
 class OracleHome(ApplicationPath):
@@ -62,23 +63,23 @@ class NetworkDirectory(ApplicationPath):
 
 
 class OracleName(ApplicationValue):
-    kind = "the name of an instance or listener"
+    kind = msg("the name of an instance or listener")
     example = "SHOP"
 
     @classmethod
     def objection(cls, text: str) -> str:
         if text[:1] not in LETTERS:
-            return "it does not begin with a letter"
-        return strangers(text, "_") or ("it is longer than 30 characters" if len(text) > 30 else "")
+            return msg("it does not begin with a letter")
+        return strangers(text, "_") or (msg("it is longer than 30 characters") if len(text) > 30 else "")
 
 
 class InstanceName(OracleName):
-    unique_in_zone = "instance name"
+    unique_in_zone = msg("instance name")
 
 
 class ListenerName(OracleName):
     example = "LISTENER"
-    unique_in_zone = "listener name"
+    unique_in_zone = msg("listener name")
 
     @property
     def identity(self) -> str:
@@ -103,27 +104,36 @@ class OracleServer(Application):
     TYPE = "oracle"
     PRODUCT = "Oracle"
     PROGRAMS = ("sqlplus",)
-    STOP_STAGES = (StopStage("shutdown immediate", "immediate", 0.7), StopStage("shutdown abort", "abort", 1.0))
+    STOP_STAGES = (
+        StopStage(msg("shutdown immediate"), "immediate", 0.7),
+        StopStage(msg("shutdown abort"), "abort", 1.0),
+    )
     ERROR_LINE = r"ORA-(?!32004)\d{5}|(TNS|SP2|LRM)-\d+"
     REMEDIES = {
         r"ORA-10873|ORA-01113": (
-            "if the database crashed during a hot backup, set end_backup: true; if files were restored, recover them"
+            msg(
+                "if the database crashed during a hot backup, set end_backup: true; if files were restored, "
+                "recover them"
+            )
         ),
-        r"ORA-01078|LRM-00109": "correct sid, or put its parameter file into dbs below home on every node",
-        r"ORA-01031|ORA-01017": "add the user to the dba group, and allow operating system authentication in "
-        "sqlnet.ora",
-        r"ORA-27102|ORA-27125": "raise project.max-shm-memory of the user's project, or reduce the SGA",
-        r"ORA-09925": "create the directory audit_file_dest on every node",
-        r"ORA-00205|ORA-01157": "add the storage that has this file to the group",
-        r"ORA-01102": "another instance has mounted the database: stop that instance",
-        r"TNS-12542|TNS-01106": "another listener uses its address: give each its own port or address in listener.ora",
-        r"TNS-12545": "correct the host in listener.ora, or add its floating-ip resource to this resource's needs",
-        r"TNS-01151": "correct listener or tns_admin, or define that name in listener.ora on every node",
+        r"ORA-01078|LRM-00109": msg("correct sid, or put its parameter file into dbs below home on every node"),
+        r"ORA-01031|ORA-01017": msg(
+            "add the user to the dba group, and allow operating system authentication in sqlnet.ora"
+        ),
+        r"ORA-27102|ORA-27125": msg("raise project.max-shm-memory of the user's project, or reduce the SGA"),
+        r"ORA-09925": msg("create the directory audit_file_dest on every node"),
+        r"ORA-00205|ORA-01157": msg("add the storage that has this file to the group"),
+        r"ORA-01102": msg("another instance has mounted the database: stop that instance"),
+        r"TNS-12542|TNS-01106": msg(
+            "another listener uses its address: give each its own port or address in listener.ora"
+        ),
+        r"TNS-12545": msg("correct the host in listener.ora, or add its floating-ip resource to this resource's needs"),
+        r"TNS-01151": msg("correct listener or tns_admin, or define that name in listener.ora on every node"),
     }
 
     @property
     def subject(self) -> str:
-        return " and ".join(self._parts)
+        return join(msg(" and "), self._parts)
 
     @property
     def _parts(self) -> list[str]:
@@ -160,7 +170,7 @@ class OracleServer(Application):
         return [SH, "-c", 'unset TWO_TASK ORACLE_PATH SQLPATH; exec env "$@"', "sh", *variables, *argv]
 
     def _sqlplus(self, *statements: str) -> list[str]:
-        lines = ("set heading off feedback off pagesize 0", *statements, "exit")
+        lines = (msg("set heading off feedback off pagesize 0"), *statements, "exit")
         return self._with_environment(SH, "-c", _FEED_SQLPLUS, "sh", f"{self._home}/bin/sqlplus", *lines)
 
     def _lsnrctl(self, setup: ServerSetup, command: str, timeout_s: float) -> CommandResult:
@@ -220,21 +230,21 @@ class OracleServer(Application):
         if self.params.listener is not None:
             result = self._lsnrctl(setup, "start", timeout_s)
             if not result.ok:
-                raise explain_failure(self, "cannot start the listener", result.said)
+                raise explain_failure(self, msg("cannot start the listener"), result.said)
         if self.params.sid is None:
             return 0
         # FORCE removes the shared memory of a crashed instance, which would cause ORA-01081.
         result = self.shell.attempt(
-            self._sqlplus("startup force mount", STATE_QUERY, BACKUP_QUERY), setup.user, timeout_s
+            self._sqlplus(msg("startup force mount"), STATE_QUERY, BACKUP_QUERY), setup.user, timeout_s
         )
         state = re.search(r"STATE=MOUNTED,(.*)", result.out)
         if state is None:
             problem = (
-                f"has not mounted the database within {timeout_s:g} s"
+                msg("has not mounted the database within {timeout_s:g} s", timeout_s=timeout_s)
                 if result.timed_out
-                else "cannot mount the database"
+                else msg("cannot mount the database")
             )
-            raise explain_failure(self, problem, result.said, "its alert log")
+            raise explain_failure(self, problem, result.said, msg("its alert log"))
         if state[1].strip() != "PRIMARY":
             return 0  # opening a Data Guard standby needs a licence of its own
         ends_backup = self.params.end_backup == "true" and re.search(r"BACKUP=[1-9]", result.out)
@@ -255,15 +265,16 @@ class OracleServer(Application):
         return parse_facts(self, instance, listener)
 
     def ask(self, setup: ServerSetup, timeout_s: float) -> ServerReply:
-        reply = ServerReply(ReplyKind.ANSWERS, "the listener responds")
+        reply = ServerReply(ReplyKind.ANSWERS, msg("the listener responds"))
         if self.params.listener is not None:
             result = self._lsnrctl(setup, "status", timeout_s)
             if result.timed_out:
-                return ServerReply(ReplyKind.SILENT, "no response")
+                return ServerReply(ReplyKind.SILENT, msg("no response"))
             if not result.ok:
                 error = re.search(r"TNS-\d+.*", result.said)
                 return ServerReply(
-                    ReplyKind.REFUSED, f"lsnrctl reports {quote_line(error[0] if error else result.last_line)}"
+                    ReplyKind.REFUSED,
+                    msg("lsnrctl reports {quote_line}", quote_line=quote_line(error[0] if error else result.last_line)),
                 )
             timeout_s = max(timeout_s - result.took_s, 1.0)
         return reply if self.params.sid is None else self._ask_instance(setup, timeout_s)
@@ -274,20 +285,24 @@ class OracleServer(Application):
 
         result = self.shell.attempt(self._sqlplus(STATE_QUERY), setup.user, timeout_s)
         if result.timed_out:
-            return ServerReply(ReplyKind.SILENT, "no response")
+            return ServerReply(ReplyKind.SILENT, msg("no response"))
         state = re.search(r"(?m)^STATE=([A-Z ]+),([A-Z ]*[A-Z])", result.out)
         if state is not None:
             is_ready = state[1] == "OPEN" or state[2] != "PRIMARY"
-            text = f"the database is {state[1].lower()}, in the role {state[2].lower()}"
+            text = msg("the database is {state}, in the role {state2}", state=state[1].lower(), state2=state[2].lower())
             return ServerReply(ReplyKind.ANSWERS if is_ready else ReplyKind.NOT_READY, text)
         error = _ORA_ERROR.search(result.said)
         number = int(error[1]) if error else 0
         message = quote_line(error[0] if error else result.last_line)
         if number in CAUSES[SqlErrorKind.FAILURE]:
-            return ServerReply(ReplyKind.BROKEN, f"database failure: {message}")
+            return ServerReply(ReplyKind.BROKEN, msg("database failure: {message}", message=message))
         if number in CAUSES[SqlErrorKind.FULL]:
-            return ServerReply(ReplyKind.ANSWERS, "the instance responds", f"the health check cannot log in: {message}")
-        return ServerReply(ReplyKind.NOT_READY, f"sqlplus reports {message}")
+            return ServerReply(
+                ReplyKind.ANSWERS,
+                msg("the instance responds"),
+                msg("the health check cannot log in: {message}", message=message),
+            )
+        return ServerReply(ReplyKind.NOT_READY, msg("sqlplus reports {message}", message=message))
 
     # ---- stop
 
@@ -310,7 +325,9 @@ class OracleServer(Application):
                 )
         if not any(map(self._is_of_instance, running)):
             return True
-        result = self.shell.attempt(self._sqlplus(f"shutdown {stage.request}"), setup.user, max(timeout_s, 1.0))
+        result = self.shell.attempt(
+            self._sqlplus(msg("shutdown {request}", request=stage.request)), setup.user, max(timeout_s, 1.0)
+        )
         # A database that was not open or not mounted reports that, and shuts down all the same.
         return result.ok and set(_ORA_ERROR.findall(result.said)) <= {"01109", "01507"}
 

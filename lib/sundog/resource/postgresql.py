@@ -16,6 +16,7 @@ from sundog.config.application_fields import (
 )
 from sundog.config.monitor_fields import Port
 from sundog.errors import ConfigProblem
+from sundog.messages import msg
 from sundog.resource.parts.application.facts import ServerFacts
 from sundog.resource.parts.application.hooks import ApplicationHooks
 from sundog.resource.parts.application.processes import ServerProcess, list_processes
@@ -29,13 +30,13 @@ from sundog.resource.parts.application.server import (
 )
 from sundog.resource.parts.application.server_log import explain_failure, quote_line
 
-TITLE = "PostgreSQL server"
+TITLE = msg("PostgreSQL server")
 DRILL_ROLE = "database"
-EXAMPLE = "{type: postgresql, data: /shop/pg}"
+EXAMPLE = msg("{type: postgresql, data: /shop/pg}")
 PLATFORMS = ("solaris", "linux")
 IN_CONTRACT = ASKS_ALONE = IS_SURVEYED = True
 
-QUERY = "select 1 from pg_class limit 1"
+QUERY = msg("select 1 from pg_class limit 1")
 #: The exit statuses of pg_isready, which do not depend on the server's language.
 ACCEPTING = 0
 REJECTING = 1
@@ -88,7 +89,7 @@ class PostgreSQLServer(Application):
         "/usr/bin",  # Red Hat
     )
     SERVICES = ("*postgres*", "*pgsql*")
-    STOP_STAGES = (StopStage("fast shutdown", "INT", 0.8), StopStage("immediate shutdown", "QUIT", 1.0))
+    STOP_STAGES = (StopStage(msg("fast shutdown"), "INT", 0.8), StopStage(msg("immediate shutdown"), "QUIT", 1.0))
     # Clients that connect early cause FATAL messages too.
     ERROR_LINE = (
         r"(FATAL|PANIC):(?! +the database system is)|LOG: +(could not bind|unrecognized conf|invalid value|syntax)"
@@ -96,14 +97,18 @@ class PostgreSQLServer(Application):
     #: Any other error of the health check counts as a refused login.
     FAILURE_LINE = r"could not (open|read) (file|block|relation)|PANIC"
     REMEDIES = {
-        r"lock file .* already exists": "another server uses its port: stop that server, or set port",
-        r"has (invalid permissions|group or world access)": "run 'chmod 700' on the data directory",
-        r"has wrong ownership": "remove the key user, or make that user the owner of the data directory",
+        r"lock file .* already exists": msg("another server uses its port: stop that server, or set port"),
+        r"has (invalid permissions|group or world access)": msg("run 'chmod 700' on the data directory"),
+        r"has wrong ownership": msg("remove the key user, or make that user the owner of the data directory"),
         r"could not locate (required|a valid) checkpoint record": (
-            "check that pg_wal is mounted; if the server crashed during a backup, and was not restored from one, "
-            "remove backup_label"
+            msg(
+                "check that pg_wal is mounted; if the server crashed during a backup, and was not restored "
+                "from one, remove backup_label"
+            )
         ),
-        r"pre-existing shared memory block": "end the remaining processes of the old server; 'ipcs -mp' shows them",
+        r"pre-existing shared memory block": msg(
+            "end the remaining processes of the old server; 'ipcs -mp' shows them"
+        ),
     }
 
     @property
@@ -128,16 +133,21 @@ class PostgreSQLServer(Application):
         major = self.shell.read(f"{self.subject}/PG_VERSION").strip()
         if not re.fullmatch(r"\d+(\.\d+)?", major):
             raise ConfigProblem(
-                f"{self.subject} is not a PostgreSQL data directory: it has no valid PG_VERSION",
-                "check that its storage is mounted, or create the database with initdb",
+                msg("{subject} is not a PostgreSQL data directory: it has no valid PG_VERSION", subject=self.subject),
+                msg("check that its storage is mounted, or create the database with initdb"),
             )
         for installation in installed:
             if major_version(installation) == major:
                 return installation
         raise ConfigProblem(
-            f"{self.subject} needs PostgreSQL {major}, but {self.shell.where} there is only "
+            msg(
+                "{subject} needs PostgreSQL {major}, but {where} there is only ",
+                subject=self.subject,
+                major=major,
+                where=self.shell.where,
+            )
             + ", ".join(map(str, installed)),
-            f"install PostgreSQL {major}, or set bin to its directory",
+            msg("install PostgreSQL {major}, or set bin to its directory", major=major),
         )
 
     def can_replace(self, standby: Installation, owner: Installation) -> bool:
@@ -163,14 +173,14 @@ class PostgreSQLServer(Application):
         result = self.shell.script(_PRINT_PARAMETERS, " ".join(names), *command, user=setup.user)
         outputs = result.out.split(f"{_END_OF_VALUE}\n")[:-1]
         if not result.ok or len(outputs) != len(names):
-            raise explain_failure(self, "cannot read its configuration", result.said)
+            raise explain_failure(self, msg("cannot read its configuration"), result.said)
         return ["".join(output.splitlines()[-1:]) for output in outputs]
 
     def read_settings(self, setup: ServerSetup) -> Mapping[str, Any]:
         if not setup.user.uid:
             raise ConfigProblem(
-                f"{self.title} would run as root, which PostgreSQL refuses",
-                f"chown -R postgres {self.subject}, and do not set user to root",
+                msg("{title} would run as root, which PostgreSQL refuses", title=self.title),
+                msg("chown -R postgres {subject}, and do not set user to root", subject=self.subject),
             )
         data, directories, port = self._read_parameters(setup, "data_directory", "unix_socket_directories", "port")
         self._require_own_data(data)
@@ -190,8 +200,12 @@ class PostgreSQLServer(Application):
         """A copied postgresql.conf may lead to another database, whose processes this resource would never find."""
         if not self.shell.script('[ "$1" -ef "$2" ]', directory, self.subject).ok:
             raise ConfigProblem(
-                f"the configuration in {self.subject} sets data_directory to {directory}",
-                "remove data_directory from postgresql.conf, or set data to that directory and config to the file",
+                msg(
+                    "the configuration in {subject} sets data_directory to {directory}",
+                    subject=self.subject,
+                    directory=directory,
+                ),
+                msg("remove data_directory from postgresql.conf, or set data to that directory and config to the file"),
             )
 
     def launch(self, setup: ServerSetup) -> int:
@@ -256,7 +270,7 @@ class PostgreSQLServer(Application):
         target = ["-h", host, "-p", setup.settings["port"], "-d", "postgres"]
         query = self.shell.attempt([setup.settings["client"], "-XwAtc", QUERY, *target], setup.user, timeout_s)
         if query.ok:
-            return ServerReply(ReplyKind.ANSWERS, "read succeeded")
+            return ServerReply(ReplyKind.ANSWERS, msg("read succeeded"))
         if unresolved is not None:
             return unresolved
         ping_command = [setup.installation.sibling("pg_isready"), "-t", "0", *target]
@@ -264,29 +278,34 @@ class PostgreSQLServer(Application):
             query if query.timed_out else self.shell.attempt(ping_command, setup.user, max(timeout_s - query.took_s, 1))
         )
         if ping.timed_out:
-            return ServerReply(ReplyKind.SILENT, "no response")
+            return ServerReply(ReplyKind.SILENT, msg("no response"))
         first_line = "".join(query.err.strip().splitlines()[:1])
         message = quote_line(first_line.partition(" failed: ")[2] or first_line)
         if ping.rc == ACCEPTING and re.search(self.FAILURE_LINE, query.err):
-            return ServerReply(ReplyKind.BROKEN, f"database failure: {message}")
+            return ServerReply(ReplyKind.BROKEN, msg("database failure: {message}", message=message))
         if ping.rc == ACCEPTING:
-            return ServerReply(ReplyKind.ANSWERS, "the server responds", f"the health check cannot log in: {message}")
+            return ServerReply(
+                ReplyKind.ANSWERS,
+                msg("the server responds"),
+                msg("the health check cannot log in: {message}", message=message),
+            )
         if ping.rc == REJECTING:
             return self._explain_rejection(message)
         socket = f"{host}/.s.PGSQL.{setup.settings['port']}"
         if host.startswith("/") and not self.shell.exists(socket):
-            return ServerReply(ReplyKind.BROKEN, f"its socket {socket} has been removed")
-        return ServerReply(ReplyKind.REFUSED, f"the server accepts no connection: {message}")
+            return ServerReply(ReplyKind.BROKEN, msg("its socket {socket} has been removed", socket=socket))
+        return ServerReply(ReplyKind.REFUSED, msg("the server accepts no connection: {message}", message=message))
 
     def _explain_rejection(self, message: str) -> ServerReply:
         state = self._read_state()
         if state == "standby":
             return ServerReply(
-                ReplyKind.ANSWERS, "the server replays its log, and serves no clients (hot_standby is off)"
+                ReplyKind.ANSWERS, msg("the server replays its log, and serves no clients (hot_standby is off)")
             )
         # A shutdown that someone else has requested may wait for ever for its clients, and serves no new one.
         return ServerReply(
-            ReplyKind.REFUSED if state == "stopping" else ReplyKind.NOT_READY, f"the server reports {message}"
+            ReplyKind.REFUSED if state == "stopping" else ReplyKind.NOT_READY,
+            msg("the server reports {message}", message=message),
         )
 
 

@@ -13,6 +13,7 @@ from sundog.config.fields import Fmri, UnitName
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import MOVE, RESTART, Activity, Condition, Permit, Problem, State
 from sundog.linux import host_unit
+from sundog.messages import msg
 from sundog.platforms.processes import StoppedProcesses, as_all_stopped
 from sundog.solaris import process_contracts, smf, suspension_hold_files
 from sundog.solaris.host import Host
@@ -20,9 +21,9 @@ from sundog.solaris.zone import service_control, zones
 from sundog.system.log import log
 from sundog.system.run import CommandFailed, Run
 
-TITLE = "SMF service or systemd unit"
+TITLE = msg("SMF service or systemd unit")
 DRILL_ROLE = "service"
-EXAMPLE = "{type: service, fmri: 'svc:/network/http:apache24'}"
+EXAMPLE = msg("{type: service, fmri: 'svc:/network/http:apache24'}")
 PLATFORMS = ("solaris", "linux")
 
 #: Longer than any method of the service should take; the resource's own method has 600 s.
@@ -71,10 +72,10 @@ def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
     target, restart_on = (smf.RESTARTER, "none") if params.zone else (params.service, "error")
     return {
         "service dependency": {
-            "grouping": "astring: optional_all",
-            "restart_on": f"astring: {restart_on}",
-            "type": "astring: service",
-            "entities": f"fmri: {smf.quote_value(target)}",
+            "grouping": msg("astring: optional_all"),
+            "restart_on": msg("astring: {restart_on}", restart_on=restart_on),
+            "type": msg("astring: service"),
+            "entities": msg("fmri: {quote_value}", quote_value=smf.quote_value(target)),
         }
     }
 
@@ -103,13 +104,13 @@ def _read_zone_id(host: Host, params: Params) -> Optional[int]:
 
 def _svcs(params: Params) -> str:
     """Return svcs(1) as an operator calls it for this service in the global zone."""
-    return f"zlogin {params.zone} svcs" if params.zone else "svcs"
+    return msg("zlogin {zone} svcs", zone=params.zone) if params.zone else "svcs"
 
 
 def _describe_missing(params: Params) -> str:
     if params.zone:
-        return f"there is no service {params.service} in zone {params.zone}"
-    return f"there is no service {params.service} on this host"
+        return msg("there is no service {service} in zone {zone}", service=params.service, zone=params.zone)
+    return msg("there is no service {service} on this host", service=params.service)
 
 
 def before_start(host: Host, params: Params) -> None:
@@ -126,7 +127,13 @@ def before_start(host: Host, params: Params) -> None:
         ):
             suspension_hold_files.add_dependency(host.run, params.service)
     except CommandFailed as error:
-        log(f"sundog: SMF may restart {params.service} for a moment while it is suspended: {error}")
+        log(
+            msg(
+                "sundog: SMF may restart {service} for a moment while it is suspended: {error}",
+                service=params.service,
+                error=error,
+            )
+        )
 
 
 def start(host: Host, params: Params, permit: Permit) -> None:
@@ -145,7 +152,7 @@ def _start_in_zone(host: Host, params: Params, zone: str) -> None:
     instance = read_state(host, params)
     warning = service_control.describe_early_start(host.run, zone, params.service)
     if warning:
-        log(f"sundog: {warning}")
+        log(msg("sundog: {warning}", warning=warning))
         if instance.state == smf.MAINTENANCE:  # it may have failed only because it started too early
             _disable(host, params)
     smf.enable(_smf_of(host, params), [params.service])
@@ -177,7 +184,7 @@ def _stop_in_zone(host: Host, params: Params, zone: str) -> None:
             if deadline is None:
                 deadline = time.monotonic() + service_control.BOOT_TIMEOUT_S * host.stretch
             if time.monotonic() >= deadline:
-                log(f"sundog: halting zone {zone}, whose SMF does not respond: {error}")
+                log(msg("sundog: halting zone {zone}, whose SMF does not respond: {error}", zone=zone, error=error))
                 zones.run_zoneadm(host.run, zone, "halt", timeout_s=ZONE_HALT_TIMEOUT_S)
                 return
         time.sleep(POLL_INTERVALS_S[-1])
@@ -214,7 +221,7 @@ def read_state(host: Host, params: Params) -> smf.InstanceState:
     instance = smf.read_states(_smf_of(host, params), params.service).get(params.service)
     if instance is None:
         raise ConfigProblem(
-            _describe_missing(params), f"install it, or correct its name: {_svcs(params)} -a -H -o FMRI"
+            _describe_missing(params), msg("install it, or correct its name: {svcs} -a -H -o FMRI", svcs=_svcs(params))
         )
     return instance
 
@@ -240,7 +247,13 @@ def wait_for_state(host: Host, params: Params, *states: str) -> None:
         stuck = is_settled(instance, smf.MAINTENANCE) and (smf.DISABLED not in states or polls >= len(POLL_INTERVALS_S))
         if stuck or time.monotonic() > deadline:
             raise ServiceFailed(
-                f"service {params.service} is {instance.state}, not {states[0]}", f"{_svcs(params)} -x {params.service}"
+                msg(
+                    "service {service} is {state}, not {states}",
+                    service=params.service,
+                    state=instance.state,
+                    states=states[0],
+                ),
+                f"{_svcs(params)} -x {params.service}",
             )
         time.sleep(POLL_INTERVALS_S[min(polls, len(POLL_INTERVALS_S) - 1)])
         polls += 1
@@ -252,20 +265,33 @@ def probe(host: Host, params: Params) -> State:
     if params.unit:
         return host_unit.check(host.run, params.service, is_second_look=False)
     if _read_zone_id(host, params) is None:  # the zone's own resource reports a failure of the zone
-        return State(Condition.UNKNOWN, f"zone {params.zone} is not running")
+        return State(Condition.UNKNOWN, msg("zone {zone} is not running", zone=params.zone))
     instance = _read_shared_state(host, params)
     if instance is None:
         return State(Condition.FAILED, _describe_missing(params), RESTART if params.zone else MOVE)
     if instance.moving:  # SMF enforces the methods' timeouts and retries them
-        return State(Condition.UNKNOWN, f"{params.service} is {instance.state}, in transition to {instance.next_state}")
+        return State(
+            Condition.UNKNOWN,
+            msg(
+                "{service} is {state}, in transition to {next_state}",
+                service=params.service,
+                state=instance.state,
+                next_state=instance.next_state,
+            ),
+        )
     if instance.state not in RUNNING_STATES:
         conditions = {smf.DISABLED: Condition.OFFLINE, smf.MAINTENANCE: Condition.FAILED}
-        return State(conditions.get(instance.state, Condition.UNKNOWN), f"{params.service} is {instance.state}")
+        return State(
+            conditions.get(instance.state, Condition.UNKNOWN),
+            msg("{service} is {state}", service=params.service, state=instance.state),
+        )
     pids = _list_stopped(host, params)
     if pids:
         return State(Condition.UNKNOWN, process_contracts.describe_stopped(pids), code=process_contracts.STOPPED)
     degraded = (
-        f"{params.service} is degraded: {_svcs(params)} -x {params.service}" if instance.state == smf.DEGRADED else ""
+        msg("{service} is degraded: {svcs} -x {service}", service=params.service, svcs=_svcs(params))
+        if instance.state == smf.DEGRADED
+        else ""
     )
     early_start = service_control.describe_early_start(host.run, params.zone, params.service) if params.zone else ""
     return State(Condition.ONLINE, instance.state, warning=degraded or early_start)
@@ -283,9 +309,25 @@ def second_look(host: Host, params: Params) -> State:
         return host_unit.check(host.run, params.service, is_second_look=True)
     instance = read_state(host, params)
     if instance.moving:
-        return State(Condition.UNKNOWN, f"{params.service} is {instance.state}, in transition to {instance.next_state}")
+        return State(
+            Condition.UNKNOWN,
+            msg(
+                "{service} is {state}, in transition to {next_state}",
+                service=params.service,
+                state=instance.state,
+                next_state=instance.next_state,
+            ),
+        )
     if instance.state not in RUNNING_STATES:
-        return State(Condition.FAILED, f"{params.service} is {instance.state}: {_svcs(params)} -x {params.service}")
+        return State(
+            Condition.FAILED,
+            msg(
+                "{service} is {state}: {svcs} -x {service}",
+                service=params.service,
+                state=instance.state,
+                svcs=_svcs(params),
+            ),
+        )
     pids = _list_stopped(host, params)
     return (
         State(Condition.FAILED, process_contracts.describe_stopped(pids), code=process_contracts.STOPPED)
@@ -308,7 +350,9 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
         return None
     is_persistent = smf.read_property(host.run, params.service, "general/enabled", current=True) == "true"
     return Activity(
-        f"service {params.service} is {instance.state}", f"svcadm disable {params.service}", adoptable=not is_persistent
+        msg("service {service} is {state}", service=params.service, state=instance.state),
+        f"svcadm disable {params.service}",
+        adoptable=not is_persistent,
     )
 
 
@@ -326,11 +370,19 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
         return []
     instance = smf.read_states(host.run, params.service).get(params.service)
     if instance is None:
-        return [Problem(f"there is no service {params.service} on this host", "install it, or correct its name")]
+        return [
+            Problem(
+                msg("there is no service {service} on this host", service=params.service),
+                msg("install it, or correct its name"),
+            )
+        ]
     if smf.read_property(host.run, params.service, "general/enabled", current=True) == "true":
         return [
             Problem(
-                f"service {params.service} is persistently enabled on this host, so it runs here without its group",
+                msg(
+                    "service {service} is persistently enabled on this host, so it runs here without its group",
+                    service=params.service,
+                ),
                 f"svcadm disable {params.service}",
             )
         ]

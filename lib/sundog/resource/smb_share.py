@@ -9,16 +9,17 @@ from typing import Annotated, Mapping, NamedTuple, Optional
 from sundog.config.fields import Field, Fmri
 from sundog.errors import ConfigProblem
 from sundog.kinds import Activity, Condition, Permit, Problem, State
+from sundog.messages import msg
 from sundog.resource import nfs_share, service
 from sundog.resource.parts import host_dependencies, share_operations, smb_server_state
 from sundog.resource.parts.share_operations import SharedDirectory, ShareOptions
 from sundog.solaris.host import Host
 from sundog.solaris.storage import shares
 
-TITLE = "SMB share"
-EXAMPLE = "{type: smb-share, path: /shop/files, name: files}"
-STARTING = "is being shared"
-STOPPING = "is being unshared"
+TITLE = msg("SMB share")
+EXAMPLE = msg("{type: smb-share, path: /shop/files, name: files}")
+STARTING = msg("is being shared")
+STOPPING = msg("is being unshared")
 
 SERVER = smb_server_state.SERVER
 
@@ -26,22 +27,24 @@ SERVER = smb_server_state.SERVER
 class ShareName(Field):
     """The name of a share, which follows the server's name in a UNC path."""
 
-    kind = "the name of a share"
+    kind = msg("the name of a share")
     example = "files"
-    exclusive = "SMB share"
+    exclusive = msg("SMB share")
 
     @classmethod
     def objection(cls, text: str) -> str:
         invalid = next((c for c in text if c in '"/\\[]:|<>+;,?*=@' or not c.isprintable()), "")
         if not text.strip() or text.startswith("-"):
-            return "it is empty, or begins with '-'"
+            return msg("it is empty, or begins with '-'")
         if invalid:
-            return f"it contains {invalid!r}"
-        return "it is longer than 80 characters" if len(text) > 80 else ""
+            return msg("it contains {invalid!r}", invalid=invalid)
+        return msg("it is longer than 80 characters") if len(text) > 80 else ""
 
     @property
     def refusal(self) -> str:
-        return "the SMB server has a built-in share of that name" if self.lower() in smb_server_state.BUILT_IN else ""
+        return (
+            msg("the SMB server has a built-in share of that name") if self.lower() in smb_server_state.BUILT_IN else ""
+        )
 
     @property
     def identity(self) -> str:
@@ -51,7 +54,7 @@ class ShareName(Field):
 class SmbDirectory(SharedDirectory):
     """A directory with only one share name: illumos lists a directory once, and unshare removes all its names."""
 
-    exclusive = "SMB folder"
+    exclusive = msg("SMB folder")
 
 
 class Params(NamedTuple):
@@ -83,7 +86,10 @@ def check_start(host: Host, params: Params, files: Mapping[str, str]) -> None:
     share_operations.check_directory(params.path)
     refusal = ShareName(params.name).refusal
     if refusal:
-        raise ConfigProblem(f"the share cannot be called {params.name}: {refusal}", "give it another name")
+        raise ConfigProblem(
+            msg("the share cannot be called {params}: {refusal}", params=params.name, refusal=refusal),
+            msg("give it another name"),
+        )
 
 
 def is_transient(params: Params) -> bool:
@@ -106,9 +112,12 @@ def stop(host: Host, params: Params) -> None:
 def probe(host: Host, params: Params) -> State:
     state = share_operations.check_share(host, "smb", SERVER, params.path, params.name)
     if state.condition is Condition.ONLINE and smb_server_state.has_lost_share(host.run, params.name):
-        return State(Condition.OFFLINE, f"the SMB server has restarted, and no longer has the share {params.name}")
+        return State(
+            Condition.OFFLINE,
+            msg("the SMB server has restarted, and no longer has the share {params}", params=params.name),
+        )
     if state.condition is not Condition.ONLINE and nfs_share.is_share_changing():
-        return State(Condition.UNKNOWN, f"{state.detail} while another share starts or stops")
+        return State(Condition.UNKNOWN, msg("{detail} while another share starts or stops", detail=state.detail))
     return state
 
 
@@ -121,7 +130,7 @@ def keep(host: Host, params: Params) -> None:
 def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
     if share_operations.find_share("smb", params.path, params.name) is None:
         return None
-    return Activity(f"{params.path} is shared by SMB", f"unshare -F smb {params.path}", adoptable=True)
+    return Activity(msg("{path} is shared by SMB", path=params.path), f"unshare -F smb {params.path}", adoptable=True)
 
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:

@@ -10,6 +10,7 @@ from typing import Annotated, Mapping, NamedTuple, Optional
 from sundog.config.fields import Field, strangers
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import MOVE, Activity, Condition, Permit, Problem, State
+from sundog.messages import msg
 from sundog.method_args import decode_value
 from sundog.resource.floating_ip import InterfaceName, address_label
 from sundog.solaris.host import Host
@@ -18,11 +19,11 @@ from sundog.solaris.net.dladm import DLADM
 from sundog.solaris.parsable_output import split_fields
 from sundog.system.run import CommandFailed, CommandResult
 
-TITLE = "virtual network interface"
-EXAMPLE = "{type: vnic, vnic: shop0, over: net0, mac: '2:8:20:1:2:3'}"
+TITLE = msg("virtual network interface")
+EXAMPLE = msg("{type: vnic, vnic: shop0, over: net0, mac: '2:8:20:1:2:3'}")
 METHODS_S = (120, 120)
-STARTING = "is being created"
-STOPPING = "is being deleted"
+STARTING = msg("is being created")
+STOPPING = msg("is being deleted")
 ON_NETWORK = True
 
 DLADM_TIMEOUT_S = 30.0
@@ -35,33 +36,33 @@ class VnicInUse(SundogError):
 class VnicName(InterfaceName):
     """The name of a VNIC, which only one resource may use."""
 
-    kind = "the name of a VNIC"
+    kind = msg("the name of a VNIC")
     example = "shop0"
     exclusive = "vnic"
 
     @property
     def refusal(self) -> str:
         number = self[len(self.rstrip("0123456789")) :]
-        return "dladm refuses a number with a leading zero at its end" if number != str(int(number)) else ""
+        return msg("dladm refuses a number with a leading zero at its end") if number != str(int(number)) else ""
 
 
 class MacAddress(Field):
     """A MAC address as Solaris writes it."""
 
-    kind = "a MAC address"
-    example = "'2:8:20:1:2:3', in quotes"
-    exclusive = "MAC address"
+    kind = msg("a MAC address")
+    example = msg("'2:8:20:1:2:3', in quotes")
+    exclusive = msg("MAC address")
 
     @classmethod
     def objection(cls, text: str) -> str:
         parts = text.split(":")
         if len(parts) != 6 or any(not 1 <= len(part) <= 2 or strangers(part, "") for part in parts):
-            return "it must have six parts of one or two digits"
+            return msg("it must have six parts of one or two digits")
         try:
             first = [int(part, 16) for part in parts][0]
         except ValueError:
-            return "one part is not a hexadecimal number"
-        return "it is a multicast address" if first & 1 else ""
+            return msg("one part is not a hexadecimal number")
+        return msg("it is a multicast address") if first & 1 else ""
 
     @property
     def identity(self) -> str:
@@ -72,11 +73,11 @@ class VlanId(Field):
     """A VLAN ID."""
 
     kind = "a VLAN ID"
-    example = "12, from 1 to 4094"
+    example = msg("12, from 1 to 4094")
 
     @classmethod
     def objection(cls, text: str) -> str:
-        return "" if text.isascii() and text.isdigit() and 0 < int(text) < 4095 else "it is not from 1 to 4094"
+        return "" if text.isascii() and text.isdigit() and 0 < int(text) < 4095 else msg("it is not from 1 to 4094")
 
 
 class Params(NamedTuple):
@@ -99,7 +100,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
     if existing is not None and (existing.kind, existing.over) != ("vnic", params.over):
         raise ConfigProblem(
             f"{params.vnic} is already the name of another link on this host: {existing.kind} {existing.over}".rstrip(),
-            "give the VNIC a name that no host has yet",
+            msg("give the VNIC a name that no host has yet"),
         )
     if existing is None:
         result = create_vnic(host, params, is_persistent=is_borrowed(host, params))
@@ -107,7 +108,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
             result = create_vnic(host, params, is_persistent=False)
         # Only the attempt shows whether a zone's link of that name is this VNIC.
         if not result.ok and not ("already exists" in result.said and find_vnic(listed, params)):
-            raise CommandFailed(result, "dladm show-link; dladm show-vnic: is the MAC address in use?")
+            raise CommandFailed(result, msg("dladm show-link; dladm show-vnic: is the MAC address in use?"))
 
 
 def create_vnic(host: Host, params: Params, is_persistent: bool) -> CommandResult:
@@ -156,8 +157,12 @@ def stop(host: Host, params: Params) -> None:
     result = run_dladm(host, "delete-vnic", params.vnic)
     if not result.ok and "busy" in result.said:
         raise VnicInUse(
-            f"{params.vnic} is in use: {', '.join(blockers) or 'a zone may have it'}",
-            "find its users with 'ipadm show-addr' and 'zoneadm list -v'",
+            msg(
+                "{vnic} is in use: {blockers}",
+                vnic=params.vnic,
+                blockers=", ".join(blockers) or msg("a zone may have it"),
+            ),
+            msg("find its users with 'ipadm show-addr' and 'zoneadm list -v'"),
         )
     if not result.ok and params.vnic in listed:  # otherwise it was a zone's own link of the same name
         raise CommandFailed(result)
@@ -194,10 +199,12 @@ def probe(host: Host, params: Params) -> State:
     datalinks = list_links(host)
     own_link = find_vnic(datalinks, params)
     if own_link is None:
-        return State(Condition.OFFLINE, f"there is no {params.vnic} on this host")
+        return State(Condition.OFFLINE, msg("there is no {vnic} on this host", vnic=params.vnic))
     if "down" in (own_link.state, datalinks[params.over].state if params.over in datalinks else "down"):
-        return State(Condition.FAILED, f"{params.over}, which carries {params.vnic}, is down", MOVE)
-    return State(Condition.ONLINE, f"{params.vnic} is over {params.over}")
+        return State(
+            Condition.FAILED, msg("{over}, which carries {vnic}, is down", over=params.over, vnic=params.vnic), MOVE
+        )
+    return State(Condition.ONLINE, msg("{vnic} is over {over}", vnic=params.vnic, over=params.over))
 
 
 def holders(host: Host, params: Params, everybody: bool = False) -> list[str]:
@@ -211,7 +218,7 @@ def holders(host: Host, params: Params, everybody: bool = False) -> list[str]:
         if entry.interface == params.vnic and entry.address and entry.name != f"{params.vnic}/linklocal"
     ]  # the link-local address came with an IPv6 address, and is deleted with the interface
     return [
-        f"address {entry.address} is on {params.vnic}"
+        msg("address {address} is on {vnic}", address=entry.address, vnic=params.vnic)
         for entry in addresses
         if everybody or not entry.name.endswith(f"/{address_label(entry.address)}")
     ]
@@ -229,7 +236,7 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
     existing = list_links(host).get(params.vnic)
     if existing is None or (existing.kind, existing.over) != ("vnic", params.over):
         return None
-    return Activity(f"VNIC {params.vnic} exists", f"dladm delete-vnic {params.vnic}", adoptable=True)
+    return Activity(msg("VNIC {vnic} exists", vnic=params.vnic), f"dladm delete-vnic {params.vnic}", adoptable=True)
 
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
@@ -238,7 +245,7 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     if params.vnic in datalinks:
         return [
             Problem(
-                f"{params.vnic} is on this host although its group does not run here",
+                msg("{vnic} is on this host although its group does not run here", vnic=params.vnic),
                 f"dladm delete-vnic {params.vnic}",
             )
         ]
@@ -251,19 +258,29 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
     if params.over not in datalinks:
         return [
             Problem(
-                f"this host has no link {params.over} for {params.vnic}",
-                f"dladm show-link; to give a link that name: dladm rename-link LINK {params.over}",
+                msg("this host has no link {over} for {vnic}", over=params.over, vnic=params.vnic),
+                msg("dladm show-link; to give a link that name: dladm rename-link LINK {over}", over=params.over),
             )
         ]
     if datalinks[params.over].kind in ("vnic", "vlan"):  # dladm_vnic_create
         return [
             Problem(
-                f"{params.over} is of class {datalinks[params.over].kind} on this host, and cannot carry {params.vnic}",
-                "set `over` to its underlying link, and `vlan` to its VLAN ID",
+                msg(
+                    "{over} is of class {kind} on this host, and cannot carry {vnic}",
+                    over=params.over,
+                    kind=datalinks[params.over].kind,
+                    vnic=params.vnic,
+                ),
+                msg("set `over` to its underlying link, and `vlan` to its VLAN ID"),
             )
         ]
     return (
-        [Problem(f"link {params.over}, which {params.vnic} needs, is down", f"dladm show-phys {params.over}")]
+        [
+            Problem(
+                msg("link {over}, which {vnic} needs, is down", over=params.over, vnic=params.vnic),
+                f"dladm show-phys {params.over}",
+            )
+        ]
         if datalinks[params.over].state == "down"
         else []
     )

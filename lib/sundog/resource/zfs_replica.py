@@ -13,6 +13,7 @@ from sundog.config.fields import PoolName
 from sundog.config.replica_fields import MaxLoss, ReplicatedDataset, ReplicationLink, RoundInterval, TransferLimit
 from sundog.errors import ConfigProblem, NotPermitted
 from sundog.kinds import RESET, Activity, Condition, Permit, Problem, State, own_group
+from sundog.messages import join, msg
 from sundog.replication.receive_guard import ReceiveGuard
 from sundog.resource import zpool as zpool_type
 from sundog.resource.parts import (
@@ -27,12 +28,12 @@ from sundog.solaris.host import Host
 from sundog.solaris.storage import mnttab, zfs, zpool
 from sundog.system.run import CommandFailed, run
 
-TITLE = "replicated ZFS dataset"
+TITLE = msg("replicated ZFS dataset")
 DRILL_ROLE = "dataset"
-EXAMPLE = "{type: zfs-replica, dataset: tank/shop}"
+EXAMPLE = msg("{type: zfs-replica, dataset: tank/shop}")
 METHODS_S = (1800, 1800)
-STARTING = "is being taken over"
-STOPPING = "is being unmounted"
+STARTING = msg("is being taken over")
+STOPPING = msg("is being unmounted")
 CARRIES = True
 
 
@@ -73,7 +74,8 @@ def start(host: Host, params: Params, permit: Permit) -> None:
     terms = permit.replica
     if terms.get("dataset") != dataset:
         raise NotPermitted(
-            f"the cluster has not chosen this host's copy of {dataset}", f"see 'sundog explain {own_group()}'"
+            msg("the cluster has not chosen this host's copy of {dataset}", dataset=dataset),
+            msg("see 'sundog explain {own_group}'", own_group=own_group()),
         )
     if not terms["was_source"]:
         for problem in replica_inheritance.inheritance_problems(host, dataset, permit.known):
@@ -113,7 +115,9 @@ def _refuse_served_volumes(host: Host, dataset: str) -> None:
     """Raise FileSystemBusy if initiators could still write to a volume after the final round."""
     served = stop_blockers.blocking_volumes(host, dataset, everybody=True)
     if served:
-        raise mount_operations.FileSystemBusy(f"{dataset} is in use: {', '.join(served)}")
+        raise mount_operations.FileSystemBusy(
+            msg("{dataset} is in use: {served}", dataset=dataset, served=", ".join(served))
+        )
 
 
 def _unmount(host: Host, dataset: str, mount: mnttab.Mount) -> None:
@@ -151,18 +155,20 @@ def probe(host: Host, params: Params) -> State:
     dataset = params.dataset
     imported = zpool.list_imported(host.run).get(dataset.pool)
     if imported is None:
-        return State(Condition.OFFLINE, f"pool {dataset.pool} is not imported")
+        return State(Condition.OFFLINE, msg("pool {pool} is not imported", pool=dataset.pool))
     trouble = zpool.find_unhealthy(host.run)
     health = "SUSPENDED" if zpool_type.is_suspended(host, _pool_params(params), trouble) else imported.health
     if health not in zpool.WORKING_STATES:
-        return State(Condition.FAILED, f"pool {dataset.pool} is {health} on this host", RESET)
+        return State(
+            Condition.FAILED, msg("pool {pool} is {health} on this host", pool=dataset.pool, health=health), RESET
+        )
     if not ReceiveGuard(dataset).is_claimed(0):
-        return State(Condition.OFFLINE, f"{dataset} is not taken over on this host")
+        return State(Condition.OFFLINE, msg("{dataset} is not taken over on this host", dataset=dataset))
     mount_health = pool_mount_check.check_mounts(host.run, dataset)
     if mount_health.failure:
         return State(Condition.FAILED, mount_health.failure)
     pool_warning = zpool_type.health_warning(host, _pool_params(params), health, bool(trouble.suspended))
-    return State(Condition.ONLINE, health, warning="; ".join(filter(None, (mount_health.warning, pool_warning))))
+    return State(Condition.ONLINE, health, warning=join("; ", filter(None, (mount_health.warning, pool_warning))))
 
 
 def lost(host: Host, params: Params) -> str:
@@ -204,7 +210,12 @@ def missing_data(host: Host, params: Params) -> list[Problem]:
     dataset = params.dataset
     if zpool.read_health(host.run, dataset.pool) not in zpool.WORKING_STATES or zfs.has_dataset(host.run, dataset):
         return []
-    return [Problem(f"no node has the dataset {dataset}", "correct the name, or create the dataset on one node")]
+    return [
+        Problem(
+            msg("no node has the dataset {dataset}", dataset=dataset),
+            msg("correct the name, or create the dataset on one node"),
+        )
+    ]
 
 
 def came_up(host: Host, params: Params) -> bool:
@@ -229,7 +240,9 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
     if not mounts or not replica_pool.is_replicated(host, dataset) or replica_pool.is_read_only(host, dataset):
         return None
     return Activity(
-        f"{mounts[0].source} is mounted on {mounts[0].place}", f"zfs unmount {mounts[0].source}", adoptable=True
+        msg("{source} is mounted on {place}", source=mounts[0].source, place=mounts[0].place),
+        f"zfs unmount {mounts[0].source}",
+        adoptable=True,
     )
 
 
@@ -247,15 +260,22 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
 
 
 def newer_keys(params: Params) -> list[str]:
-    return ["type: zfs-replica"]
+    return [msg("type: zfs-replica")]
 
 
 def leaves(params: Params) -> Problem:
     dataset = params.dataset
     return Problem(
-        f"{dataset} is no longer replicated: each node keeps its copy, unmounted, and does not import pool "
-        f"{dataset.pool} at boot",
-        f"to use the data, run this on the last owner: zfs mount {dataset}, and likewise for each dataset below it; if "
-        "the pool is not shared and has no other replica, also: "
-        f'zpool set cachefile="" {dataset.pool}',
+        msg(
+            "{dataset} is no longer replicated: each node keeps its copy, unmounted, and does not import pool "
+            "{pool} at boot",
+            dataset=dataset,
+            pool=dataset.pool,
+        ),
+        msg(
+            "to use the data, run this on the last owner: zfs mount {dataset}, and likewise for each dataset "
+            'below it; if the pool is not shared and has no other replica, also: zpool set cachefile="" {pool}',
+            dataset=dataset,
+            pool=dataset.pool,
+        ),
     )

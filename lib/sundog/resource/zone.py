@@ -11,6 +11,7 @@ from typing import Annotated, ContextManager, Mapping, NamedTuple, Optional
 from sundog.config.fields import ZoneName
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import CARRIED, Activity, Condition, Permit, Problem, State
+from sundog.messages import msg
 from sundog.resource.parts import host_dependencies, manual_zonecfg_edits, zone_file, zone_vnic_cleanup
 from sundog.resource.parts.zone_attach import (
     ATTACH_TIMEOUT_S,
@@ -32,10 +33,10 @@ from sundog.system.run import CommandFailed
 
 TITLE = "zone"
 DRILL_ROLE = "zone"
-EXAMPLE = "{type: zone, zone: web1, config: zones/web1.cfg}"
+EXAMPLE = msg("{type: zone, zone: web1, config: zones/web1.cfg}")
 METHODS_S = (2400, 1800)
-STARTING = "is booting"
-STOPPING = "is shutting down"
+STARTING = msg("is booting")
+STOPPING = msg("is shutting down")
 USES_METHOD_SERVER = True
 LATE_IMPORTS = ("sundog.resource.parts.zone_address", "sundog.resource.parts.zone_shutdown_retry", "sundog.solaris.smf")
 
@@ -116,7 +117,7 @@ def bring_up(host: Host, params: Params, permit: Permit) -> None:
     if state == "configured":
         configure_zone(host, params, existing)
     if state not in (*INACTIVE_STATES, "ready"):
-        raise ZoneFailed(f"zone {params.zone} is {state}", state_remedy(params.zone, state))
+        raise ZoneFailed(msg("zone {zone} is {state}", zone=params.zone, state=state), state_remedy(params.zone, state))
     with manual_zonecfg_edits.accept_brand_changes(host, params.zone, os.path.join(CONFIG_COPIES_DIR, params.zone)):
         if state in ("configured", "unavailable"):
             attach_zone(host, params.zone, permit, None if is_reconfigured else existing)
@@ -129,8 +130,9 @@ def state_remedy(zone: str, state: str) -> str:
     An incomplete zone cannot be halted (zoneadmd.c).
     """
     if state == "incomplete":
-        return (
-            f"if its install was interrupted: zoneadm -z {zone} uninstall -F, which deletes its files, and install it"
+        return msg(
+            "if its install was interrupted: zoneadm -z {zone} uninstall -F, which deletes its files, and install it",
+            zone=zone,
         )
     return f"zoneadm -z {zone} halt; uninstall would delete its files"
 
@@ -193,14 +195,16 @@ def configure_zone(host: Host, params: Params, existing: Optional[zones.Zone]) -
     text = read_config(params)
     previous = zone_file.read_text(copy)
     if text is None:
-        raise ConfigProblem(f"zone {params.zone}: {path} does not exist", "run 'sundog apply' again")
+        raise ConfigProblem(
+            msg("zone {zone}: {path} does not exist", zone=params.zone, path=path), msg("run 'sundog apply' again")
+        )
     by_hand = existing is not None and previous is None
     if zone_file.sets_autoboot(text) or by_hand and zones.has_autoboot(host.run, params.zone):
         raise autoboot_error(params.zone)
     if existing is not None and previous in (None, text):
         return
     for what, remedy in zone_file.find_errors(text):
-        raise ConfigProblem(f"zone {params.zone}: {what}", remedy)
+        raise ConfigProblem(msg("zone {zone}: {what}", zone=params.zone, what=what), remedy)
     manual_zonecfg_edits.delete_baseline(copy)
     if existing is not None:
         zone_vnic_cleanup.delete_vnics(
@@ -234,8 +238,8 @@ def ensure_file_with_text(text: str, path: str, fallback_path: str) -> str:
 
 def autoboot_error(zone: str) -> ConfigProblem:
     return ConfigProblem(
-        f"zone {zone} has autoboot=true, so the host would boot it on its own",
-        f"set autoboot=false in the zone's file, or: zonecfg -z {zone} set autoboot=false",
+        msg("zone {zone} has autoboot=true, so the host would boot it on its own", zone=zone),
+        msg("set autoboot=false in the zone's file, or: zonecfg -z {zone} set autoboot=false", zone=zone),
     )
 
 
@@ -396,15 +400,27 @@ def probe(host: Host, params: Params) -> State:
     """Check that the zone is running, and that its SMF runs its services. On illumos, two commands serve all zones."""
     existing = zones.list_zones(host.run).get(params.zone)
     if existing is not None and existing.state == "installed" and zones.has_zoneadmd(params.zone):
-        return State(Condition.UNKNOWN, f"zone {params.zone} is halted or rebooting")
+        return State(Condition.UNKNOWN, msg("zone {zone} is halted or rebooting", zone=params.zone))
     if existing is None or existing.state in INACTIVE_STATES:
-        return State(Condition.OFFLINE, f"zone {params.zone} is {existing.state if existing else 'not configured'}")
+        return State(
+            Condition.OFFLINE,
+            msg(
+                "zone {zone} is {state}", zone=params.zone, state=existing.state if existing else msg("not configured")
+            ),
+        )
     if existing.state in TRANSIENT_STATES:
-        return State(Condition.UNKNOWN, f"zone {params.zone} is {existing.state}")
+        return State(Condition.UNKNOWN, msg("zone {zone} is {state}", zone=params.zone, state=existing.state))
     if existing.state != "running":
-        return State(Condition.FAILED, f"zone {params.zone} is {existing.state}")
+        return State(Condition.FAILED, msg("zone {zone} is {state}", zone=params.zone, state=existing.state))
     if get_brand(existing.brand).smf and is_below_multi_user(host, params.zone):
-        return State(Condition.FAILED, f"zone {params.zone} runs without its services: {MULTI_USER} is disabled in it")
+        return State(
+            Condition.FAILED,
+            msg(
+                "zone {zone} runs without its services: {multi_user} is disabled in it",
+                zone=params.zone,
+                multi_user=MULTI_USER,
+            ),
+        )
     return State(Condition.ONLINE, existing.state, warning=manual_edit_warning(host, params))
 
 
@@ -413,10 +429,14 @@ def manual_edit_warning(host: Host, params: Params) -> str:
     copy = os.path.join(CONFIG_COPIES_DIR, params.zone)
     if not manual_zonecfg_edits.is_edited(host, params.zone, copy):
         return ""
-    return (
-        f"zone {params.zone} was changed with zonecfg on this host, and would move without the change: add it to "
-        f"{params.config} and run 'sundog apply', or undo it; 'zonecfg -z {params.zone} export | diff "
-        f"{copy}{manual_zonecfg_edits.EXPORT_SUFFIX} -' shows it"
+    return msg(
+        "zone {zone} was changed with zonecfg on this host, and would move without the change: add it to "
+        "{config} and run 'sundog apply', or undo it; 'zonecfg -z {zone} export | diff "
+        "{copy}{export_suffix} -' shows it",
+        zone=params.zone,
+        config=params.config,
+        copy=copy,
+        export_suffix=manual_zonecfg_edits.EXPORT_SUFFIX,
     )
 
 
@@ -442,13 +462,13 @@ def second_look(host: Host, params: Params) -> State:
 
     text = zone_file.read_text(config_path(params)) or ""
     if not get_brand(zone_file.global_properties(text).get("brand", "")).smf:
-        return State(Condition.UNKNOWN, "a zone of this brand has no SMF to query")
+        return State(Condition.UNKNOWN, msg("a zone of this brand has no SMF to query"))
     responding = services.is_responding(host.run, params.zone)
     if responding is None:
-        return State(Condition.UNKNOWN, f"svcs could not be run for zone {params.zone}")
+        return State(Condition.UNKNOWN, msg("svcs could not be run for zone {zone}", zone=params.zone))
     if responding:
-        return State(Condition.ONLINE, "its svc.configd responds")
-    return State(Condition.FAILED, f"zone {params.zone} does not respond: zlogin {params.zone} svcs")
+        return State(Condition.ONLINE, msg("its svc.configd responds"))
+    return State(Condition.FAILED, msg("zone {zone} does not respond: zlogin {zone} svcs", zone=params.zone))
 
 
 def holders(host: Host, params: Params) -> list[str]:
@@ -509,7 +529,10 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
     text = zone_file.normalize(files[params.config])
     existing = zones.list_zones(host.run).get(params.zone)
     links = [link for link in zone_file.links(text) if zone_requirements.link_key(link) not in known]
-    problems = [Problem(f"zone {params.zone}: {what}", remedy) for what, remedy in zone_file.find_errors(text)]
+    problems = [
+        Problem(msg("zone {zone}: {what}", zone=params.zone, what=what), remedy)
+        for what, remedy in zone_file.find_errors(text)
+    ]
     problems += zone_requirements.missing_link_problems(host, params.zone, links)
     if existing is not None and zone_file.read_text(os.path.join(CONFIG_COPIES_DIR, params.zone)) is None:
         problems += filter(None, [zone_file.mismatch_problem(params.zone, text, existing)])
@@ -519,7 +542,10 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
         and not is_solaris(host.run)
     ):
         problems.append(
-            Problem(f"zone {params.zone}: its file sets no zonepath, which illumos requires", zone_file.EXPORT_REMEDY)
+            Problem(
+                msg("zone {zone}: its file sets no zonepath, which illumos requires", zone=params.zone),
+                zone_file.EXPORT_REMEDY,
+            )
         )
     return problems
 
@@ -543,8 +569,8 @@ def brand_problem(zone: str, text: str) -> Optional[Problem]:
     if not name or not os.path.isdir(BRANDS_DIR) or os.path.isdir(os.path.join(BRANDS_DIR, name)):
         return None
     return Problem(
-        f"zone {zone}: this host has no brand {name}",
-        "find its package with 'pkg list -a \"*brand*\"', then run 'pkg install'",
+        msg("zone {zone}: this host has no brand {name}", zone=zone, name=name),
+        msg("find its package with 'pkg list -a \"*brand*\"', then run 'pkg install'"),
     )
 
 
@@ -558,7 +584,7 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
     ):
         return None
     return Activity(
-        f"zone {params.zone} is {existing.state}",
+        msg("zone {zone} is {state}", zone=params.zone, state=existing.state),
         f"zoneadm -z {params.zone} halt",
         adoptable=existing.state == "running",
     )
@@ -570,7 +596,12 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
 
     text = zone_file.read_text(config_path(params))
     if text is None:
-        return [Problem(f"zone {params.zone}: {config_path(params)} does not exist", "run 'sundog apply' again")]
+        return [
+            Problem(
+                msg("zone {zone}: {config_path} does not exist", zone=params.zone, config_path=config_path(params)),
+                msg("run 'sundog apply' again"),
+            )
+        ]
     problems = []
     existing = zones.list_zones(host.run).get(params.zone)
     if zone_file.sets_autoboot(text) or existing is not None and zones.has_autoboot(host.run, params.zone):
@@ -590,7 +621,11 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     if existing is not None and existing.state not in INACTIVE_STATES:
         problems.append(
             Problem(
-                f"zone {params.zone} is {existing.state} here although its group does not run here",
+                msg(
+                    "zone {zone} is {state} here although its group does not run here",
+                    zone=params.zone,
+                    state=existing.state,
+                ),
                 state_remedy(params.zone, existing.state),
             )
         )

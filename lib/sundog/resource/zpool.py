@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Annotated, Mapping, NamedTuple, Optional, Sequ
 from sundog.config.fields import PoolName
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import RESET, Activity, Condition, Permit, Problem, State, accept
+from sundog.messages import join, msg
 from sundog.resource.parts import first_import_after_restore, pool_mount_check, pool_mounting
 from sundog.solaris.host import Host
 from sundog.solaris.storage import pool_disk_cache, zfs, zpool
@@ -23,12 +24,12 @@ from sundog.system.run import CommandFailed, CommandNotRun
 if TYPE_CHECKING:
     from sundog.resource.parts.pool_stale_check import StaleDeviceCheck
 
-TITLE = "ZFS pool"
+TITLE = msg("ZFS pool")
 DRILL_ROLE = "other-storage"
-EXAMPLE = "{type: zpool, pool: shopweb}"
+EXAMPLE = msg("{type: zpool, pool: shopweb}")
 METHODS_S = (1800, 1800)
-STARTING = "is being imported"
-STOPPING = "is being exported"
+STARTING = msg("is being imported")
+STOPPING = msg("is being exported")
 CARRIES = CLUSTER_WIDE = True
 USES_METHOD_SERVER = True
 LATE_IMPORTS = ("sundog.resource.parts.pool_stale_check", "sundog.replication.shared_pool")
@@ -56,7 +57,7 @@ class Params(NamedTuple):
 
 def identity_key(params: Params) -> str:
     """Return the pool's key among the group's resource identities."""
-    return f"pool {params.pool}"
+    return msg("pool {pool}", pool=params.pool)
 
 
 def make_device_check(host: Host, params: Params, known: Mapping[str, str]) -> Optional["StaleDeviceCheck"]:
@@ -177,8 +178,13 @@ def import_from_known_disks(host: Host, params: Params, permit: Permit, guid: st
 
 def wrong_guid_error(params: Params, guid: str, wanted: str) -> zpool.PoolForeign:
     return zpool.PoolForeign(
-        f"the pool {params.pool} that this host sees is a different pool: its GUID is {guid}, the group's is {wanted}",
-        f"connect the disks of the right pool; if it was replaced on purpose: {accept()}",
+        msg(
+            "the pool {pool} that this host sees is a different pool: its GUID is {guid}, the group's is {wanted}",
+            pool=params.pool,
+            guid=guid,
+            wanted=wanted,
+        ),
+        msg("connect the disks of the right pool; if it was replaced on purpose: {accept}", accept=accept()),
     )
 
 
@@ -194,8 +200,8 @@ def came_up(host: Host, params: Params) -> bool:
 def refuse_broken(pool: str, health: str) -> None:
     if health not in WORKING:
         raise zpool.PoolSuspended(
-            f"pool {pool} is {health} on this host",
-            f"zpool status {pool}; a suspended pool needs a reboot of this host",
+            msg("pool {pool} is {health} on this host", pool=pool, health=health),
+            msg("zpool status {pool}; a suspended pool needs a reboot of this host", pool=pool),
         )
 
 
@@ -254,7 +260,7 @@ def format_blockers(host: Host, params: Params) -> str:
         blockers = holders(host, params, everybody=True)
     except SundogError as error:
         # Do not let this error hide the more important one, that the pool is busy.
-        return f" (cannot list the blocking processes: {error.what})"
+        return msg(" (cannot list the blocking processes: {what})", what=error.what)
     return f" ({', '.join(blockers)})" if blockers else ""
 
 
@@ -265,20 +271,22 @@ def probe(host: Host, params: Params) -> State:
     """
     imported = zpool.list_imported(host.run).get(params.pool)
     if imported is None:
-        return State(Condition.OFFLINE, f"pool {params.pool} is not imported")
+        return State(Condition.OFFLINE, msg("pool {pool} is not imported", pool=params.pool))
     trouble = zpool.find_unhealthy(host.run)
     suspended = read_suspension(host, params, trouble)
     health = "SUSPENDED" if suspended else imported.health
     if health not in WORKING:
         # Even an export cannot succeed then: it waits for a write that never completes.
-        return State(Condition.FAILED, f"pool {params.pool} is {health} on this host", RESET)
+        return State(
+            Condition.FAILED, msg("pool {pool} is {health} on this host", pool=params.pool, health=health), RESET
+        )
     if suspended is None:
-        return State(Condition.UNKNOWN, f"pool {params.pool} does not respond during its resilver")
+        return State(Condition.UNKNOWN, msg("pool {pool} does not respond during its resilver", pool=params.pool))
     mount_health = pool_mount_check.check_mounts(host.run, params.pool)
     if mount_health.failure:
         return State(Condition.FAILED, mount_health.failure)
     warnings = (mount_health.warning, health_warning(host, params, health, bool(trouble.suspended)))
-    return State(Condition.ONLINE, health, warning="; ".join(filter(None, warnings)))
+    return State(Condition.ONLINE, health, warning=join("; ", filter(None, warnings)))
 
 
 def health_warning(host: Host, params: Params, health: str, others_hang: bool) -> str:
@@ -293,12 +301,16 @@ def health_warning(host: Host, params: Params, health: str, others_hang: bool) -
     level = next((level for level in FULL_WARNING_PERCENTS if percent >= level), 0)
     warnings = []
     if health == "DEGRADED":
-        warnings.append(f"pool {params.pool} is DEGRADED, not all its disks work: zpool status {params.pool}")
+        warnings.append(msg("pool {pool} is DEGRADED, not all its disks work: zpool status {pool}", pool=params.pool))
     if level:
         warnings.append(
-            f"pool {params.pool} is {f'more than {level} % ' if percent < 100 else ''}full: free space, or add a disk"
+            msg(
+                "pool {pool} is {value}full: free space, or add a disk",
+                pool=params.pool,
+                value=msg("more than {level} % ", level=level) if percent < 100 else "",
+            )
         )
-    return "; ".join(warnings)
+    return join("; ", warnings)
 
 
 def lost(host: Host, params: Params) -> str:
@@ -316,15 +328,21 @@ def second_look(host: Host, params: Params) -> State:
     step = max(1, len(disks) // MAX_DISKS_READ)
     sample = disks[::step][:MAX_DISKS_READ]
     if not sample:
-        return State(Condition.UNKNOWN, f"the disks of pool {params.pool} are unknown")
+        return State(Condition.UNKNOWN, msg("the disks of pool {pool} are unknown", pool=params.pool))
     conditions = {disk: check_disk(host, disk) for disk in sample}
     unreadable = [disk for disk in sample if conditions[disk] is Condition.FAILED]
     if 2 * len(unreadable) > len(sample):
-        return State(Condition.FAILED, f"pool {params.pool}: this host cannot read {', '.join(unreadable)}", RESET)
+        return State(
+            Condition.FAILED,
+            msg("pool {pool}: this host cannot read {unreadable}", pool=params.pool, unreadable=", ".join(unreadable)),
+            RESET,
+        )
     readable = [disk for disk in sample if conditions[disk] is Condition.ONLINE]
     if 2 * len(readable) < len(sample):
-        return State(Condition.UNKNOWN, f"this host is too busy to check the disks of pool {params.pool}")
-    return State(Condition.ONLINE, "zpool does not respond, but the disks can be read")
+        return State(
+            Condition.UNKNOWN, msg("this host is too busy to check the disks of pool {pool}", pool=params.pool)
+        )
+    return State(Condition.ONLINE, msg("zpool does not respond, but the disks can be read"))
 
 
 def check_disk(host: Host, disk: str) -> Condition:
@@ -393,9 +411,9 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
             try:
                 unusual = adoption_blockers(host, params, name, imported.health, known)
             except SundogError:
-                unusual = ["and cannot be checked"]
+                unusual = [msg("and cannot be checked")]
             return Activity(
-                " ".join([f"pool {params.pool} is imported", *unusual]),
+                " ".join([msg("pool {pool} is imported", pool=params.pool), *unusual]),
                 f"zpool export {name}",
                 adoptable=not unusual,
                 writes=f"with {zpool.READ_ONLY}" not in unusual,
@@ -405,12 +423,12 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
 
 def adoption_blockers(host: Host, params: Params, name: str, health: str, known: Mapping[str, str]) -> list[str]:
     """Return the reasons why a start cannot adopt the pool that is imported as `name`. Raises SundogError."""
-    renamed = [f"as {name}"] if name != params.pool else []
+    renamed = [msg("as {name}", name=name)] if name != params.pool else []
     if health not in WORKING:
-        return [*renamed, f"and {health}"]
-    unusual = [*renamed, *(f"with {option}" for option in zpool.import_options(host.run, name))]
+        return [*renamed, msg("and {health}", health=health)]
+    unusual = [*renamed, *(msg("with {option}", option=option) for option in zpool.import_options(host.run, name))]
     check = None if unusual else make_device_check(host, params, known)
-    return ["from stale devices alone"] if check is not None and check.assess_imported().stale else unusual
+    return [msg("from stale devices alone")] if check is not None and check.assess_imported().stale else unusual
 
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
@@ -421,17 +439,20 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     if int(host.hostid(), 16) == 0:
         problems.append(
             Problem(
-                "this host has no hostid, by which a pool knows its owner",
-                "this host has no hostid, which a pool needs to identify its owner",
+                msg("this host has no hostid, by which a pool knows its owner"),
+                msg("this host has no hostid, which a pool needs to identify its owner"),
             )
         )
     if zpool.read_health(host.run, params.pool) is not None:
         return [
             *problems,
             Problem(
-                f"pool {params.pool} is imported here although its group does not run here",
-                f"zpool export {params.pool}; but if another host has also imported it, both write to it: halt this "
-                "host at once with 'uadmin 5 1'",
+                msg("pool {pool} is imported here although its group does not run here", pool=params.pool),
+                msg(
+                    "zpool export {pool}; but if another host has also imported it, both write to it: halt "
+                    "this host at once with 'uadmin 5 1'",
+                    pool=params.pool,
+                ),
             ),
         ]
     check = make_device_check(host, params, known)
@@ -466,16 +487,20 @@ def listing_problems(params: Params, listed: Sequence[zpool.ImportablePool], gui
     if not matches:
         return [
             Problem(
-                f"pool {params.pool} is not on any device that this host sees",
-                "compare 'zpool import' and 'format' here with a host that sees it",
+                msg("pool {pool} is not on any device that this host sees", pool=params.pool),
+                msg("compare 'zpool import' and 'format' here with a host that sees it"),
             )
         ]
     if len(matches) > 1:
         return [
             Problem(
-                f"this host sees {len(matches)} pools named {params.pool}, and the group's GUID is not known yet: "
+                msg(
+                    "this host sees {count} pools named {pool}, and the group's GUID is not known yet: ",
+                    count=len(matches),
+                    pool=params.pool,
+                )
                 + ", ".join(entry.guid for entry in matches),
-                "rename the others: zpool import ID NEWNAME && zpool export NEWNAME",
+                msg("rename the others: zpool import ID NEWNAME && zpool export NEWNAME"),
             )
         ]
     pool_disk_cache.record_disks(matches[0])
@@ -484,23 +509,33 @@ def listing_problems(params: Params, listed: Sequence[zpool.ImportablePool], gui
         if spare is not None:
             return [
                 Problem(
-                    f"disk {spare} is a spare of pool {params.pool} and of pool {entry.name}: two hosts could use it "
-                    "at once, and a pool that uses it cannot be exported",
-                    f"zpool remove {params.pool} {spare}, where the pool is imported",
+                    msg(
+                        "disk {spare} is a spare of pool {pool} and of pool {entry}: two hosts could use it at "
+                        "once, and a pool that uses it cannot be exported",
+                        spare=spare,
+                        pool=params.pool,
+                        entry=entry.name,
+                    ),
+                    msg("zpool remove {pool} {spare}, where the pool is imported", pool=params.pool, spare=spare),
                 )
             ]
     if matches[0].is_newer_version:
         return [
             Problem(
-                f"pool {params.pool} has been upgraded, and the ZFS of this host is too old for it",
-                "update this host; 'zpool import' lists the missing features",
+                msg("pool {pool} has been upgraded, and the ZFS of this host is too old for it", pool=params.pool),
+                msg("update this host; 'zpool import' lists the missing features"),
             )
         ]
     if matches[0].state not in WORKING and not matches[0].is_imported_elsewhere:
         return [
             Problem(
-                f"pool {params.pool} would be {matches[0].state or 'unreadable'} here: {matches[0].status}",
-                "'zpool import' shows which devices are missing",
+                msg(
+                    "pool {pool} would be {state} here: {status}",
+                    pool=params.pool,
+                    state=matches[0].state or "unreadable",
+                    status=matches[0].status,
+                ),
+                msg("'zpool import' shows which devices are missing"),
             )
         ]
     return []

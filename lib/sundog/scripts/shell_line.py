@@ -15,6 +15,7 @@ from sundog.config.script_files import script_of
 from sundog.directories import RUN, make_directory
 from sundog.errors import SundogError
 from sundog.kinds import CARRIED
+from sundog.messages import join, msg
 
 USER_COPIES = f"{RUN}/scripts"
 _SYSTEM_PATH = ("/usr/sbin", "/usr/bin")
@@ -30,15 +31,15 @@ def shell_line(
     """
     steps = []
     if variables:
-        steps.append("export " + " ".join(f"{name}={shlex.quote(value)}" for name, value in variables.items()))
+        steps.append(msg("export ") + " ".join(f"{name}={shlex.quote(value)}" for name, value in variables.items()))
     script = script_of(command)
     if script:
         path = _copy_for_user(script, user) if user and user != "root" else installed_path(script)
-        steps.append(f"cd {shlex.quote(os.path.dirname(path))} || exit 127")
+        steps.append(msg("cd {dirname} || exit 127", dirname=shlex.quote(os.path.dirname(path))))
         command = shlex.quote(path) + command[len(script) :]
     if replaces_shell and _SHELL_OPERATORS.isdisjoint(command.replace(">&", "")):
         command = f"exec {command}"
-    return "; ".join([*steps, command])
+    return join("; ", [*steps, command])
 
 
 def installed_path(script: str) -> str:
@@ -69,9 +70,15 @@ def _copy_for_user(script: str, user: str) -> str:
                 with contextlib.suppress(FileNotFoundError):  # the temporary file of a configuration change
                     _update_copy(os.path.join(folder, name), os.path.join(copy, name), uid)
     except KeyError:
-        raise SundogError(f"there is no user {user} on this host", f"useradd {user}, or correct the name") from None
+        raise SundogError(
+            msg("there is no user {user} on this host", user=user),
+            msg("useradd {user}, or correct the name", user=user),
+        ) from None
     except OSError as error:
-        raise SundogError(f"cannot copy {script} for user {user}: {error.strerror}", f"df -h {RUN}") from None
+        raise SundogError(
+            msg("cannot copy {script} for user {user}: {error}", script=script, user=user, error=error.strerror),
+            f"df -h {RUN}",
+        ) from None
     return os.path.join(top, script)
 
 

@@ -7,6 +7,7 @@ from sundog.config.fields import Assignment
 from sundog.config.install import DIRECTORY
 from sundog.config.model import Cluster, Monitor
 from sundog.errors import ConfigProblem
+from sundog.messages import msg
 
 
 def walk_settings(value: Any, key: str = "", zone: str = "") -> Iterator[tuple[str, str, str]]:
@@ -46,11 +47,11 @@ def check_against(cluster: Optional[Cluster], name: str, removes: bool, force: b
         return
     path = f"{DIRECTORY}/{name}"
     if path == cluster.key_file:
-        raise ConfigProblem(f"{path} is the cluster key", "to change it, use 'sundog key change'")
+        raise ConfigProblem(msg("{path} is the cluster key", path=path), msg("to change it, use 'sundog key change'"))
     if not removes and name in {file.partition("/")[0] for file in cluster.files}:
-        raise ConfigProblem(f"{path} is part of the configuration", "choose another name")
+        raise ConfigProblem(msg("{path} is part of the configuration", path=path), msg("choose another name"))
     if removes and not force and path in credential_files(cluster):
         raise ConfigProblem(
-            f"secret {name} is in use: the configuration names {path}",
-            "apply a configuration without it first, or use --force",
+            msg("secret {name} is in use: the configuration names {path}", name=name, path=path),
+            msg("apply a configuration without it first, or use --force"),
         )

@@ -24,6 +24,7 @@ from sundog.config.install import (
 )
 from sundog.directories import make_directory
 from sundog.errors import ConfigProblem, SundogError
+from sundog.messages import msg
 from sundog.secret.validation import MAX_BYTES, is_name
 
 VAR = "/var/sundog"
@@ -74,22 +75,22 @@ def _digest(salt: str, value: str) -> str:
 def parse_versions(plain: Any) -> dict[str, SecretVersion]:
     """Parse versions by name from their JSON form. Raises SundogError."""
     if not isinstance(plain, dict):
-        raise SundogError("the list of secrets is malformed")
+        raise SundogError(msg("the list of secrets is malformed"))
     for name, fields in plain.items():
         if not is_name(name) or not isinstance(fields, list) or list(map(type, fields)) != [int, str, str, str]:
-            raise SundogError("the list of secrets is malformed")
+            raise SundogError(msg("the list of secrets is malformed"))
     return {name: SecretVersion(*fields) for name, fields in plain.items()}
 
 
 def parse_updates(plain: Any) -> dict[str, SecretUpdate]:
     """Parse updates by name from their JSON form. Raises SundogError."""
     if not isinstance(plain, dict) or not all(isinstance(pair, list) and len(pair) == 2 for pair in plain.values()):
-        raise SundogError("the list of secrets is malformed")
+        raise SundogError(msg("the list of secrets is malformed"))
     updates = {}
     for name, version in parse_versions({name: pair[0] for name, pair in plain.items()}).items():
         value = plain[name][1]
         if not (isinstance(value, str) and version.matches(value) if version.digest else value is None):
-            raise SundogError(f"secret {name} does not match its digest")
+            raise SundogError(msg("secret {name} does not match its digest", name=name))
         updates[name] = SecretUpdate(version, value)
     return updates
 
@@ -113,10 +114,12 @@ class SecretStore:
         except FileNotFoundError:
             return {}
         except OSError as error:
-            raise SundogError(f"{self._index}: {error.strerror}", "run it as root") from None
+            raise SundogError(
+                msg("{index}: {error}", index=self._index, error=error.strerror), msg("run it as root")
+            ) from None
         except (ValueError, SundogError):
             raise SundogError(
-                f"{self._index} is damaged", "remove it; the other nodes send their secrets again"
+                msg("{index} is damaged", index=self._index), msg("remove it; the other nodes send their secrets again")
             ) from None
 
     def states(self) -> dict[str, tuple[SecretVersion, str]]:
@@ -172,7 +175,9 @@ class SecretStore:
                     write_atomically(self._index, json.dumps(versions).encode())
             except OSError as error:
                 path = error.filename2 or error.filename or self.etc
-                raise SundogError(f"{path}: {error.strerror}", write_failure_hint(os.path.dirname(path))) from None
+                raise SundogError(
+                    msg("{path}: {error}", path=path, error=error.strerror), write_failure_hint(os.path.dirname(path))
+                ) from None
             return names
 
     def _write(self, name: str, value: Optional[str], previous: Optional[SecretVersion]) -> None:
@@ -192,11 +197,16 @@ class SecretStore:
         """Raise ConfigProblem unless the secret can be set, or removed if `value` is None."""
         names = [known for known, version in self.versions().items() if version.digest]
         if value is None and name not in names:
-            raise ConfigProblem(f"there is no secret {name}", "'sundog secret list' shows the secrets")
+            raise ConfigProblem(
+                msg("there is no secret {name}", name=name), msg("'sundog secret list' shows the secrets")
+            )
         if name not in names and len(names) >= MAX_SECRETS:
-            raise ConfigProblem(f"there are {MAX_SECRETS} secrets already", "remove some with 'sundog secret remove'")
+            raise ConfigProblem(
+                msg("there are {max_secrets} secrets already", max_secrets=MAX_SECRETS),
+                msg("remove some with 'sundog secret remove'"),
+            )
         if os.path.isdir(self.path(name)):
-            raise ConfigProblem(f"{self.path(name)} is a directory", "choose another name")
+            raise ConfigProblem(msg("{path} is a directory", path=self.path(name)), msg("choose another name"))
 
     def change(self, name: str, value: Optional[str], author: str, newest: Optional[SecretVersion] = None) -> bool:
         """Set a secret on this host, or remove it if `value` is None. Returns False if it has that value already.

@@ -5,6 +5,7 @@ import re
 
 from sundog.config.install import DIRECTORY, EDITED_SUBDIR, FILE, FILES_SUBDIR, PREVIOUS_SUBDIR, TEMP_SUFFIX
 from sundog.errors import ConfigProblem
+from sundog.messages import msg
 from sundog.text import shorten
 
 MAX_BYTES = 16 << 10
@@ -33,12 +34,12 @@ def parse_name(text: str) -> str:
         return name
     if _NAME.fullmatch(name):
         raise ConfigProblem(
-            f"{DIRECTORY}/{name} is reserved for Sundog's own use",
-            "to change the cluster key, use 'sundog key change'" if name == "key" else "choose another name",
+            msg("{directory}/{name} is reserved for Sundog's own use", directory=DIRECTORY, name=name),
+            msg("to change the cluster key, use 'sundog key change'") if name == "key" else msg("choose another name"),
         )
     raise ConfigProblem(
-        f"{shorten(text, 80)!r} is not a valid name for a secret",
-        f"use up to 64 letters, digits, '.', '_' and '-'; the file is {DIRECTORY}/NAME",
+        msg("{text!r} is not a valid name for a secret", text=shorten(text, 80)),
+        msg("use up to 64 letters, digits, '.', '_' and '-'; the file is {directory}/NAME", directory=DIRECTORY),
     )
 
 
@@ -48,23 +49,31 @@ def normalise(raw: bytes, what: str) -> str:
     `what` names the input in messages. Raises ConfigProblem.
     """
     if len(raw) > MAX_BYTES:
-        raise ConfigProblem(f"{what} is larger than {MAX_BYTES >> 10} KiB", "check that it is the right file")
+        raise ConfigProblem(
+            msg("{what} is larger than {max_bytes} KiB", what=what, max_bytes=MAX_BYTES >> 10),
+            msg("check that it is the right file"),
+        )
     utf16 = raw.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
     try:
         text = raw.decode("utf-16" if utf16 else "utf-8-sig")
     except UnicodeDecodeError:
-        raise ConfigProblem(f"{what} is not UTF-8 text", "save it as UTF-8") from None
+        raise ConfigProblem(msg("{what} is not UTF-8 text", what=what), msg("save it as UTF-8")) from None
     if "\0" in text:
-        raise ConfigProblem(f"{what} contains a NUL character", "save it as UTF-8 text")
+        raise ConfigProblem(msg("{what} contains a NUL character", what=what), msg("save it as UTF-8 text"))
     text = re.sub(r"\r+\n", "\n", text).rstrip("\r\n")
     first_line = text.partition("\n")[0]
     if not first_line:
         raise ConfigProblem(
-            f"{what} is empty" if not text else f"{what} begins with an empty line", "put it on the first line"
+            msg("{what} is empty", what=what) if not text else msg("{what} begins with an empty line", what=what),
+            msg("put it on the first line"),
         )
     if len(first_line.encode()) > MAX_FIRST_LINE_BYTES or len(text.encode()) > MAX_BYTES:
         raise ConfigProblem(
-            f"{what} is too long",
-            f"the limits are {MAX_FIRST_LINE_BYTES} bytes for the first line and {MAX_BYTES} in all",
+            msg("{what} is too long", what=what),
+            msg(
+                "the limits are {max_first_line_bytes} bytes for the first line and {max_bytes} in all",
+                max_first_line_bytes=MAX_FIRST_LINE_BYTES,
+                max_bytes=MAX_BYTES,
+            ),
         )
     return text

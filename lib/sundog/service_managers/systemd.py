@@ -20,6 +20,7 @@ from sundog.kinds import defect
 from sundog.linux import hold_drop_ins, systemctl, unit_journal, unit_names
 from sundog.linux.systemctl import ListedUnit
 from sundog.linux.unit_query_cache import UnitQueryCache
+from sundog.messages import join, msg
 from sundog.platforms.service_manager import ServiceManager, StartRecord, UnitLog, UnitSetupFailed
 from sundog.service_managers.systemd_unit_files import find_host_service, parse_needs, render_group
 from sundog.system.run import Run
@@ -86,7 +87,13 @@ class SystemdServiceManager(ServiceManager):
             causes = dict.fromkeys(cluster.groups, str(error))
         self._states_cache.forget()
         if causes:
-            what = "; ".join(f"cannot set up the systemd units of {name}: {cause}" for name, cause in causes.items())
+            what = join(
+                "; ",
+                (
+                    msg("cannot set up the systemd units of {name}: {cause}", name=name, cause=cause)
+                    for name, cause in causes.items()
+                ),
+            )
             raise UnitSetupFailed(what, causes)
 
     def fingerprint(self, cluster: Cluster) -> str:
@@ -110,7 +117,7 @@ class SystemdServiceManager(ServiceManager):
         except SundogError:
             raise
         except Exception as error:
-            raise defect(" or ".join(sorted({resource.type for resource in group.resources})), error) from error
+            raise defect(join(msg(" or "), sorted({resource.type for resource in group.resources})), error) from error
 
     def _write_files(self, files: Mapping[str, str]) -> None:
         for name, text in files.items():
@@ -142,7 +149,9 @@ class SystemdServiceManager(ServiceManager):
             self._is_reload_due |= hold_drop_ins.keep_only(services)
         except OSError as error:
             raise _describe_file_error(error) from None
-        return {obsolete[name].group: f"{name} is still running; systemctl stop {name}" for name in running}
+        return {
+            obsolete[name].group: msg("{name} is still running; systemctl stop {name}", name=name) for name in running
+        }
 
     # ---- requests
 
@@ -262,11 +271,17 @@ def _list_defined() -> dict[str, Unit]:
 
 def _describe_file_error(error: OSError) -> SundogError:
     directory = systemctl.RUNTIME_DIRECTORY
-    return SundogError(f"{error.filename or directory}: {error.strerror}", f"df -h {directory}")
+    return SundogError(
+        msg("{filename}: {error}", filename=error.filename or directory, error=error.strerror), f"df -h {directory}"
+    )
 
 
 def _describe_unit(unit: systemctl.Properties) -> str:
-    since = f" since {unit['StateChangeTimestamp']}" if unit.get("StateChangeTimestamp") else ""
+    since = (
+        msg(" since {statechangetimestamp}", statechangetimestamp=unit["StateChangeTimestamp"])
+        if unit.get("StateChangeTimestamp")
+        else ""
+    )
     return (
         f"{unit['Id']} ({unit.get('Description', '')})\n"
         f"Active: {unit['ActiveState']} ({unit['SubState']}){since}\n"

@@ -2,6 +2,7 @@
 
 from typing import Sequence
 
+from sundog.messages import msg
 from sundog.platforms.accounts import Accounts
 from sundog.solaris import rbac, smf_operator_rights
 from sundog.system.run import Run
@@ -33,4 +34,4 @@ class RbacAccounts(Accounts):
         return f"usermod {' '.join(options)} {user}"
 
     def show_rights(self, user: str) -> str:
-        return f"auths {user}"
+        return msg("auths {user}", user=user)

@@ -4,6 +4,7 @@ import os
 from typing import Sequence
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.platforms.installation import ServiceChanges
 from sundog.solaris import smf
 from sundog.solaris.global_zone_check import require_global_zone
@@ -31,7 +32,10 @@ def require_node_running(run: Run) -> None:
     """Raise SundogError if a daemon of the node has failed."""
     for fmri, instance in smf.read_states(run, *_NODE).items():
         if instance.state == smf.MAINTENANCE:
-            raise SundogError(f"{fmri} has not started", f"see 'svcs -x {fmri}', then repeat the command")
+            raise SundogError(
+                msg("{fmri} has not started", fmri=fmri),
+                msg("see 'svcs -x {fmri}', then repeat the command", fmri=fmri),
+            )
 
 
 def install_console(run: Run) -> ServiceChanges:
@@ -55,11 +59,13 @@ def install_witness(run: Run, config_file: str, directory: str, key_files: Seque
 
 def _require_installed(run: Run, fmris: Sequence[str]) -> None:
     if os.geteuid() != 0:
-        raise SundogError("only root can install Sundog's services", "run it as root")
+        raise SundogError(msg("only root can install Sundog's services"), msg("run it as root"))
     states = smf.read_states(run, *fmris)
     for fmri in fmris:
         if fmri not in states:
-            raise SundogError(f"SMF has no service {fmri}", "install the IPS package; see docs/install.md")
+            raise SundogError(
+                msg("SMF has no service {fmri}", fmri=fmri), msg("install the IPS package; see docs/install.md")
+            )
 
 
 def _enable(run: Run, fmris: Sequence[str], options: list[str]) -> ServiceChanges:

@@ -5,6 +5,7 @@ import shutil
 from typing import Optional
 
 from sundog.config.model import Watchdog
+from sundog.messages import msg
 
 #: Pre-timeout interrupts of Set Watchdog Timer (IPMI 2.0, 27.6, byte 2).
 INTERRUPTS = {"none": 0, "nmi": 2, "message": 3}
@@ -29,11 +30,15 @@ def password_file_problem(path: str) -> str:
     with open(path, "rb") as file:
         line = file.readline(4096).rstrip(b"\r\n")
     if line.startswith(b"\xef\xbb\xbf"):
-        return "begins with a byte order mark (BOM): save it as text without one"
+        return msg("begins with a byte order mark (BOM): save it as text without one")
     if b"\t" in line:
-        return "has a tab, at which ipmitool ends the password: choose another password"
+        return msg("has a tab, at which ipmitool ends the password: choose another password")
     if len(line) > MAX_PASSWORD_BYTES:
-        return f"has a password of {len(line)} bytes, and IPMI takes {MAX_PASSWORD_BYTES}: choose a shorter one"
+        return msg(
+            "has a password of {count} bytes, and IPMI takes {max_password_bytes}: choose a shorter one",
+            count=len(line),
+            max_password_bytes=MAX_PASSWORD_BYTES,
+        )
     return ""
 
 
@@ -41,14 +46,24 @@ def missing_prerequisites(watchdog: Watchdog) -> list[str]:
     """Return a message for each prerequisite of the watchdog that is missing on this host."""
     problems = []
     if find_ipmitool() is None:
-        problems.append("protection.watchdog: there is no ipmitool on this host; pkg install ipmitool")
+        problems.append(msg("protection.watchdog: there is no ipmitool on this host; pkg install ipmitool"))
     path = watchdog.password_file
     if path and not os.path.isfile(path):
-        problems.append(f"protection.watchdog.password_file: {path} does not exist; write the BMC's password into it")
+        problems.append(
+            msg("protection.watchdog.password_file: {path} does not exist; write the BMC's password into it", path=path)
+        )
     elif path and os.stat(path).st_mode & 0o077:
-        problems.append(f"protection.watchdog.password_file: {path} can be read by others; chmod 600 {path}")
+        problems.append(
+            msg("protection.watchdog.password_file: {path} can be read by others; chmod 600 {path}", path=path)
+        )
     elif path and password_file_problem(path):
-        problems.append(f"protection.watchdog.password_file: {path} {password_file_problem(path)}")
+        problems.append(
+            msg(
+                "protection.watchdog.password_file: {path} {password_file_problem}",
+                path=path,
+                password_file_problem=password_file_problem(path),
+            )
+        )
     return problems
 
 

@@ -8,6 +8,7 @@ import sys
 from typing import Any, Mapping, Optional, Sequence
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.system.run import CommandFailed, Run
 
 AUTHS = "/usr/bin/auths"
@@ -68,7 +69,7 @@ def read_all_attributes(path: str = USER_ATTR) -> dict[str, dict[str, str]]:
         with open(path, encoding="utf-8", errors="replace") as file:
             lines = file.read().replace("\\\n", "").splitlines()
     except OSError as error:
-        raise SundogError(f"{path}: {error.strerror}") from None
+        raise SundogError(msg("{path}: {error}", path=path, error=error.strerror)) from None
     attributes: dict[str, dict[str, str]] = {}
     for fields in (line.split(":", 4) for line in lines):
         if len(fields) == 5:
@@ -114,4 +115,4 @@ def _modify_user(run: Run, user: str, attributes: Mapping[str, str], option: str
         timeout_s=COMMAND_TIMEOUT_S,
     )
     if not result.ok:
-        raise CommandFailed(result, "if the user comes from a name service, assign the authorisations there")
+        raise CommandFailed(result, msg("if the user comes from a name service, assign the authorisations there"))

@@ -1,6 +1,7 @@
 """The names of Sundog's services under SMF, and the Solaris commands that remedies name."""
 
 from sundog import fmris
+from sundog.messages import msg
 from sundog.platforms.commands import ServiceCommands
 
 
@@ -15,19 +16,21 @@ class SmfCommands(ServiceCommands):
         return f"svcs -x {name}"
 
     def describe_failed(self, subject: str, name: str) -> str:
-        return f"{subject} is in maintenance (svcs -x {name})"
+        return msg("{subject} is in maintenance (svcs -x {name})", subject=subject, name=name)
 
     def describe_missing(self, name: str) -> str:
-        return f"SMF has no instance {name}"
+        return msg("SMF has no instance {name}", name=name)
 
     def show_log(self, name: str) -> str:
         return f"svcs -L {name}"
 
     def describe_resource_log(self, node: str, group: str, resource: str) -> str:
         instances = fmris.resource_fmri("*", group, resource, fmris.ANY_SEPARATOR)
-        return (
-            f"on {node}, read the resource's SMF log. To print its path, run this command as shown (svcs expands "
-            f"the pattern): 'svcs -L \"{instances}\"'"
+        return msg(
+            "on {node}, read the resource's SMF log. To print its path, run this command as shown (svcs "
+            "expands the pattern): 'svcs -L \"{instances}\"'",
+            node=node,
+            instances=instances,
         )
 
     def show_processes(self, name: str) -> str:
@@ -56,17 +59,21 @@ class SmfCommands(ServiceCommands):
 
     def describe_start(self, is_configured: bool) -> str:
         if is_configured:
-            return f"see 'svcs -x sundog/coordinator'; start it with '{self.enable_sundog()}'"
-        return "this host is not in a cluster yet: run 'sundog init' to create one, or 'sundog join HOST' to join one"
+            return msg(
+                "see 'svcs -x sundog/coordinator'; start it with '{enable_sundog}'", enable_sundog=self.enable_sundog()
+            )
+        return msg(
+            "this host is not in a cluster yet: run 'sundog init' to create one, or 'sundog join HOST' to join one"
+        )
 
     def show_stack(self, pid: int) -> str:
         return f"pstack {pid}"
 
     def show_open_files(self, pid: int) -> str:
-        return f"pfiles {pid}"
+        return msg("pfiles {pid}", pid=pid)
 
     def show_memory(self) -> str:
-        return "swap -s"
+        return msg("swap -s")
 
     def program(self) -> str:
         return "svcadm"

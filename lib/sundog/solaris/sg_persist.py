@@ -10,6 +10,7 @@ import re
 from typing import NamedTuple, Optional
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.system.run import CommandResult, Run, run
 
 PATHS = (
@@ -20,7 +21,7 @@ PATHS = (
     "/opt/local/bin/sg_persist",
 )
 #: The reservation type that lets only initiators with a registered key write (SPC-4, table 64).
-REGISTRANTS_ONLY = "Write Exclusive, registrants only"
+REGISTRANTS_ONLY = msg("Write Exclusive, registrants only")
 _TYPE = "5"
 _ILLEGAL_REQUEST = 5
 _UNIT_ATTENTION = 6
@@ -142,30 +143,44 @@ class ScsiDisk:
         raise self._to_error(result)
 
     def _to_error(self, result: CommandResult) -> ReservationFailed:
-        remedy = f"try: {' '.join(result.argv)}"
+        remedy = msg("try: {argv}", argv=" ".join(result.argv))
         last_line = result.last_line or None
         if result.timed_out:
-            return DiskNotResponding(f"disk {self.path} did not answer within {result.took_s:.0f} s", remedy, last_line)
+            return DiskNotResponding(
+                msg("disk {path} did not answer within {took_s:.0f} s", path=self.path, took_s=result.took_s),
+                remedy,
+                last_line,
+            )
         opened = "error opening" not in result.said
         if result.rc == _CONFLICT or result.rc == _CONFLICT_ON_ILLUMOS and opened:
-            return ReservationConflict(f"disk {self.path} refuses the command: reservation conflict", remedy, last_line)
+            return ReservationConflict(
+                msg("disk {path} refuses the command: reservation conflict", path=self.path), remedy, last_line
+            )
         if result.rc in (_ILLEGAL_REQUEST, _INVALID_OPCODE):
             return ReservationsNotSupported(
-                f"disk {self.path} does not support {result.argv[3].lstrip('-')} of SCSI-3 persistent reservations",
+                msg(
+                    "disk {path} does not support {lstrip} of SCSI-3 persistent reservations",
+                    path=self.path,
+                    lstrip=result.argv[3].lstrip("-"),
+                ),
                 remedy,
                 last_line,
             )
         if result.rc == _FILE_ERROR or result.rc in _ERRNO:
-            problem = "does not answer" if opened else "cannot be opened"
+            problem = msg("does not answer") if opened else msg("cannot be opened")
             return DiskNotResponding(
-                f"disk {self.path} {problem}", "check the path to the disk on this node with 'format'", last_line
+                msg("disk {path} {problem}", path=self.path, problem=problem),
+                msg("check the path to the disk on this node with 'format'"),
+                last_line,
             )
-        return ReservationFailed(f"sg_persist failed on disk {self.path} with status {result.rc}", remedy, last_line)
+        return ReservationFailed(
+            msg("sg_persist failed on disk {path} with status {rc}", path=self.path, rc=result.rc), remedy, last_line
+        )
 
 
 def find_sg_persist() -> str:
     """Return the path of sg_persist. Raises `SgPersistMissing`."""
     executable = next((path for path in PATHS if os.access(path, os.X_OK)), None)
     if executable is None:
-        raise SgPersistMissing("this host has no sg_persist", "pkg install sg3_utils")
+        raise SgPersistMissing(msg("this host has no sg_persist"), "pkg install sg3_utils")
     return executable

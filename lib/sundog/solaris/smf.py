@@ -4,6 +4,7 @@ import os
 from functools import lru_cache
 from typing import NamedTuple, Sequence
 
+from sundog.messages import msg
 from sundog.system import host_speed
 from sundog.system.run import CommandFailed, CommandResult, Run
 
@@ -132,7 +133,9 @@ def enable_once(run: Run, fmri: str) -> None:
     is_first_time = read_property(run, fmri, "sundog/begun", current=True) == "false"
     if is_first_time and not read_property(run, fmri, "general_ovr/enabled", current=True):
         run_svcadm(run, "enable", [], [fmri])
-        run_svccfg(run, f"select {fmri.rpartition(':')[0]}\nsetprop sundog/begun = boolean: true\n")
+        run_svccfg(
+            run, msg("select {rpartition}\nsetprop sundog/begun = boolean: true\n", rpartition=fmri.rpartition(":")[0])
+        )
 
 
 def run_svcadm(run: Run, subcommand: str, options: list[str], fmris: Sequence[str]) -> None:
@@ -239,7 +242,9 @@ def run_svccfg(run: Run, batch: str) -> str:
     if not result.ok:
         raise CommandFailed(
             result,
-            "'svcs -a | grep sundog' lists the instances; 'svcadm restart svc:/system/manifest-import' imports missing "
-            "services",
+            msg(
+                "'svcs -a | grep sundog' lists the instances; 'svcadm restart svc:/system/manifest-import' "
+                "imports missing services"
+            ),
         )
     return result.out

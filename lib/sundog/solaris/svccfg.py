@@ -4,6 +4,7 @@ import re
 from typing import AbstractSet, Sequence
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.solaris import smf
 from sundog.system import host_speed
 from sundog.system.run import CommandFailed, Run
@@ -29,11 +30,11 @@ class BatchFailed(CommandFailed):
         line_number = int(prefix[1]) if prefix and prefix[1] else 0
         self.said = message[prefix.end() :] if prefix else message or None
         if failed.done.timed_out:
-            self.what = f"svccfg did not finish within {host_speed.scale(smf.BATCH_TIMEOUT_S):g} s"
+            self.what = msg("svccfg did not finish within {scale:g} s", scale=host_speed.scale(smf.BATCH_TIMEOUT_S))
         elif 0 < line_number <= len(lines):
             self.what = f"svccfg refused '{_without_value(lines[line_number - 1])}'"
         else:
-            self.what = f"svccfg failed with status {failed.done.rc}"
+            self.what = msg("svccfg failed with status {rc}", rc=failed.done.rc)
 
 
 def run_batch(run: Run, batch: str) -> str:
@@ -48,8 +49,13 @@ def run_batch(run: Run, batch: str) -> str:
             len(token.encode()) > MAX_TOKEN_BYTES for token in _TOKEN.findall(line)
         ):
             raise SundogError(
-                f"the value in '{_without_value(line)}' of {selected} is longer than the "
-                f"{MAX_TOKEN_BYTES} bytes that svccfg accepts"
+                msg(
+                    "the value in '{without_value}' of {selected} is longer than the {max_token_bytes} bytes "
+                    "that svccfg accepts",
+                    without_value=_without_value(line),
+                    selected=selected,
+                    max_token_bytes=MAX_TOKEN_BYTES,
+                )
             )
     try:
         return smf.run_svccfg(run, batch)
@@ -68,17 +74,17 @@ def add_instances(run: Run, fmris: Sequence[str], existing: AbstractSet[str]) ->
     adding = [fmri.rpartition(":") for fmri in missing if fmri not in hidden]
     output = run_batch(
         run,
-        "".join(f"select {service}\nadd {name}\n" for service, _, name in adding)
+        "".join(msg("select {service}\nadd {name}\n", service=service, name=name) for service, _, name in adding)
         + "".join(f"select {fmri}\nlist\nlistpg\n" for fmri in fmris),
     )
     sections = output.split(_LIST_OF_INSTANCE)[1:]
     if len(sections) != len(fmris):  # this version of svccfg prints a different separator
-        sections = [run_batch(run, f"select {fmri}\nlistpg\n") for fmri in fmris]
+        sections = [run_batch(run, msg("select {fmri}\nlistpg\n", fmri=fmri)) for fmri in fmris]
     return {fmri: set(_first_words(section)) for fmri, section in zip(fmris, sections)}
 
 
 def _instance_names(run: Run, service: str) -> list[str]:
-    return _first_words(run_batch(run, f"select {service}\nlist\n"))
+    return _first_words(run_batch(run, msg("select {service}\nlist\n", service=service)))
 
 
 def _first_words(text: str) -> list[str]:

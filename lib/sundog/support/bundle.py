@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any, Callable, Mapping
 
 from sundog import platforms
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.secret import redaction
 from sundog.support.coordinator_client import DiagnosticClient, SilentClient
 from sundog.system.run import run as run_command
@@ -80,13 +81,13 @@ def collect_parts(session: DiagnosticClient, anonymous: bool) -> tuple[str, dict
     missing: dict[str, str] = {}
     with closing(session):
         for part, read_part in list_parts(session):
-            session.step(f"collecting {part}")
+            session.step(msg("collecting {part}", part=part))
             try:
                 contents[part] = contents.get(part, "") + read_part()
             except (SundogError, OSError) as error:
                 missing[part] = str(error)
-                contents[part] = contents.get(part, "") + f"not available: {error}\n"
-        session.step("removing secrets")
+                contents[part] = contents.get(part, "") + msg("not available: {error}\n", error=error)
+        session.step(msg("removing secrets"))
         clean = make_cleaner(anonymous, host, contents)
         if anonymous and "cluster.yaml" not in missing:
             from sundog.support.anonymous.anonymizer import without_comments
@@ -202,9 +203,9 @@ def command_output(argv: list[str]) -> str:
     if result.ok:
         note = ""
     elif result.timed_out:
-        note = "    [timed out]"
+        note = msg("    [timed out]")
     else:
-        note = f"    [status {result.rc}]"
+        note = msg("    [status {rc}]", rc=result.rc)
     return f"# {' '.join(argv)}{note}\n{result.out}{result.err}\n"
 
 
@@ -240,8 +241,8 @@ def _anonymizer(path: str, host: str, parts: Mapping[str, str], secrets: list[st
     cluster = read_configuration(path).cluster if os.access(path, os.R_OK) else None
     if cluster is None and os.path.exists(path):
         raise SundogError(
-            f"{path} cannot be read, so the names to replace are not known",
-            "see 'sundog check', or collect without --anonymous",
+            msg("{path} cannot be read, so the names to replace are not known", path=path),
+            msg("see 'sundog check', or collect without --anonymous"),
         )
     names = [("host", host), ("domain", os.uname().nodename.partition(".")[2])]
     if cluster is not None:
@@ -270,7 +271,9 @@ def write_archive(path: str, directory: str, texts: dict[str, str]) -> None:
     try:
         file = os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb")
     except OSError as error:
-        raise SundogError(f"{path}: {error.strerror}", "name another file: --output FILE") from error
+        raise SundogError(
+            msg("{path}: {error}", path=path, error=error.strerror), msg("name another file: --output FILE")
+        ) from error
     try:
         with file, tarfile.open(fileobj=file, mode="w:gz") as archive:
             for name, text in texts.items():
@@ -281,5 +284,8 @@ def write_archive(path: str, directory: str, texts: dict[str, str]) -> None:
     except BaseException as error:
         os.unlink(path)
         if isinstance(error, OSError):
-            raise SundogError(f"{path}: {error.strerror}", "name a file on another disk: --output FILE") from error
+            raise SundogError(
+                msg("{path}: {error}", path=path, error=error.strerror),
+                msg("name a file on another disk: --output FILE"),
+            ) from error
         raise

@@ -12,6 +12,7 @@ from sundog.control.operation_table import UNKNOWN_OP
 from sundog.incident import journal_entries
 from sundog.incident.entry_parser import SkippedData
 from sundog.incident.journal_entries import MAX_LINES, RECENT_ENTRIES, Entry, EntryFilter, NoJournal
+from sundog.messages import msg
 from sundog.support import direct_peer_queries
 from sundog.support.coordinator_client import DiagnosticClient
 from sundog.terminal import formatting
@@ -38,7 +39,7 @@ def read_cluster_journal(session: DiagnosticClient, lines: int, follow: bool, ch
     session.close()
     report_missing(answer["missing"])
     if answer.get("truncated") or lines > len(answer["entries"]) == MAX_LINES:
-        _warn("older entries are omitted; use --until, or --local on each node")
+        _warn(msg("older entries are omitted; use --until, or --local on each node"))
     yield from replace(choice, since="").last(answer["entries"], lines)
     if follow:
         yield from _follow(session, choice, answer)
@@ -46,7 +47,7 @@ def read_cluster_journal(session: DiagnosticClient, lines: int, follow: bool, ch
 
 def report_missing(missing: Mapping[str, str]) -> None:
     for node, reason in missing.items():
-        _warn(f"lines of {node} are missing: {reason}")
+        _warn(msg("lines of {node} are missing: {reason}", node=node, reason=reason))
 
 
 def report_skipped(skipped: list[str]) -> None:
@@ -106,7 +107,10 @@ def _read_without_coordinator(
             raise error from None
         own = []
     if not choice:
-        _warn(f"{error.what}: showing its stored journal" + (", and those of the other nodes" if answers else ""))
+        _warn(
+            msg("{what}: showing its stored journal", what=error.what)
+            + (msg(", and those of the other nodes") if answers else "")
+        )
     here = {"ok": True, "entries": own, "clock": time.time(), "at": time.monotonic()}
     return journal_entries.merge_node_replies({name: here, **answers}, lines, lines)
 
@@ -130,9 +134,9 @@ def read_local_journal(session: DiagnosticClient, lines: int, follow: bool, choi
             stored = choice.last(journal_entries.iter_journal_with_audit(), lines)
         except NoJournal:
             raise error from None
-        _warn(f"{error.what}: showing its stored journal")
+        _warn(msg("{what}: showing its stored journal", what=error.what))
         yield from stored
 
 
 def _warn(text: str) -> None:
-    click.echo(f"sundog: {formatting.printable(text)}", err=True)
+    click.echo(msg("sundog: {text}", text=formatting.printable(text)), err=True)

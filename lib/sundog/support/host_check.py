@@ -7,6 +7,7 @@ from sundog import platforms
 from sundog.config.load import ValidationResult, validate_file
 from sundog.config.model import Cluster
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.resource.parts.platform_limits import find_limits
 from sundog.support.host.group_readiness import find_unstartable_groups
 from sundog.support.host.prerequisites import find_missing_prerequisites
@@ -24,19 +25,21 @@ class HostCheckResult(NamedTuple):
     @property
     def lines(self) -> list[str]:
         return [
-            *(f"this host: {text}" for text in self.lacks),
-            *(f"this host: warning: {text}" for text in self.warnings),
+            *(msg("this host: {text}", text=text) for text in self.lacks),
+            *(msg("this host: warning: {text}", text=text) for text in self.warnings),
         ]
 
     @property
     def lacking(self) -> str:
-        return f"has {len(self.lacks)} missing prerequisite{'s' if len(self.lacks) > 1 else ''}"
+        return msg(
+            "has {count} missing prerequisite{value}", count=len(self.lacks), value="s" if len(self.lacks) > 1 else ""
+        )
 
     @property
     def summary(self) -> str:
-        ready = "can run in single mode" if platforms.current() is platforms.LINUX else "can be a node"
+        ready = msg("can run in single mode") if platforms.current() is platforms.LINUX else msg("can be a node")
         can = self.lacking if self.lacks else ready
-        return f"this host {can}: {len(self.assumptions)} requirements were checked"
+        return msg("this host {can}: {count} requirements were checked", can=can, count=len(self.assumptions))
 
 
 def check_host(cluster: Optional[Cluster]) -> HostCheckResult:

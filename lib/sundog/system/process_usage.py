@@ -4,6 +4,8 @@ import os
 import struct
 from typing import NamedTuple, Optional
 
+from sundog.messages import msg
+
 #: prusage_t of proc(5) up to pr_sysc: two ids, twenty times of two longs each, and eleven counters.
 _USAGE = struct.Struct("@2i40l11L")
 _USER_AND_SYSTEM_TIME = slice(10, 14)
@@ -34,7 +36,7 @@ def _read_prusage(path: str) -> Usage:
     with open(path, "rb") as file:
         data = file.read(_USAGE.size)
     if len(data) < _USAGE.size:
-        raise OSError(f"{path} is too short")
+        raise OSError(msg("{path} is too short", path=path))
     fields = _USAGE.unpack(data)
     user_s, user_ns, system_s, system_ns = fields[_USER_AND_SYSTEM_TIME]
     return Usage(user_s + system_s + (user_ns + system_ns) / 1e9, sum(fields[_SWITCHES_AND_CALLS]))
@@ -53,5 +55,5 @@ def _read_scheduler_statistics(tasks: str) -> Usage:
         cpu_ns += int(fields[0])
         runs += int(fields[2])
     if not runs:
-        raise OSError(f"{tasks} has no scheduler statistics")
+        raise OSError(msg("{tasks} has no scheduler statistics", tasks=tasks))
     return Usage(cpu_ns / 1e9, runs)

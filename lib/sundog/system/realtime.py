@@ -7,6 +7,8 @@ import contextlib
 import os
 from typing import Any
 
+from sundog.messages import msg
+
 _child_options: dict[str, Any] = {}
 
 
@@ -19,9 +21,9 @@ def enter_realtime_class() -> str:
         previous_policy = os.sched_getscheduler(0)
         os.sched_setscheduler(0, os.SCHED_RR, os.sched_param(os.sched_get_priority_min(os.SCHED_RR)))
     except AttributeError:
-        return "this Python has no sched_setscheduler"
+        return msg("this Python has no sched_setscheduler")
     except OSError as error:
-        return f"{error.strerror}; the privilege proc_priocntl, or on Linux CAP_SYS_NICE, is required"
+        return msg("{error}; the privilege proc_priocntl, or on Linux CAP_SYS_NICE, is required", error=error.strerror)
     if previous_policy != os.SCHED_RR:
         _child_options["scheduler"] = (previous_policy, os.sched_param(0))
     return ""

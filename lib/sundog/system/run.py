@@ -12,6 +12,7 @@ import time
 from typing import Callable, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.errors import CHECK_MEMORY, SundogError
+from sundog.messages import msg
 from sundog.system import host_speed, process, stuck_processes
 
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin", "LC_ALL": "C"}
@@ -73,8 +74,14 @@ class CommandFailed(SundogError):
 
     def __init__(self, done: CommandResult, remedy: str = "") -> None:
         name = describe_command(done.argv)
-        problem = f"did not end within {done.took_s:.0f} s" if done.timed_out else f"failed with status {done.rc}"
-        super().__init__(f"'{name}' {problem}", remedy or f"run '{name}' by hand to see why", done.last_line or None)
+        problem = (
+            msg("did not end within {took_s:.0f} s", took_s=done.took_s)
+            if done.timed_out
+            else msg("failed with status {rc}", rc=done.rc)
+        )
+        super().__init__(
+            f"'{name}' {problem}", remedy or msg("run '{name}' by hand to see why", name=name), done.last_line or None
+        )
         self.done = done
 
 
@@ -153,22 +160,29 @@ def _check_stuck_limit(argv: Sequence[str]) -> None:
     pids = stuck_processes.pids_of_command(argv)
     if len(pids) >= MAX_STUCK_PROCESSES:
         raise CommandNotRun(
-            f"'{describe_command(argv)}' is not started again: {len(pids)} earlier runs were killed and have "
-            "not exited",
-            f"they are blocked on a device: ps -fp {','.join(map(str, pids))}; iostat -En, or on Linux dmesg; "
-            "a host reset ends them",
+            msg(
+                "'{command}' is not started again: {count} earlier runs were killed and have not exited",
+                command=describe_command(argv),
+                count=len(pids),
+            ),
+            msg(
+                "they are blocked on a device: ps -fp {pids}; iostat -En, or on Linux dmesg; a host reset ends them",
+                pids=",".join(map(str, pids)),
+            ),
         )
 
 
 def _start_error(command: str, error: OSError) -> CommandNotRun:
-    message = f"{command} cannot be run: {error.strerror}"
+    message = msg("{command} cannot be run: {error}", command=command, error=error.strerror)
     if error.errno in (errno.EAGAIN, errno.ENOMEM):
         return CommandNotRun(message, CHECK_MEMORY)
     if error.errno in (errno.EMFILE, errno.ENFILE):
         pid = os.getpid()
-        return CommandNotRun(message, f"'pfiles {pid}', or on Linux 'ls -l /proc/{pid}/fd', lists the open files")
+        return CommandNotRun(
+            message, msg("'pfiles {pid}', or on Linux 'ls -l /proc/{pid}/fd', lists the open files", pid=pid)
+        )
     # A script is also reported as missing if its interpreter is missing.
-    return CommandMissing(message, f"ls -l {command}; if it is a script: head -1 {command}")
+    return CommandMissing(message, msg("ls -l {command}; if it is a script: head -1 {command}", command=command))
 
 
 def spawn(

@@ -21,6 +21,7 @@ import threading
 import time
 from typing import Mapping, Optional, Sequence
 
+from sundog.messages import msg
 from sundog.system import process, spawn, spawner_main
 from sundog.system.log import log
 from sundog.system.realtime import child_spawn_options
@@ -60,7 +61,7 @@ class Spawner:
         """Start the spawner process unless it is running. Raises OSError."""
         with self._lock:
             if self.pid and os.waitpid(self.pid, os.WNOHANG)[0]:
-                log(f"sundog: the spawner process {self.pid} has died; starting a new one")
+                log(msg("sundog: the spawner process {pid} has died; starting a new one", pid=self.pid))
                 self.pid = 0
             if self.pid:
                 return
@@ -99,7 +100,7 @@ class Spawner:
                     return self._request(kind, fds, command)
                 except SpawnerGone:
                     time.sleep(_PAUSE_S)  # a process closes its sockets before it can be reaped
-        raise OSError(errno.EAGAIN, "the spawner process takes no requests")
+        raise OSError(errno.EAGAIN, msg("the spawner process takes no requests"))
 
     def is_parent_of(self, pid: int) -> bool:
         return pid in self._statuses
@@ -143,7 +144,7 @@ class Spawner:
                 setup.sendall(command)
                 setup.shutdown(socket.SHUT_WR)
             except OSError:
-                raise OSError(errno.EAGAIN, "the new process was killed or stopped") from None
+                raise OSError(errno.EAGAIN, msg("the new process was killed or stopped")) from None
             failure = _receive_number(setup) if _is_readable(setup, EXEC_TIMEOUT_S) else None
             if failure is not None:
                 raise OSError(failure, os.strerror(failure))
@@ -187,7 +188,7 @@ class Spawner:
         A spawner that hangs in the kernel is replaced only after it has exited.
         """
         self._signal(signal.SIGKILL)
-        return OSError(errno.EAGAIN, "the spawner process does not answer")
+        return OSError(errno.EAGAIN, msg("the spawner process does not answer"))
 
     def _signal(self, number: int) -> None:
         with self._lock, contextlib.suppress(ProcessLookupError):
@@ -203,8 +204,10 @@ def enable(on_demand: bool = False) -> None:
     """
     if not hasattr(socket, "send_fds"):
         log(
-            "sundog: warning: this Python cannot pass descriptors (socket.sendmsg), so on illumos a disk that pauses "
-            "can stop this daemon; use the Python of the operating system's own packages"
+            msg(
+                "sundog: warning: this Python cannot pass descriptors (socket.sendmsg), so on illumos a disk "
+                "that pauses can stop this daemon; use the Python of the operating system's own packages"
+            )
         )
     elif process.spawner is None:
         process.spawner = Spawner()

@@ -4,6 +4,7 @@ from datetime import datetime, timezone
 from typing import Any, Mapping
 
 from sundog.language import localise
+from sundog.messages import msg
 from sundog.terminal import formatting
 from sundog.terminal.formatting import Row, TerminalSize
 
@@ -17,9 +18,15 @@ def name_step(step: Mapping[str, Any]) -> str:
 def format_step(step: Mapping[str, Any]) -> str:
     is_skipped = step["outcome"] == "skipped"
     took = "-" if is_skipped else f"{step['seconds']:.1f} s"
-    outcome = localise("not tried" if is_skipped else step["outcome"])
-    details = f": {formatting.printable(localise(step['text']))}" if step["text"] else ""
-    return f"{took:>8}  {outcome:<9}  {name_step(step)}{details}"
+    outcome = localise(msg("not tried") if is_skipped else step["outcome"])
+    details = msg(": {localise}", localise=formatting.printable(localise(step["text"]))) if step["text"] else ""
+    return msg(
+        "{took:>8}  {outcome:<9}  {name_step}{details}",
+        took=took,
+        outcome=outcome,
+        name_step=name_step(step),
+        details=details,
+    )
 
 
 def status_lines(groups: Mapping[str, Any], page: TerminalSize, every: bool) -> list[str]:
@@ -27,7 +34,7 @@ def status_lines(groups: Mapping[str, Any], page: TerminalSize, every: bool) -> 
     drills = [(name, node, drill) for name, group in groups.items() for node, drill in group.get("drills", {}).items()]
     notes = []
     if page.height and not every and len(drills) > page.height // 6:
-        notes = [localise(f"'sundog status --all' shows all {len(drills)} drills")]
+        notes = [localise(msg("'sundog status --all' shows all {count} drills", count=len(drills)))]
         drills.sort(key=lambda item: not item[2]["running"] and item[2]["last"]["outcome"] == "passed")
         del drills[page.height // 6 :]
     if not drills:
@@ -45,6 +52,8 @@ def _row(group: str, node: str, drill: Mapping[str, Any]) -> Row:
 
 def _describe_result(result: Mapping[str, Any]) -> str:
     if result["outcome"] != "passed":
-        return f"failed: {result['text']}"
-    text = f"passed in {result['seconds']:.1f} s"
-    return f"{text}; steps not tried: {result['skipped']}" if result["skipped"] else text
+        return msg("failed: {text}", text=result["text"])
+    text = msg("passed in {seconds:.1f} s", seconds=result["seconds"])
+    return (
+        msg("{text}; steps not tried: {skipped}", text=text, skipped=result["skipped"]) if result["skipped"] else text
+    )

@@ -8,6 +8,7 @@ from typing import Any, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.language import localise
 from sundog.language.records import localise_entry, localise_reason
+from sundog.messages import msg
 from sundog.system.log import sanitize
 from sundog.terminal.colour import coloured
 from sundog.text import printable as printable
@@ -240,7 +241,7 @@ def format_reason(group: Mapping[str, Any]) -> str:
     """Return the reason for the group's state, and the time since which it applies."""
     text = localise_reason(str(group.get("why") or ""), group.get("cause"))
     since = format_clock_time(group.get("why_since"))
-    return f"{text} ({since})" if text and since and not group.get("why_earlier") else text
+    return msg("{text} ({since})", text=text, since=since) if text and since and not group.get("why_earlier") else text
 
 
 def summarise_resources(group: Mapping[str, Any], brief: bool = False) -> str:
@@ -253,7 +254,7 @@ def summarise_resources(group: Mapping[str, Any], brief: bool = False) -> str:
     abnormal = abnormal_resources(group)
     count = f"{len(states) - len(abnormal)}/{len(states)}"
     details = [] if brief else [*abnormal.values(), *health_check_notes(group, abnormal)]
-    return f"{count} ({', '.join(details)})" if details else count
+    return msg("{count} ({details})", count=count, details=", ".join(details)) if details else count
 
 
 def abnormal_resources(group: Mapping[str, Any]) -> dict[str, str]:
@@ -262,7 +263,11 @@ def abnormal_resources(group: Mapping[str, Any]) -> dict[str, str]:
     abnormal = {name: f"{name} {state}" for name, state in states.items() if state != "online"}
     for name, result in (group.get("watch") or {}).items():
         if result["state"] == "bad" and states.get(name) == "online":
-            abnormal[name] = f"{name} unhealthy: {printable(result.get('said') or 'its health check failed')}"
+            abnormal[name] = msg(
+                "{name} unhealthy: {said}",
+                name=name,
+                said=printable(result.get("said") or msg("its health check failed")),
+            )
     return abnormal
 
 
@@ -270,10 +275,10 @@ def health_check_notes(group: Mapping[str, Any], abnormal: Mapping[str, str]) ->
     """Yield a note for each failed monitor, and for each resource without a health check that is not in `abnormal`."""
     for name, result in (group.get("watch") or {}).items():
         if result["state"] == "off" and name in group["resources"] and name not in abnormal:
-            yield f"{name} has no health check"
+            yield msg("{name} has no health check", name=name)
     for name, result in (group.get("monitors") or {}).items():
         if result["state"] == "bad":
-            yield f"monitor {name} failed: {printable(result['said'])}"
+            yield msg("monitor {name} failed: {said}", name=name, said=printable(result["said"]))
 
 
 def unverified_monitor_warning(group: str, monitor: str, node: str, row: Mapping[str, Any]) -> str:
@@ -282,8 +287,14 @@ def unverified_monitor_warning(group: str, monitor: str, node: str, row: Mapping
 
     name = f"{group}.{monitor}"
     return (
-        f"monitor {name} has never passed, and may restart or fail over {group} after its next start; test it with "
-        f"'sundog monitor test {name} --node {node}'; then correct it, or run 'sundog monitor freeze {name}'"
+        msg(
+            "monitor {name} has never passed, and may restart or fail over {group} after its next start; test "
+            "it with 'sundog monitor test {name} --node {node}'; then correct it, or run 'sundog monitor "
+            "freeze {name}'",
+            name=name,
+            group=group,
+            node=node,
+        )
         if is_unverified(row)
         else ""
     )
@@ -291,12 +302,17 @@ def unverified_monitor_warning(group: str, monitor: str, node: str, row: Mapping
 
 def stale_pool_lines(name: str, group: Mapping[str, Any]) -> list[str]:
     """Return a line for each pool of the group that has a stale device."""
-    rule = "the group can start only on a node that sees an up-to-date device"
+    rule = msg("the group can start only on a node that sees an up-to-date device")
     if group["state"] == "offline":
-        rule += f", or by 'sundog group online {name} --accept-loss'"
+        rule += msg(", or by 'sundog group online {name} --accept-loss'", name=name)
     return [
-        f"{name}: pool {pool['pool']} has had a stale device for {format_age(pool['since_s'])}; "
-        + ("an operator has accepted the loss for the next start" if pool["loss_accepted"] else rule)
+        msg(
+            "{name}: pool {pool} has had a stale device for {age}; ",
+            name=name,
+            pool=pool["pool"],
+            age=format_age(pool["since_s"]),
+        )
+        + (msg("an operator has accepted the loss for the next start") if pool["loss_accepted"] else rule)
         for pool in group.get("stale_pools", ())
     ]
 
@@ -307,15 +323,29 @@ def describe_progress(name: str, group: Mapping[str, Any]) -> str:
     """
     if group.get("waits_for_groups"):
         step = "start" if group["state"] == "offline" else "stop"
-        return f"the {step} of {name} waits for {', '.join(group['waits_for_groups'])}"
+        return msg(
+            "the {step} of {name} waits for {waits_for_groups}",
+            step=step,
+            name=name,
+            waits_for_groups=", ".join(group["waits_for_groups"]),
+        )
     doing = group.get("doing") or (group["state"] if group["state"] in ("starting", "stopping") else "")
     if not doing:
         return ""
     lasts = (
-        f" for {format_age(group['since_s'])}" if doing == group["state"] and group.get("since_s") is not None else ""
+        msg(" for {age}", age=format_age(group["since_s"]))
+        if doing == group["state"] and group.get("since_s") is not None
+        else ""
     )
     waits = f": {printable(group['waits_for'])}" if group.get("waits_for") else ""
-    return f"{name} is {doing} on {group['owner']}{lasts}{waits}"
+    return msg(
+        "{name} is {doing} on {owner}{lasts}{waits}",
+        name=name,
+        doing=doing,
+        owner=group["owner"],
+        lasts=lasts,
+        waits=waits,
+    )
 
 
 def format_journal_entry(entry: Mapping[str, Any]) -> str:

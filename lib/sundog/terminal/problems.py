@@ -6,6 +6,7 @@ from typing import Any, Callable, Iterable, Mapping
 from sundog.health.problem import join_names
 from sundog.language import localise
 from sundog.language.records import localise_problem
+from sundog.messages import join, msg
 from sundog.terminal import formatting
 
 Problem = Mapping[str, Any]
@@ -17,11 +18,16 @@ MAX_LINES_PER_CODE = 4
 def describe(problem: Problem) -> str:
     """Return the message with its age and remedy."""
     message, remedy = (formatting.printable(localise_problem(problem, key)) for key in ("message", "remedy"))
-    return f"{message} ({localise(formatting.format_age(problem['since_s']))}); {remedy}"
+    return msg(
+        "{message} ({localise}); {remedy}",
+        message=message,
+        localise=localise(formatting.format_age(problem["since_s"])),
+        remedy=remedy,
+    )
 
 
 def describe_notice(notice: Problem) -> str:
-    return "; ".join(formatting.printable(localise_problem(notice, key)) for key in ("message", "remedy"))
+    return join("; ", (formatting.printable(localise_problem(notice, key)) for key in ("message", "remedy")))
 
 
 def format_problems(
@@ -35,5 +41,8 @@ def format_problems(
         result += [prefix(problem) + describe(problem) for problem in alike[:shown]]
         if alike[shown:]:
             names = join_names(list(dict.fromkeys(problem["subject"]["name"] for problem in alike[shown:])))
-            result.append(prefix(alike[0]) + localise(f"{len(alike) - shown} more of this kind: {names}"))
+            result.append(
+                prefix(alike[0])
+                + localise(msg("{count} more of this kind: {names}", count=len(alike) - shown, names=names))
+            )
     return result

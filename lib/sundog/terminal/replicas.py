@@ -3,6 +3,7 @@
 from typing import Any, Iterable, Mapping, Optional
 
 from sundog.language import localise
+from sundog.messages import msg
 from sundog.terminal import formatting
 from sundog.terminal.formatting import Row, TerminalSize
 from sundog.text import format_bytes
@@ -14,10 +15,10 @@ KEPT_COLUMNS = ("GROUP", "NODE", "KEPT DATASET", "SIZE", "SINCE")
 HISTORY_COLUMNS = ("GROUP", "NODE", "COPY", "LAST ROLE", "LAST START", "LAST ROUND")
 BAR_WIDTH = 20
 _CONDITIONS = {
-    "in-step": "in step",
-    "following": "following; a failover needs --accept-loss",
+    "in-step": msg("in step"),
+    "following": msg("following; a failover needs --accept-loss"),
     "behind": "behind",
-    "no-copy": "no complete copy",
+    "no-copy": msg("no complete copy"),
 }
 
 
@@ -47,14 +48,14 @@ def _copy_row(replica: Replica, node: str) -> Row:
 def describe_copy(replica: Replica, copy: Mapping[str, Any]) -> str:
     condition = copy["condition"]
     if condition == "failing":
-        return f"failing: {copy['cause']['detail'] or copy['cause']['code']}"
+        return msg("failing: {detail}", detail=copy["cause"]["detail"] or copy["cause"]["code"])
     if condition == "copying":
-        return f"full copy {describe_full_copy(copy['full_copy'])}"
+        return msg("full copy {full_copy}", full_copy=describe_full_copy(copy["full_copy"]))
     if condition == "source":
-        state = "in use" if replica["active"] else "not in use"
-        return f"{state}; paused" if replica["paused"] else state
+        state = msg("in use") if replica["active"] else msg("not in use")
+        return msg("{state}; paused", state=state) if replica["paused"] else state
     if copy["role"] == "none" and copy["state"] == "foreign":
-        return "not replicated yet"
+        return msg("not replicated yet")
     return _CONDITIONS.get(condition, str(condition))
 
 
@@ -80,7 +81,9 @@ def format_size(count: Optional[int]) -> str:
 def remedy_lines(replicas: Iterable[Replica]) -> list[str]:
     """Return the next step for each copy that is failing."""
     return [
-        formatting.printable(f"{replica['group']} on {node}: {copy['cause']['remedy']}")
+        formatting.printable(
+            msg("{group} on {node}: {remedy}", group=replica["group"], node=node, remedy=copy["cause"]["remedy"])
+        )
         for replica in replicas
         for node, copy in replica["copies"].items()
         if copy["cause"] and copy["cause"]["remedy"]
@@ -128,5 +131,5 @@ def kept_lines(replicas: Iterable[Replica]) -> list[str]:
         for node, copy in replica["copies"].items()
         for kept in copy["kept"]
     ]
-    advice = "kept data stays until you run 'sundog replica discard GROUP DATASET'"
+    advice = msg("kept data stays until you run 'sundog replica discard GROUP DATASET'")
     return [formatting.table(KEPT_COLUMNS, rows), localise(advice)] if rows else []

@@ -9,6 +9,7 @@ from typing import Any, Collection, Iterable, Mapping, Sequence
 
 from sundog import platforms
 from sundog.language import localise
+from sundog.messages import join, msg
 from sundog.terminal import drills, formatting, problems, replicas
 from sundog.terminal.colour import coloured
 from sundog.terminal.formatting import TerminalSize, printable
@@ -73,18 +74,33 @@ def render_overview(
 
 def _headline(status: Status, remote: bool) -> str:
     if status.get("mode") == "single":
-        return f"single host {status['node']}, configuration {status.get('config_version')}"
+        return msg(
+            "single host {node}, configuration {config_version}",
+            node=status["node"],
+            config_version=status.get("config_version"),
+        )
     if "manager" in status:
         manager = f"{status['manager']['name'].capitalize()} {status['manager']['version']}".strip()
         controller = f"DC {status['leader']}; " if status["leader"] else ""
-        return printable(f"cluster {status['cluster']}, managed by {manager}; {controller}this is {status['node']}")
+        return printable(
+            msg(
+                "cluster {cluster}, managed by {manager}; {controller}this is {node}",
+                cluster=status["cluster"],
+                manager=manager,
+                controller=controller,
+                node=status["node"],
+            )
+        )
     lease = status.get("lease_s")
-    return (
-        f"cluster {status['cluster']}, configuration {status.get('config_version')}, "
-        f"ledger {status.get('version')}; leader {status.get('leader') or 'none'}; "
-        f"{'reported by' if remote else 'this is'} {status['node']}, "
-        + (f"lease {lease:.1f} s" if isinstance(lease, (int, float)) else "no lease")
-    )
+    return msg(
+        "cluster {cluster}, configuration {config_version}, ledger {version}; leader {leader}; {value} {node}, ",
+        cluster=status["cluster"],
+        config_version=status.get("config_version"),
+        version=status.get("version"),
+        leader=status.get("leader") or "none",
+        value=msg("reported by") if remote else msg("this is"),
+        node=status["node"],
+    ) + (msg("lease {lease:.1f} s", lease=lease) if isinstance(lease, (int, float)) else msg("no lease"))
 
 
 def replica_lines(status: Status, page: TerminalSize, every: bool) -> list[str]:
@@ -95,7 +111,7 @@ def replica_lines(status: Status, page: TerminalSize, every: bool) -> list[str]:
         shown = [replica for replica in shown if not replicas.is_healthy(replica)][: page.height // 4]
     lines = replicas.format_standby_table(shown, page).splitlines()
     if count > len(shown):
-        lines.append(localise(f"'sundog replica list' shows all {count} replicas"))
+        lines.append(localise(msg("'sundog replica list' shows all {count} replicas", count=count)))
     return ["", *lines] if lines else []
 
 
@@ -112,7 +128,7 @@ def health_lines(status: Status, page: TerminalSize, every: bool) -> list[str]:
     stale = [line for name, group in status["groups"].items() for line in formatting.stale_pool_lines(name, group)]
     known = problems.format_problems((problem for problem in shown if problem["severity"] != "unknown"), every)
     unknown = problems.format_problems((problem for problem in shown if problem["severity"] == "unknown"), every)
-    line = localise(f"health: {health}")
+    line = localise(msg("health: {health}", health=health))
     return [
         coloured(line, _HEALTH_COLOURS.get(health, "yellow")) if page.width else line,
         *render_section("PROBLEMS", [*known, *stale], page, "red"),
@@ -124,31 +140,47 @@ def health_lines(status: Status, page: TerminalSize, every: bool) -> list[str]:
 def render_section(head: str, items: Sequence[str], page: TerminalSize, colour: str) -> list[str]:
     """Return a heading with its indented items, or no lines if there are no items."""
     lines = [
-        line for text in items for line in formatting.wrap_text(f"  {printable(localise(text))}", page.width, "    ")
+        line
+        for text in items
+        for line in formatting.wrap_text(msg("  {localise}", localise=printable(localise(text))), page.width, "    ")
     ]
-    return ["", coloured(localise(head), f"bold {colour}") if page.width else localise(head), *lines] if lines else []
+    return (
+        ["", coloured(localise(head), msg("bold {colour}", colour=colour)) if page.width else localise(head), *lines]
+        if lines
+        else []
+    )
 
 
 def _describe_maintenance(entry: Mapping[str, Any]) -> str:
     if "factor" in entry:
-        return f"is multiplied by {entry['factor']:g}"
-    return "is being drained" if entry.get("groups_left") else f"is {entry['done']}"
+        return msg("is multiplied by {factor:g}", factor=entry["factor"])
+    return msg("is being drained") if entry.get("groups_left") else msg("is {done}", done=entry["done"])
 
 
 def maintenance_lines(status: Status) -> list[str]:
     """Return a line for each maintenance record, with its reason, author and expiry."""
     return [
-        f"{entry['what']} {_describe_maintenance(entry)} "
-        f"{'until ' + format_time(entry['until']) if entry['until'] else 'until it is resumed'}"
-        f", since {format_time(entry['since'])}: {entry['reason']} ({entry['by']})"
+        msg(
+            "{what} {maintenance} {time}, since {time2}: {reason} ({by})",
+            what=entry["what"],
+            maintenance=_describe_maintenance(entry),
+            time=msg("until ") + format_time(entry["until"]) if entry["until"] else msg("until it is resumed"),
+            time2=format_time(entry["since"]),
+            reason=entry["reason"],
+            by=entry["by"],
+        )
         for entry in status.get("maintenance") or ()
     ]
 
 
 def detached_node_lines(status: Status) -> list[str]:
     return [
-        f"{name} runs its groups without a coordinator, so they have no health checks and no failover: "
-        f"'{platforms.current().commands.enable_sundog()}' there; if it is off, 'sundog fence confirm {name}'"
+        msg(
+            "{name} runs its groups without a coordinator, so they have no health checks and no failover: "
+            "'{enable_sundog}' there; if it is off, 'sundog fence confirm {name}'",
+            name=name,
+            enable_sundog=platforms.current().commands.enable_sundog(),
+        )
         for name, node in status["nodes"].items()
         if node.get("detached")
     ]
@@ -162,8 +194,11 @@ def version_lines(status: Status) -> list[str]:
     for name, node in status["nodes"].items():
         if "version" in node:
             hosts.setdefault(node["version"] or "unknown", []).append(name)
-    parts = [f"{version} on {'all hosts' if len(hosts) == 1 else ', '.join(names)}" for version, names in hosts.items()]
-    return [printable(f"version {'; '.join(parts)}")] if parts else []
+    parts = [
+        msg("{version} on {value}", version=version, value=msg("all hosts") if len(hosts) == 1 else ", ".join(names))
+        for version, names in hosts.items()
+    ]
+    return [printable(msg("version {parts}", parts=join("; ", parts)))] if parts else []
 
 
 def format_time(seconds: float) -> str:
@@ -199,7 +234,11 @@ def group_table(status: Status, troubled: Collection[str], page: TerminalSize, m
     # At a terminal, the details of single resources are already shown among the problems.
     rows = formatting.group_rows({**status, "groups": shown}, brief=bool(page.width))
     more = len(status["groups"]) - len(shown)
-    summary = f"{more} {'more ' if rows else ''}groups are online and healthy: 'sundog status --all' lists them"
+    summary = msg(
+        "{more} {value}groups are online and healthy: 'sundog status --all' lists them",
+        more=more,
+        value=msg("more ") if rows else "",
+    )
     return [
         *(formatting.table(formatting.GROUP_COLUMNS, rows, page, cut=True).split("\n") if rows or not more else []),
         *([localise(summary)] if more else []),
@@ -218,8 +257,11 @@ def derive_problems(status: Status, troubles: Mapping[str, str], without_standby
         []
         if status.get("leader")
         else [
-            f"no quorum: {status['node']} has no leader, so its view of other nodes may be out of date; check on "
-            "another node too"
+            msg(
+                "no quorum: {node} has no leader, so its view of other nodes may be out of date; check on "
+                "another node too",
+                node=status["node"],
+            )
         ]
     )
     return [
@@ -228,13 +270,17 @@ def derive_problems(status: Status, troubles: Mapping[str, str], without_standby
         *stray_lines(status, troubles),
         *smf_setup_failure_lines(status),
         *(
-            f"{name}: {'not in the cluster' if node['state'] == 'out' else node['state']} for "
-            f"{formatting.format_age(node.get('since_s'))}"
+            msg(
+                "{name}: {value} for {age}",
+                name=name,
+                value=msg("not in the cluster") if node["state"] == "out" else node["state"],
+                age=formatting.format_age(node.get("since_s")),
+            )
             for name, node in status["nodes"].items()
             if node["state"] != "up" and not (outside and node["state"] == "unknown")
         ),
         *(
-            f"{name}: link {link} {state}"
+            msg("{name}: link {link} {state}", name=name, link=link, state=state)
             for name, node in status["nodes"].items()
             if node["state"] == "up"
             for link, state in (node.get("links") or {}).items()
@@ -244,12 +290,14 @@ def derive_problems(status: Status, troubles: Mapping[str, str], without_standby
         *host_problem_lines(status),
         *failure_lines(status),
         *merge_by_text(
-            (name, f"no other node can run it: {reason}")
+            (name, msg("no other node can run it: {reason}", reason=reason))
             for name, reason in without_standby.items()
             if not status["groups"].get(name, {}).get("strays")
         ),
         *merge_by_text(
-            (name, f"{group['misplaced']}; see 'sundog balance'") for name, group in of_groups if group.get("misplaced")
+            (name, msg("{misplaced}; see 'sundog balance'", misplaced=group["misplaced"]))
+            for name, group in of_groups
+            if group.get("misplaced")
         ),
         *(line for name, group in of_groups for line in formatting.stale_pool_lines(name, group)),
         *fence_problem_lines(status),
@@ -261,7 +309,7 @@ def derive_problems(status: Status, troubles: Mapping[str, str], without_standby
 def stray_lines(status: Status, troubles: Mapping[str, str]) -> list[str]:
     """Return a line for each resource that is active without a permit, unless the group's own line mentions it."""
     return [
-        f"{name}: {stray['text']}; it starts on no other node meanwhile"
+        msg("{name}: {text}; it starts on no other node meanwhile", name=name, text=stray["text"])
         for name, group in status["groups"].items()
         for stray in group.get("strays") or ()
         if stray["text"] not in troubles.get(name, "")
@@ -279,9 +327,14 @@ def smf_setup_failure_lines(answer: Mapping[str, Any]) -> list[str]:
             [failure["group"]] if failure["group"] else []
         )
     return [
-        f"{node} cannot set up the services of {abbreviate_names(names)}: {printable(cause)}"
+        msg(
+            "{node} cannot set up the services of {abbreviate_names}: {cause}",
+            node=node,
+            abbreviate_names=abbreviate_names(names),
+            cause=printable(cause),
+        )
         if names
-        else f"{node} cannot apply the configuration: {printable(cause)}"
+        else msg("{node} cannot apply the configuration: {cause}", node=node, cause=printable(cause))
         for (node, cause), names in groups.items()
     ]
 
@@ -302,7 +355,7 @@ def incomplete_drain_lines(status: Status) -> list[str]:
     """List the groups that still run on a drained node, so that an operator does not reboot it under them."""
     drained = {entry["what"] for entry in status.get("maintenance") or () if entry["done"] == "drained"}
     return merge_by_text(
-        (name, f"still on {group['owner']}, which is being drained")
+        (name, msg("still on {owner}, which is being drained", owner=group["owner"]))
         for name, group in status["groups"].items()
         if group["state"] == "online" and f"node {group['owner']}" in drained
     )
@@ -310,7 +363,7 @@ def incomplete_drain_lines(status: Status) -> list[str]:
 
 def move_blocking_maintenance_lines(status: Status) -> list[str]:
     """Return the maintenance records that keep groups from moving."""
-    kinds = ("the cluster", "group ", "node ")
+    kinds = (msg("the cluster"), msg("group "), msg("node "))
     return maintenance_lines(
         {"maintenance": [entry for entry in status.get("maintenance") or () if entry["what"].startswith(kinds)]}
     )
@@ -323,22 +376,22 @@ def owner_down_warning(status: Status, group: Mapping[str, Any]) -> str:
     """
     owner = status["nodes"].get(group.get("owner"), {})
     silent = group["state"] == "online" and owner.get("state") == "down" and not owner.get("detached")
-    return f"may not be serving: {group['owner']} is down" if silent else ""
+    return msg("may not be serving: {owner} is down", owner=group["owner"]) if silent else ""
 
 
 def describe_outage(group: Mapping[str, Any]) -> str:
     """Return why the group is fully or partly out of service, or ""."""
     if group["state"] == "stop-failed":
-        return f"blocked on {group['owner']}: {formatting.format_reason(group)}"
+        return msg("blocked on {owner}: {reason}", owner=group["owner"], reason=formatting.format_reason(group))
     if group["state"] == "offline" and group.get("wanted") == "online":
-        return f"offline: {formatting.format_reason(group) or 'no reason is known'}"
+        return msg("offline: {reason}", reason=formatting.format_reason(group) or msg("no reason is known"))
     details = (
         list(formatting.abnormal_resources(group).values())
         if group["state"] == "online" and not group.get("doing")
         else []
     )
     details += [
-        f"monitor {name} failed: {result['said']}"
+        msg("monitor {name} failed: {said}", name=name, said=result["said"])
         for name, result in (group.get("monitors") or {}).items()
         if result["state"] == "bad"
     ]
@@ -352,21 +405,27 @@ def merge_by_text(entries: Iterable[tuple[str, str]]) -> list[str]:
     for name, text in entries:
         if text:
             names.setdefault(text, []).append(name)
-    return [f"{abbreviate_names(members)}: {text}" for text, members in names.items()]
+    return [
+        msg("{abbreviate_names}: {text}", abbreviate_names=abbreviate_names(members), text=text)
+        for text, members in names.items()
+    ]
 
 
 def abbreviate_names(names: Sequence[str]) -> str:
     if len(names) <= MAX_NAMES:
         return ", ".join(names)
-    return f"{', '.join(names[: MAX_NAMES - 1])} and {len(names) - MAX_NAMES + 1} more"
+    return msg("{names} and {count} more", names=", ".join(names[: MAX_NAMES - 1]), count=len(names) - MAX_NAMES + 1)
 
 
 def failure_lines(status: Status) -> list[str]:
     return [
-        f"{name} failed on {failure['node']}"
-        + (f" {failure['count']} times" if failure.get("count", 1) > 1 else "")
-        + f": {printable(failure.get('reason') or 'no reason given')}; to clear the failure, run 'sundog group "
-        f"clear {name}'"
+        msg("{name} failed on {node}", name=name, node=failure["node"])
+        + (msg(" {count} times", count=failure["count"]) if failure.get("count", 1) > 1 else "")
+        + msg(
+            ": {reason}; to clear the failure, run 'sundog group clear {name}'",
+            reason=printable(failure.get("reason") or msg("no reason given")),
+            name=name,
+        )
         for name, group in status["groups"].items()
         for failure in group.get("failures") or ()
     ]
@@ -375,13 +434,13 @@ def failure_lines(status: Status) -> list[str]:
 def warning_lines(status: Status) -> list[str]:
     """Return the warnings of health checks, and a line if the checks are not running."""
     lines = [
-        f"{name}: {check}: {printable(result['warning'])}"
+        msg("{name}: {check}: {warning}", name=name, check=check, warning=printable(result["warning"]))
         for name, group in status["groups"].items()
         for check, result in {**(group.get("watch") or {}), **(group.get("monitors") or {})}.items()
         if result.get("warning")
     ]
     lines += [
-        f"{status['node']}: {name}: {printable(result['warning'])}"
+        msg("{node}: {name}: {warning}", node=status["node"], name=name, warning=printable(result["warning"]))
         for name, result in (status.get("monitors") or {}).items()
         if result.get("warning")
     ]
@@ -392,12 +451,19 @@ def warning_lines(status: Status) -> list[str]:
         for result in (group.get("watch") or {}).values()
         if result["state"] == "waiting" and result.get("said")
     }
-    return lines + [f"health checks are not running on {status['node']}: {reason}" for reason in sorted(reasons)]
+    return lines + [
+        msg("health checks are not running on {node}: {reason}", node=status["node"], reason=reason)
+        for reason in sorted(reasons)
+    ]
 
 
 def untrusted_probe_lines(status: Status) -> list[str]:
     return [
-        f"{name}: {resource}: its probe succeeds even where it is stopped, so a second copy would go unnoticed"
+        msg(
+            "{name}: {resource}: its probe succeeds even where it is stopped, so a second copy would go unnoticed",
+            name=name,
+            resource=resource,
+        )
         for name, group in status["groups"].items()
         for resource in group.get("untrusted_probes") or ()
     ]
@@ -407,27 +473,46 @@ def tie_breaker_lines(status: Status) -> list[str]:
     """Return the state of the tie-breaker's ping targets, as seen from this node."""
     targets = (status.get("arbiter") or {}).get("targets") or {}
     states = ", ".join(f"{name} {'answers' if target['answers'] else 'is silent'}" for name, target in targets.items())
-    return [f"ping tie-breaker: {states}; {status['arbiter']['threshold']} must answer"] if targets else []
+    return (
+        [
+            msg(
+                "ping tie-breaker: {states}; {threshold} must answer",
+                states=states,
+                threshold=status["arbiter"]["threshold"],
+            )
+        ]
+        if targets
+        else []
+    )
 
 
 def host_problem_lines(status: Status) -> list[str]:
     """Return the failed health checks of this host, and a failing hardware watchdog."""
     host = dict(status.get("host") or {})
     failfast = host.pop("failfast", None) or {}
-    lines = [f"{status['node']} is unhealthy: {printable(text)}" for text in host.values() if text != "well"]
+    lines = [
+        msg("{node} is unhealthy: {text}", node=status["node"], text=printable(text))
+        for text in host.values()
+        if text != "well"
+    ]
     lines += [
-        f"{status['node']}: monitor {name} failed: {printable(result['said'])}"
+        msg("{node}: monitor {name} failed: {said}", node=status["node"], name=name, said=printable(result["said"]))
         for name, result in (status.get("monitors") or {}).items()
         if result["state"] == "bad"
     ]
     if failfast.get("watchdog") == "failing":
-        lines.append(f"{status['node']}: the hardware watchdog does not accept commands")
+        lines.append(msg("{node}: the hardware watchdog does not accept commands", node=status["node"]))
     return lines
 
 
 def fence_problem_lines(status: Status) -> list[str]:
     return [
-        f"fence device {level['device']} of {node} does not work: {printable(level['error'])}"
+        msg(
+            "fence device {device} of {node} does not work: {error}",
+            device=level["device"],
+            node=node,
+            error=printable(level["error"]),
+        )
         for node, levels in (status.get("fence") or {}).items()
         for level in levels
         if level["error"]
@@ -437,7 +522,11 @@ def fence_problem_lines(status: Status) -> list[str]:
 def dropped_frame_lines(status: Status) -> list[str]:
     counts = (status.get("counters") or {}).get("dropped") or {}
     reasons = (
-        ("key", "with a wrong key (another cluster on this network, or another key file)"),
-        ("garbage", "that were malformed"),
+        ("key", msg("with a wrong key (another cluster on this network, or another key file)")),
+        ("garbage", msg("that were malformed")),
     )
-    return [f"{counts[kind]} frames dropped {reason}" for kind, reason in reasons if counts.get(kind)]
+    return [
+        msg("{counts} frames dropped {reason}", counts=counts[kind], reason=reason)
+        for kind, reason in reasons
+        if counts.get(kind)
+    ]

@@ -11,6 +11,7 @@ from typing import Sequence
 from sundog.config.fields import Cidr
 from sundog.errors import ConfigProblem
 from sundog.kinds import Permit
+from sundog.messages import join, msg
 from sundog.resource import floating_ip as resource
 from sundog.resource.floating_ip import TargetZoneName
 from sundog.solaris.host import Host
@@ -23,7 +24,7 @@ DLADM = "/usr/sbin/dladm"
 STUB, OWN, WORLD = LINKS = "sdtrial0", "sdtrial1", "sdtrial2"
 #: Networks that are reserved for documentation, and therefore unused (RFC 5737).
 NETWORKS = ("192.0.2", "198.51.100", "203.0.113")
-FREE_ADDRESS_REMEDY = "give a free address in one of this host's networks: --address ADDRESS/PREFIX"
+FREE_ADDRESS_REMEDY = msg("give a free address in one of this host's networks: --address ADDRESS/PREFIX")
 COMMAND_TIMEOUT_S = 30.0
 ARP_TIMEOUT_S = 5.0
 
@@ -33,7 +34,7 @@ def free_network(present: Sequence[ipadm.AddressObject]) -> str:
     for network in NETWORKS:
         if not any(existing.address.startswith(f"{network}.") for existing in present):
             return network
-    raise TrialFailed("this host has an address in every documentation network (RFC 5737)", FREE_ADDRESS_REMEDY)
+    raise TrialFailed(msg("this host has an address in every documentation network (RFC 5737)"), FREE_ADDRESS_REMEDY)
 
 
 class TrialAddress:
@@ -66,7 +67,12 @@ class TrialAddress:
         while not any(one.state == "ok" for one in ipadm.list_addresses(self.host.run, name)):
             if time.monotonic() > until:
                 raise TrialFailed(
-                    f"address object {name} is not ok after {COMMAND_TIMEOUT_S:g} s", f"ipadm show-addr {name}"
+                    msg(
+                        "address object {name} is not ok after {command_timeout_s:g} s",
+                        name=name,
+                        command_timeout_s=COMMAND_TIMEOUT_S,
+                    ),
+                    f"ipadm show-addr {name}",
                 )
             time.sleep(0.1)
 
@@ -84,7 +90,14 @@ class TrialAddress:
         """Raise TrialFailed unless this host can configure the address and no other machine uses it."""
         responders = self.answers(cidr)
         if responders:
-            raise TrialFailed(f"{cidr} is not free: {' and '.join(responders)} answers for it", FREE_ADDRESS_REMEDY)
+            raise TrialFailed(
+                msg(
+                    "{cidr} is not free: {responders} answers for it",
+                    cidr=cidr,
+                    responders=join(msg(" and "), responders),
+                ),
+                FREE_ADDRESS_REMEDY,
+            )
 
     def answers(self, cidr: str) -> list[str]:
         """Return the MAC addresses of the other machines that answer for the address. Raises TrialFailed."""
@@ -97,7 +110,7 @@ class TrialAddress:
             )
             return self.ask(WORLD, address, source)
         if any(is_same_address(existing.address, address) for existing in present):
-            raise TrialFailed(f"this host has {address} itself", FREE_ADDRESS_REMEDY)
+            raise TrialFailed(msg("this host has {address} itself", address=address), FREE_ADDRESS_REMEDY)
         try:
             interface = resource.find_interface(resource.Params(Cidr(cidr)), present)
         except ConfigProblem as error:
@@ -116,11 +129,17 @@ class TrialAddress:
             return address_conflicts.probe_interface(self.host.run, interface, address, source=source)
         except OSError as error:
             raise TrialFailed(
-                f"cannot probe for {address} on {interface}: {error}", "the host needs libdlpi.so.1"
+                msg(
+                    "cannot probe for {address} on {interface}: {error}",
+                    address=address,
+                    interface=interface,
+                    error=error,
+                ),
+                msg("the host needs libdlpi.so.1"),
             ) from None
 
     def start(self) -> None:
-        resource.start(self.host, self.params, Permit(1, False, "a trial"))
+        resource.start(self.host, self.params, Permit(1, False, msg("a trial")))
 
     def wait_for_responder(self) -> str:
         """Wait until exactly one machine answers for the address, and return its MAC address. Raises TrialFailed."""
@@ -131,13 +150,13 @@ class TrialAddress:
                 return responders[0]
             if time.monotonic() > until:
                 raise TrialFailed(
-                    f"{len(responders)} machines answer for {self.cidr}, which is up",
+                    msg("{count} machines answer for {cidr}, which is up", count=len(responders), cidr=self.cidr),
                     f"ipadm show-addr; snoop -d {WORLD} arp",
                 )
 
     def place(self) -> None:
         """Configure the address in the test zone."""
-        resource.start(self.host, self.params._replace(zone=TargetZoneName(NAME)), Permit(1, False, "a trial"))
+        resource.start(self.host, self.params._replace(zone=TargetZoneName(NAME)), Permit(1, False, msg("a trial")))
 
     def stop(self) -> None:
         resource.stop(self.host, self.params)

@@ -7,6 +7,7 @@ import os
 from typing import Optional
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.resource import zone
 from sundog.solaris.storage import pool_disk_cache
 
@@ -45,7 +46,7 @@ class CreatedObjects:
             pid = os.read(lock, 20).decode().strip()
             os.close(lock)
             raise TrialFailed(
-                f"another trial is running on this host, as process {pid}", "wait until it finishes"
+                msg("another trial is running on this host, as process {pid}", pid=pid), msg("wait until it finishes")
             ) from None
         self.lock = lock
         with contextlib.suppress(OSError):  # cleanup must also work on a full disk

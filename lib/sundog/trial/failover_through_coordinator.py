@@ -16,6 +16,7 @@ from typing import Any, Callable, Optional
 from sundog.config.install import DIRECTORY, FILE, FILES_SUBDIR, PREVIOUS_SUBDIR
 from sundog.directories import RUN
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.resource.parts import smf_instances
 from sundog.solaris import smf
 from sundog.system import host_speed
@@ -58,25 +59,35 @@ def unavailable_reason(run: Run) -> str:
     """Return why the trial cannot use this host's coordinator, or "" if it can. Raises CommandFailed."""
     for path in (INSTALLED, f"{STATE}/ledger"):
         if os.path.lexists(path):
-            return f"{path} belongs to a cluster"
+            return msg("{path} belongs to a cluster", path=path)
     for fmri, seen in smf.read_states(run, *SERVICES).items():
         if seen.state != "disabled" or seen.moving:
-            return f"{fmri} is not disabled"
+            return msg("{fmri} is not disabled", fmri=fmri)
     return ""
 
 
 def configuration(zone: bool, address: str) -> str:
     """Return the text of cluster.yaml with the trial's group."""
-    lines = ["groups:", f"  {NAME}:", "    resources:", f"      data: {{type: zpool, pool: {NAME}}}"]
+    lines = [
+        "groups:",
+        f"  {NAME}:",
+        msg("    resources:"),
+        msg("      data: {{type: zpool, pool: {name}}}", name=NAME),
+    ]
     if zone:
         config = os.path.basename(ZONE_FILE)
-        lines.append(f"      zone: {{type: zone, zone: {NAME}, config: {config}, needs: [data]}}")
+        lines.append(
+            msg("      zone: {{type: zone, zone: {name}, config: {config}, needs: [data]}}", name=NAME, config=config)
+        )
     if address:
-        lines.append(f"      ip: {{type: floating-ip, address: '{address}', needs: [data]}}")
+        lines.append(msg("      ip: {{type: floating-ip, address: '{address}', needs: [data]}}", address=address))
     lines += [
-        f"      server: {{type: exec, start: '/usr/bin/sleep 1000000 & echo $! >> {STARTS}', needs: [data]}}",
-        "    monitors:",
-        f"      started: {{type: command, run: '/usr/bin/test -s {STARTS}'}}",
+        msg(
+            "      server: {{type: exec, start: '/usr/bin/sleep 1000000 & echo $! >> {starts}', needs: [data]}}",
+            starts=STARTS,
+        ),
+        msg("    monitors:"),
+        msg("      started: {{type: command, run: '/usr/bin/test -s {starts}'}}", starts=STARTS),
     ]
     return empty_configuration() + "".join(f"{line}\n" for line in lines)
 
@@ -116,41 +127,41 @@ class TrialCoordinator:
         """Install a configuration without groups, and start Sundog's services on it."""
         reason = unavailable_reason(self.run)
         if reason:
-            raise TrialFailed(f"the trial cannot use the coordinator of this host: {reason}")
+            raise TrialFailed(msg("the trial cannot use the coordinator of this host: {reason}", reason=reason))
         host_speed.calibrate()
         self.made.note("coordinator", json.dumps(removable_paths()))
         self._apply(empty_configuration())
         self._command(smf.SVCADM, "enable", "-rt", UMBRELLA)
-        self._wait("Sundog's services are not online", self._are_services_online, SERVICE_TIMEOUT_S)
-        self._wait("the coordinator does not answer", self._has_leader, SERVICE_TIMEOUT_S)
+        self._wait(msg("Sundog's services are not online"), self._are_services_online, SERVICE_TIMEOUT_S)
+        self._wait(msg("the coordinator does not answer"), self._has_leader, SERVICE_TIMEOUT_S)
 
     def add_group(self) -> str:
         """Apply the group, including the zone and the address if they have passed their steps so far."""
         self._apply(configuration("zone" in self.made.things, self.made.things.get("address", "")))
         self._command(SUNDOG, "group", "online", NAME, "--timeout", f"{host_speed.scale(GROUP_TIMEOUT_S):.0f}s")
         self._wait_for_group("online")
-        return f"{len(smf.read_states(self.run, *INSTANCES))} SMF instances are online"
+        return msg("{count} SMF instances are online", count=len(smf.read_states(self.run, *INSTANCES)))
 
     def check_health(self) -> None:
         def is_good() -> bool:
             return [one["state"] for one in self._json("monitor", "list", NAME).get("monitors", [])] == ["good"]
 
-        self._wait("the group's health check does not pass", is_good, SERVICE_TIMEOUT_S)
+        self._wait(msg("the group's health check does not pass"), is_good, SERVICE_TIMEOUT_S)
 
     def restart(self) -> None:
         """Restart the coordinator, as an upgrade does. The application must keep running."""
         starts = self._starts()
         before = self._incarnation()
         self._command(smf.SVCADM, "restart", smf_instances.COORDINATOR)
-        self._wait("the coordinator has not restarted", lambda: self._incarnation() != before, SERVICE_TIMEOUT_S)
+        self._wait(msg("the coordinator has not restarted"), lambda: self._incarnation() != before, SERVICE_TIMEOUT_S)
         self._wait_for_group("online")
         if self._starts() != starts:
-            raise TrialFailed("the application was restarted together with the coordinator")
+            raise TrialFailed(msg("the application was restarted together with the coordinator"))
 
     def crash_application(self) -> None:
         starts = self._starts()
         os.kill(starts[-1], signal.SIGKILL)
-        self._wait("the application is not restarted", lambda: self._starts() != starts, SERVICE_TIMEOUT_S)
+        self._wait(msg("the application is not restarted"), lambda: self._starts() != starts, SERVICE_TIMEOUT_S)
         self._wait_for_group("online")
 
     def stop_group(self) -> None:
@@ -165,7 +176,7 @@ class TrialCoordinator:
         """Disable Sundog as the manual says. The group must stop with it."""
         self._command(smf.SVCADM, "disable", "-st", UMBRELLA)
         self._wait(
-            "Sundog's services or the group are not disabled",
+            msg("Sundog's services or the group are not disabled"),
             lambda: self._are_all("disabled", *SERVICES, *INSTANCES),
             GROUP_TIMEOUT_S,
         )
@@ -197,7 +208,7 @@ class TrialCoordinator:
         found = sorted(smf.read_states(self.run, *INSTANCES))
         if found:
             smf.disable(self.run, found)
-            self._wait("the group is not disabled", lambda: self._are_all("disabled", *INSTANCES), GROUP_TIMEOUT_S)
+            self._wait(msg("the group is not disabled"), lambda: self._are_all("disabled", *INSTANCES), GROUP_TIMEOUT_S)
             smf.run_svccfg(self.run, smf_instances.deletion_batch(set(found)))
 
     def _remove_files(self) -> None:
@@ -211,7 +222,9 @@ class TrialCoordinator:
 
     def _apply(self, text: str) -> None:
         with open(DRAFT, "w", encoding="utf-8") as file:
-            file.write(f"{text}timing: {{timeout: {host_speed.scale(CLUSTER_TIMEOUT_S):g}s}}\n")
+            file.write(
+                msg("{text}timing: {{timeout: {scale:g}s}}\n", text=text, scale=host_speed.scale(CLUSTER_TIMEOUT_S))
+            )
         self._command(SUNDOG, "apply", DRAFT, "--yes")
 
     def _command(self, *argv: str) -> None:
@@ -240,7 +253,7 @@ class TrialCoordinator:
         for fmri, seen in found.items():
             if state == "online" and seen.state == "maintenance" and not seen.moving:
                 self._collect_evidence()
-                raise TrialFailed(f"{fmri} is in maintenance", "the report has the end of its log")
+                raise TrialFailed(msg("{fmri} is in maintenance", fmri=fmri), msg("the report has the end of its log"))
         return bool(found) and all(seen.state == state and not seen.moving for seen in found.values())
 
     def _wait_for_group(self, state: str) -> None:
@@ -250,11 +263,13 @@ class TrialCoordinator:
             group = self._json("status").get("groups", {}).get(NAME, {})
             if group.get("failures"):
                 self._collect_evidence()
-                raise TrialFailed(f"group {NAME} has failed: {group['why']}", "the report has the logs")
+                raise TrialFailed(
+                    msg("group {name} has failed: {why}", name=NAME, why=group["why"]), msg("the report has the logs")
+                )
             in_smf = "online" if state == "online" else "disabled"
             return group.get("state") == state and self._are_all(in_smf, *INSTANCES)
 
-        self._wait(f"group {NAME} is not {state}", has_state, GROUP_TIMEOUT_S)
+        self._wait(msg("group {name} is not {state}", name=NAME, state=state), has_state, GROUP_TIMEOUT_S)
 
     def _wait(self, problem: str, is_done: Callable[[], bool], timeout_s: float) -> None:
         deadline = time.monotonic() + host_speed.scale(timeout_s)
@@ -262,7 +277,10 @@ class TrialCoordinator:
         while not is_done():
             if time.monotonic() > deadline:
                 self._collect_evidence()
-                raise TrialFailed(f"{problem} after {host_speed.scale(timeout_s):.0f} s", "the report has the logs")
+                raise TrialFailed(
+                    msg("{problem} after {scale:.0f} s", problem=problem, scale=host_speed.scale(timeout_s)),
+                    msg("the report has the logs"),
+                )
             time.sleep(host_speed.scale(POLL_S))
             del self.run.kept[first_poll:]  # the report needs only the last poll
 

@@ -6,6 +6,7 @@ import shlex
 from typing import Any, Optional, Union
 
 from sundog.errors import SundogError
+from sundog.messages import join, msg
 from sundog.resource.floating_ip import AddressInUse
 from sundog.resource.parts.smf_instances import running_groups
 from sundog.solaris import os_release
@@ -55,8 +56,8 @@ class TrialActions:
         if "pool" not in self.made.things or self.free_bytes() >= MIN_FREE_BYTES:
             return None
         return TrialFailed(
-            f"the file system of {self.made.folder} is full, so the trial's pool is suspended",
-            "free some space on it",
+            msg("the file system of {folder} is full, so the trial's pool is suspended", folder=self.made.folder),
+            msg("free some space on it"),
         )
 
     def free_bytes(self) -> int:
@@ -84,17 +85,17 @@ class TrialActions:
         self.made.open()
         if self.made.things:
             raise TrialFailed(
-                f"an earlier trial has left objects on this host: {', '.join(self.made.things)}",
-                f"remove them with: {CLEAN_COMMAND}",
+                msg("an earlier trial has left objects on this host: {things}", things=", ".join(self.made.things)),
+                msg("remove them with: {clean_command}", clean_command=CLEAN_COMMAND),
             )
-        taken = [f"a pool {NAME}"] if NAME in zpool.list_imported(self.run) else []
-        taken += [f"a zone {NAME}"] if NAME in zones.list_zones(self.run) else []
+        taken = [msg("a pool {name}", name=NAME)] if NAME in zpool.list_imported(self.run) else []
+        taken += [msg("a zone {name}", name=NAME)] if NAME in zones.list_zones(self.run) else []
         taken += [path for path in (pool.MOUNT_POINT, *pool.DEVICE_LINKS) if os.path.lexists(path)]
-        taken += [f"a link {link}" for link in self.address.links() if link in address.LINKS]
+        taken += [msg("a link {link}", link=link) for link in self.address.links() if link in address.LINKS]
         if taken:
             raise TrialFailed(
-                f"this host has {' and '.join(taken)}, which no trial has created",
-                "the trial needs these names: rename yours",
+                msg("this host has {taken}, which no trial has created", taken=join(msg(" and "), taken)),
+                msg("the trial needs these names: rename yours"),
             )
         self.begun = True
 
@@ -103,8 +104,13 @@ class TrialActions:
         free = self.free_bytes()
         if free < size:
             raise TrialFailed(
-                f"{self.made.folder} has {free >> 20} MB free, and the trial may need {size >> 20}",
-                "free some space" + (", or skip the zone with --no-zone" if zone else ""),
+                msg(
+                    "{folder} has {free} MB free, and the trial may need {size}",
+                    folder=self.made.folder,
+                    free=free >> 20,
+                    size=size >> 20,
+                ),
+                msg("free some space") + (msg(", or skip the zone with --no-zone") if zone else ""),
             )
 
     def do_free(self, cidr: str) -> None:
@@ -148,7 +154,9 @@ class TrialActions:
     def do_expect(self, thing: str, state: str) -> None:
         actual = self.things[thing].probe()
         if actual != state:
-            raise TrialFailed(f"the {thing} is {actual} and should be {state}")
+            raise TrialFailed(
+                msg("the {thing} is {actual} and should be {state}", thing=thing, actual=actual, state=state)
+            )
 
     def do_write(self, thing: str, text: str) -> None:
         self.data_store(thing).write(text)
@@ -158,7 +166,12 @@ class TrialActions:
         actual = self.data_store(thing).read()
         if actual != wanted:
             raise TrialFailed(
-                f"the {thing} does not contain the data that was written: found '{actual}', expected '{wanted}'"
+                msg(
+                    "the {thing} does not contain the data that was written: found '{actual}', expected '{wanted}'",
+                    thing=thing,
+                    actual=actual,
+                    wanted=wanted,
+                )
             )
 
     def data_store(self, thing: str) -> Union[pool.TrialPool, zone.TrialZone]:
@@ -168,13 +181,15 @@ class TrialActions:
         return self.pool.check_blocking_process()
 
     def do_heard(self) -> str:
-        return f"{self.address.wait_for_responder()} answers for it"
+        return msg("{wait_for_responder} answers for it", wait_for_responder=self.address.wait_for_responder())
 
     def do_quiet(self) -> None:
         """Raise TrialFailed if any machine still answers for the address."""
         responders = self.address.answers(self.address.cidr)
         if responders:
-            raise TrialFailed(f"{responders[0]} answers for {self.address.cidr}, which is down")
+            raise TrialFailed(
+                msg("{responders} answers for {cidr}, which is down", responders=responders[0], cidr=self.address.cidr)
+            )
 
     def do_place(self) -> None:
         """Configure the address in the zone. Raises SundogError."""
@@ -206,7 +221,7 @@ class TrialActions:
             self.pool.start() if thing == "pool" else self.address.start()
         except (zpool.PoolInUse, AddressInUse) as refused:
             return refused.what
-        raise TrialFailed(f"the {thing} was brought up here while the other host has it")
+        raise TrialFailed(msg("the {thing} was brought up here while the other host has it", thing=thing))
 
     def do_know_zone(self, brand: str) -> None:
         self.zone.configure(brand)
@@ -218,7 +233,7 @@ class TrialActions:
         """Run the zone's preflight against the other host's prerequisites. Raises TrialFailed."""
         problems = self.zone.preflight(known)
         if problems:
-            raise TrialFailed("; ".join(problems))
+            raise TrialFailed(join("; ", problems))
 
     def do_disk(self) -> dict[str, Any]:
         return self.pool.disk()

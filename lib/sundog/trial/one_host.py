@@ -3,9 +3,10 @@
 from functools import partial
 from typing import NamedTuple
 
+from sundog.messages import msg
 from sundog.trial.steps import TrialHost, TrialStep, step
 
-ZONE = "zone pool"  # a zone depends on its pool
+ZONE = msg("zone pool")  # a zone depends on its pool
 
 
 class TrialOptions(NamedTuple):
@@ -26,23 +27,23 @@ def one_host_steps(here: TrialHost, wanted: TrialOptions) -> list[TrialStep]:
         *setup_steps(here, wanted),
         *address_steps(here, wanted),
         *(
-            [step(ZONE, "shut the zone down and detach it", do("stop", thing="zone", twice=True))]
+            [step(ZONE, msg("shut the zone down and detach it"), do("stop", thing="zone", twice=True))]
             if wanted.brand
             else []
         ),
-        step("pool", "detect a process that blocks the pool's export", do("hold")),
+        step("pool", msg("detect a process that blocks the pool's export"), do("hold")),
         step(
             "pool",
-            "remount the pool's file systems, and export it",
+            msg("remount the pool's file systems, and export it"),
             do("start", thing="pool"),
             do("stop", thing="pool"),
         ),
-        step("pool", "import the pool again", do("start", thing="pool"), do("read", thing="pool", wanted="made")),
+        step("pool", msg("import the pool again"), do("start", thing="pool"), do("read", thing="pool", wanted="made")),
         *(
             [
                 step(
                     ZONE,
-                    "attach and boot the zone again, with its data",
+                    msg("attach and boot the zone again, with its data"),
                     do("start", thing="zone"),
                     do("read", thing="zone", wanted="first"),
                     do("write", thing="zone", text="second"),
@@ -54,28 +55,28 @@ def one_host_steps(here: TrialHost, wanted: TrialOptions) -> list[TrialStep]:
         ),
         step(
             "pool",
-            "take over the pool after a simulated crash, with its latest data",
+            msg("take over the pool after a simulated crash, with its latest data"),
             do("write", thing="pool", text="crash"),
             do("crash", thing="pool"),
             do("stop", thing="pool"),
             do("take_crashed"),
             do("start", thing="pool", force=True),
-            do("read", thing="pool", wanted="made crash"),
+            do("read", thing="pool", wanted=msg("made crash")),
         ),
         *(
             [
                 step(
                     ZONE,
-                    "take over the zone that was not detached",
+                    msg("take over the zone that was not detached"),
                     do("start", thing="zone", force=True),
-                    do("read", thing="zone", wanted="first second"),
+                    do("read", thing="zone", wanted=msg("first second")),
                 ),
-                step(ZONE, "stop the zone", do("stop", thing="zone")),
+                step(ZONE, msg("stop the zone"), do("stop", thing="zone")),
             ]
             if wanted.brand
             else []
         ),
-        step("pool", "export the pool for the last time", do("stop", thing="pool")),
+        step("pool", msg("export the pool for the last time"), do("stop", thing="pool")),
         *coordinator_steps(here, wanted),
     ]
 
@@ -86,25 +87,27 @@ def coordinator_steps(host: TrialHost, wanted: TrialOptions, where: str = "") ->
         return []
     do = partial(partial, host.do)
     act = partial(do, "coordinator")
-    own = partial(step, "coordinator pool")
+    own = partial(step, msg("coordinator pool"))
     is_exported = do("expect", thing="pool", state="offline")
     return [
         own(
-            f"start Sundog's services{where} with a temporary configuration",
+            msg("start Sundog's services{where} with a temporary configuration", where=where),
             do("stop", thing="pool"),
             do("show_disk"),
             act(action="start"),
         ),
-        own("apply a group, and see its SMF instances come online", act(action="add_group")),
+        own(msg("apply a group, and see its SMF instances come online"), act(action="add_group")),
         own(
-            "see the group's health check pass", do("expect", thing="pool", state="online"), act(action="check_health")
+            msg("see the group's health check pass"),
+            do("expect", thing="pool", state="online"),
+            act(action="check_health"),
         ),
-        own("restart the coordinator while the group keeps running", act(action="restart")),
-        own("kill the group's application, and see it restarted", act(action="crash_application")),
-        own("take the group offline by 'sundog group offline'", act(action="stop_group"), is_exported),
-        own("bring the group online by 'svcadm enable'", act(action="start_group_by_svcadm")),
+        own(msg("restart the coordinator while the group keeps running"), act(action="restart")),
+        own(msg("kill the group's application, and see it restarted"), act(action="crash_application")),
+        own(msg("take the group offline by 'sundog group offline'"), act(action="stop_group"), is_exported),
+        own(msg("bring the group online by 'svcadm enable'"), act(action="start_group_by_svcadm")),
         own(
-            "disable Sundog, and see the group stop with it",
+            msg("disable Sundog, and see the group stop with it"),
             act(action="stop"),
             is_exported,
             do("drop", thing="coordinator"),
@@ -117,13 +120,16 @@ def setup_steps(here: TrialHost, wanted: TrialOptions) -> list[TrialStep]:
     do = partial(partial, here.do)
     return [
         step(
-            "pool", "create a pool in a file", do("make_pool", size=wanted.size), do("write", thing="pool", text="made")
+            "pool",
+            msg("create a pool in a file"),
+            do("make_pool", size=wanted.size),
+            do("write", thing="pool", text="made"),
         ),
         *(
             [
                 step(
                     ZONE,
-                    f"install a zone of brand {wanted.brand} on it",
+                    msg("install a zone of brand {brand} on it", brand=wanted.brand),
                     do("make_zone", brand=wanted.brand, words=wanted.install),
                 )
             ]
@@ -132,7 +138,7 @@ def setup_steps(here: TrialHost, wanted: TrialOptions) -> list[TrialStep]:
         ),
         step(
             "pool",
-            "export the pool, and import it",
+            msg("export the pool, and import it"),
             do("stop", thing="pool", twice=True),
             do("start", thing="pool", twice=True),
             do("read", thing="pool", wanted="made"),
@@ -141,7 +147,7 @@ def setup_steps(here: TrialHost, wanted: TrialOptions) -> list[TrialStep]:
             [
                 step(
                     ZONE,
-                    "configure, attach and boot the zone",
+                    msg("configure, attach and boot the zone"),
                     do("start", thing="zone", twice=True),
                     do("write", thing="zone", text="first"),
                 )
@@ -154,26 +160,26 @@ def setup_steps(here: TrialHost, wanted: TrialOptions) -> list[TrialStep]:
 
 def address_steps(here: TrialHost, wanted: TrialOptions) -> list[TrialStep]:
     do = partial(partial, here.do)
-    place = [step("address zone", "place the address into the zone", do("place"))] if wanted.brand else []
+    place = [step(msg("address zone"), msg("place the address into the zone"), do("place"))] if wanted.brand else []
     if wanted.address:
         return [
-            step("address", "check that the address is unused", do("make_address", cidr=wanted.address)),
-            step("address", "bring the address up", do("start", thing="address", twice=True)),
+            step("address", msg("check that the address is unused"), do("make_address", cidr=wanted.address)),
+            step("address", msg("bring the address up"), do("start", thing="address", twice=True)),
             *place,
-            step("address", "remove the address", do("stop", thing="address", twice=True)),
+            step("address", msg("remove the address"), do("stop", thing="address", twice=True)),
         ]
     return [
-        step("address", "create a network inside this host, with a free address", do("make_network")),
+        step("address", msg("create a network inside this host, with a free address"), do("make_network")),
         step(
             "address",
-            "bring the address up, and check that it answers",
+            msg("bring the address up, and check that it answers"),
             do("start", thing="address", twice=True),
             do("heard"),
         ),
         *place,
         step(
             "address",
-            "remove the address, and check that it no longer answers",
+            msg("remove the address, and check that it no longer answers"),
             do("stop", thing="address", twice=True),
             do("quiet"),
         ),

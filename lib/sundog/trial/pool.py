@@ -11,6 +11,7 @@ from typing import Any, Iterator, Optional
 
 from sundog.config.fields import PoolName
 from sundog.kinds import Permit
+from sundog.messages import msg
 from sundog.resource import zpool as resource
 from sundog.resource.parts import pool_mounting
 from sundog.solaris.host import Host
@@ -61,7 +62,7 @@ class TrialPool:
         if not os.path.lexists(f"{directory}/disk"):
             os.symlink(DISK, f"{directory}/disk")
         os.utime(directory)
-        resource.start(self.host, PARAMS, Permit(1, force, "a trial", {resource.identity_key(PARAMS): self.guid}))
+        resource.start(self.host, PARAMS, Permit(1, force, msg("a trial"), {resource.identity_key(PARAMS): self.guid}))
 
     def link_as_device(self) -> None:
         """Make a plain `zpool import` find the pool."""
@@ -72,7 +73,7 @@ class TrialPool:
     def check_identity(self) -> None:
         """Raise TrialFailed unless the resource type identifies the pool by its GUID."""
         if resource.known(self.host, PARAMS) != {resource.identity_key(PARAMS): self.guid}:
-            raise TrialFailed(f"pool {NAME} is not known by its GUID {self.guid}")
+            raise TrialFailed(msg("pool {name} is not known by its GUID {guid}", name=NAME, guid=self.guid))
 
     def stop(self) -> None:
         resource.stop(self.host, PARAMS)
@@ -90,15 +91,19 @@ class TrialPool:
                 blockers = resource.holders(self.host, PARAMS)
                 if not any(f"process {user.pid} " in blocker for blocker in blockers):
                     raise TrialFailed(
-                        f"process {user.pid} uses {MOUNT_POINT}, but is not among the blocking processes found:"
+                        msg(
+                            "process {pid} uses {mount_point}, but is not among the blocking processes found:",
+                            pid=user.pid,
+                            mount_point=MOUNT_POINT,
+                        )
                         + (", ".join(blockers) or "none"),
-                        "check the output of 'fuser -cu'",
+                        msg("check the output of 'fuser -cu'"),
                     )
                 try:
                     zpool.export_pool(self.host.run, NAME, timeout_s=COMMAND_TIMEOUT_S)
                 except zpool.PoolBusy:
                     return blockers[0]
-                raise TrialFailed(f"pool {NAME} was exported although a process was using it")
+                raise TrialFailed(msg("pool {name} was exported although a process was using it", name=NAME))
             finally:
                 user.kill()
 
@@ -154,14 +159,20 @@ class TrialPool:
         if imported is not None:
             result = self.host.run([zpool.ZPOOL, "status", NAME], timeout_s=COMMAND_TIMEOUT_S)
             if not any(name in result.out for name in (TRIAL_DIRECTORY, pool_disk_cache.CACHE_DIRECTORY, DEVICE)):
-                raise TrialFailed(f"pool {NAME} is on other disks than the trial's", f"zpool status {NAME}")
+                raise TrialFailed(
+                    msg("pool {name} is on other disks than the trial's", name=NAME), f"zpool status {NAME}"
+                )
             if NAME in zpool.list_suspended(self.host.run):  # the file system was full, and has space again
                 self.host.run([zpool.ZPOOL, "clear", NAME], timeout_s=COMMAND_TIMEOUT_S)
             result = self.host.run([zpool.ZPOOL, "destroy", "-f", NAME], timeout_s=COMMAND_TIMEOUT_S)
             if "busy" in result.said:
                 raise TrialFailed(
-                    f"pool {NAME} is in use{resource.format_blockers(self.host, PARAMS)}",
-                    "stop the processes that use it",
+                    msg(
+                        "pool {name} is in use{blockers}",
+                        name=NAME,
+                        blockers=resource.format_blockers(self.host, PARAMS),
+                    ),
+                    msg("stop the processes that use it"),
                     result.last_line,
                 )
             if not result.ok:

@@ -15,6 +15,7 @@ import threading
 from typing import Any, Callable, Optional
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.system.run import CommandResult
 from sundog.trial.cleanup import TrialFailed
 from sundog.trial.command_recorder import CommandRecorder, TrialInterrupted
@@ -46,7 +47,10 @@ class RemoteTrialHost:
                 [*shlex.split(ssh), host, *COMMAND], stdin=subprocess.PIPE, stdout=subprocess.PIPE
             )
         except OSError as error:
-            raise TrialFailed(f"{ssh} cannot be run: {error.strerror}", "give the command with --ssh COMMAND") from None
+            raise TrialFailed(
+                msg("{ssh} cannot be run: {error}", ssh=ssh, error=error.strerror),
+                msg("give the command with --ssh COMMAND"),
+            ) from None
         finally:
             signal.signal(signal.SIGINT, before)
         try:
@@ -63,7 +67,9 @@ class RemoteTrialHost:
         if answer.get("ended") or self.ended():
             raise TrialInterrupted
         if "error" in answer:
-            raise TrialFailed(f"{self.host}: {answer['error']}", answer["remedy"], answer["said"])
+            raise TrialFailed(
+                msg("{host}: {error}", host=self.host, error=answer["error"]), answer["remedy"], answer["said"]
+            )
         return answer["answer"]
 
     def send_request(self, request: dict[str, Any]) -> None:
@@ -91,10 +97,15 @@ class RemoteTrialHost:
 
     def connection_error(self) -> TrialFailed:
         return TrialFailed(
-            f"{self.host} does not answer, or the connection was lost",
-            f"'{self.ssh} {self.host} {COMMAND[0]} --version' must work and log in as root; run '{CLEAN_COMMAND}' on "
-            "that host "
-            "to remove any leftovers",
+            msg("{host} does not answer, or the connection was lost", host=self.host),
+            msg(
+                "'{ssh} {host} {command} --version' must work and log in as root; run '{clean_command}' on "
+                "that host to remove any leftovers",
+                ssh=self.ssh,
+                host=self.host,
+                command=COMMAND[0],
+                clean_command=CLEAN_COMMAND,
+            ),
         )
 
     def close(self) -> None:

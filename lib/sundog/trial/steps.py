@@ -4,6 +4,7 @@ import time
 from typing import Any, Callable, NamedTuple, Protocol, Sequence
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.system.run import CommandResult
 from sundog.trial.command_recorder import TrialInterrupted
 
@@ -11,7 +12,7 @@ PASSED = "passed"
 FAILED = "failed"
 SKIPPED = "skipped"
 #: The message for a step that Ctrl-C has interrupted.
-INTERRUPTED = "interrupted by the operator"
+INTERRUPTED = msg("interrupted by the operator")
 
 
 class TrialHost(Protocol):
@@ -62,7 +63,9 @@ def run_steps(
         begun = time.monotonic()
         missing = [thing for thing in current.things if thing in failed]
         if ended or missing:
-            message = "the trial was interrupted" if ended else f"the {missing[0]} failed earlier"
+            message = (
+                msg("the trial was interrupted") if ended else msg("the {missing} failed earlier", missing=missing[0])
+            )
             outcome = StepOutcome(current.text, SKIPPED, message, 0.0, ())
         else:
             verdict = PASSED

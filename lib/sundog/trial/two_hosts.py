@@ -6,6 +6,7 @@ The pool's disk is a file, which is copied to the host that takes the pool over.
 from functools import partial
 from typing import Any, Callable
 
+from sundog.messages import msg
 from sundog.trial.one_host import ZONE, TrialOptions, address_steps, coordinator_steps, setup_steps
 from sundog.trial.steps import TrialHost, TrialStep, step
 
@@ -24,13 +25,13 @@ def two_host_steps(here: TrialHost, there: TrialHost, wanted: TrialOptions) -> l
     return [
         *setup_steps(here, wanted),
         *(address_switchover_steps(here, there, wanted) if wanted.address else address_steps(here, wanted)),
-        *zone(f"check that {there.name} can run the zone", fits),
-        *zone("shut the zone down and detach it", do("stop", thing="zone", twice=True)),
+        *zone(msg("check that {there} can run the zone", there=there.name), fits),
+        *zone(msg("shut the zone down and detach it"), do("stop", thing="zone", twice=True)),
         *coordinator_steps(here, wanted),
-        step("pool", "detect a process that blocks the pool's export", do("start", thing="pool"), do("hold")),
+        step("pool", msg("detect a process that blocks the pool's export"), do("start", thing="pool"), do("hold")),
         step(
             "pool",
-            f"export the pool, and import it on {there.name}",
+            msg("export the pool, and import it on {there}", there=there.name),
             do("start", thing="pool"),
             do("stop", thing="pool"),
             partial(transfer_disk, here, there),
@@ -38,7 +39,7 @@ def two_host_steps(here: TrialHost, there: TrialHost, wanted: TrialOptions) -> l
             remote("read", thing="pool", wanted="made"),
         ),
         *zone(
-            f"attach and boot the zone on {there.name}, with its data",
+            msg("attach and boot the zone on {there}, with its data", there=there.name),
             remote("start", thing="zone", twice=True),
             remote("read", thing="zone", wanted="first"),
             remote("write", thing="zone", text="second"),
@@ -46,7 +47,7 @@ def two_host_steps(here: TrialHost, there: TrialHost, wanted: TrialOptions) -> l
         ),
         step(
             "pool",
-            f"refuse the pool while {there.name} has it",
+            msg("refuse the pool while {there} has it", there=there.name),
             remote("write", thing="pool", text="crash"),
             remote("crash", thing="pool"),
             partial(transfer_disk, there, here, crashed=True),
@@ -54,35 +55,35 @@ def two_host_steps(here: TrialHost, there: TrialHost, wanted: TrialOptions) -> l
         ),
         step(
             "pool",
-            f"take it over by force, as after a crash of {there.name}, with its latest data",
+            msg("take it over by force, as after a crash of {there}, with its latest data", there=there.name),
             do("start", thing="pool", force=True),
-            do("read", thing="pool", wanted="made crash"),
+            do("read", thing="pool", wanted=msg("made crash")),
             remote("stop", thing="pool"),
             remote("give_away"),
         ),
         *zone(
-            f"take over the zone that {there.name} has not detached",
+            msg("take over the zone that {there} has not detached", there=there.name),
             do("start", thing="zone", force=True),
-            do("read", thing="zone", wanted="first second"),
+            do("read", thing="zone", wanted=msg("first second")),
             do("write", thing="zone", text="third"),
             do("stop", thing="zone"),
         ),
         step(
             "pool",
-            f"give the pool back to {there.name}",
+            msg("give the pool back to {there}", there=there.name),
             do("stop", thing="pool"),
             partial(transfer_disk, here, there),
             remote("start", thing="pool"),
-            remote("read", thing="pool", wanted="made crash"),
+            remote("read", thing="pool", wanted=msg("made crash")),
         ),
         *zone(
-            f"boot the zone on {there.name}, where it crashed earlier, with its latest data",
+            msg("boot the zone on {there}, where it crashed earlier, with its latest data", there=there.name),
             remote("start", thing="zone"),
-            remote("read", thing="zone", wanted="first second third"),
+            remote("read", thing="zone", wanted=msg("first second third")),
             remote("stop", thing="zone"),
         ),
-        step("pool", "export the pool for the last time", remote("stop", thing="pool")),
-        *coordinator_steps(there, wanted, f" on {there.name}"),
+        step("pool", msg("export the pool for the last time"), remote("stop", thing="pool")),
+        *coordinator_steps(there, wanted, msg(" on {there}", there=there.name)),
     ]
 
 
@@ -90,34 +91,36 @@ def address_switchover_steps(here: TrialHost, there: TrialHost, wanted: TrialOpt
     """Return the steps that move an address between the two hosts, in a network that they share."""
     do = partial(partial, here.do)
     remote = partial(partial, there.do)
-    place = [step("address zone", "place the address into the zone", do("place"))] if wanted.brand else []
+    place = [step(msg("address zone"), msg("place the address into the zone"), do("place"))] if wanted.brand else []
     return [
         step(
             "address",
-            "check on both hosts that the address is unused",
+            msg("check on both hosts that the address is unused"),
             do("make_address", cidr=wanted.address),
             remote("make_address", cidr=wanted.address),
         ),
         step(
             "address",
-            f"bring the address up, and probe it from {there.name}",
+            msg("bring the address up, and probe it from {there}", there=there.name),
             do("start", thing="address", twice=True),
             remote("heard"),
         ),
         step(
-            "address", f"refuse the address on {there.name} while this host has it", remote("refuse", thing="address")
+            "address",
+            msg("refuse the address on {there} while this host has it", there=there.name),
+            remote("refuse", thing="address"),
         ),
         *place,
         step(
             "address",
-            f"move the address to {there.name}, and check that it answers from there",
+            msg("move the address to {there}, and check that it answers from there", there=there.name),
             do("stop", thing="address"),
             remote("start", thing="address", twice=True),
             do("heard"),
         ),
         step(
             "address",
-            "remove the address, and check that it no longer answers",
+            msg("remove the address, and check that it no longer answers"),
             remote("stop", thing="address"),
             do("quiet"),
         ),

@@ -12,6 +12,7 @@ from sundog.config.fields import ZoneName
 from sundog.directories import is_own_file
 from sundog.errors import SundogError
 from sundog.kinds import Condition, Permit
+from sundog.messages import msg
 from sundog.resource import zone as resource
 from sundog.resource.parts import manual_zonecfg_edits
 from sundog.resource.parts.zone_attach import release_zone
@@ -42,13 +43,13 @@ class BrandRequirements(NamedTuple):
 #: The fastest brand comes first. Brands that need an image or a virtual machine require --zone-install.
 BRAND_REQUIREMENTS = {
     # Below 2 GiB, where pread(2) ends on a kernel without 32-bit support.
-    "sparse": BrandRequirements("a minute or two, and needs the package repository", 2000 << 20),
-    "solaris": BrandRequirements("5 to 20 minutes, and needs the package repository", 8 << 30),
-    "lipkg": BrandRequirements("some minutes, and needs the package repository", 8 << 30),
-    "ipkg": BrandRequirements("some minutes, and needs the package repository", 8 << 30),
-    "pkgsrc": BrandRequirements("some minutes, and needs the Internet", 8 << 30),
+    "sparse": BrandRequirements(msg("a minute or two, and needs the package repository"), 2000 << 20),
+    "solaris": BrandRequirements(msg("5 to 20 minutes, and needs the package repository"), 8 << 30),
+    "lipkg": BrandRequirements(msg("some minutes, and needs the package repository"), 8 << 30),
+    "ipkg": BrandRequirements(msg("some minutes, and needs the package repository"), 8 << 30),
+    "pkgsrc": BrandRequirements(msg("some minutes, and needs the Internet"), 8 << 30),
 }
-OTHER_BRAND = BrandRequirements("a time that depends on --zone-install", 8 << 30)
+OTHER_BRAND = BrandRequirements(msg("a time that depends on --zone-install"), 8 << 30)
 POOL_ONLY_SIZE = 256 << 20  # the size of a pool without a zone
 
 
@@ -91,12 +92,15 @@ class TrialZone:
     def start(self, force: bool = False) -> None:
         """Start the zone, and wait until it is online. Raises SundogError, TrialFailed."""
         self.made.note("zone")
-        resource.start(self.host, PARAMS, Permit(1, force, "a trial"))
+        resource.start(self.host, PARAMS, Permit(1, force, msg("a trial")))
         until = time.monotonic() + ONLINE_S
         state = resource.probe(self.host, PARAMS)
         while state.condition is not Condition.ONLINE:
             if time.monotonic() > until:
-                raise TrialFailed(f"zone {NAME} has booted and is {state}", f"zlogin -C {NAME}")
+                raise TrialFailed(
+                    msg("zone {name} has booted and is {state}", name=NAME, state=state),
+                    msg("zlogin -C {name}", name=NAME),
+                )
             time.sleep(0.5)
             state = resource.probe(self.host, PARAMS)
 
@@ -130,7 +134,8 @@ class TrialZone:
         if existing is not None:
             if existing.path != PATH:
                 raise TrialFailed(
-                    f"zone {NAME} is at {existing.path}, so no trial has created it", f"zonecfg -z {NAME} info"
+                    msg("zone {name} is at {path}, so no trial has created it", name=NAME, path=existing.path),
+                    f"zonecfg -z {NAME} info",
                 )
             if existing.state not in (*resource.INACTIVE_STATES, "incomplete"):
                 zones.run_zoneadm(self.host.run, NAME, "halt", timeout_s=resource.HALT_TIMEOUT_S)

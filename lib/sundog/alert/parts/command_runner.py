@@ -5,6 +5,7 @@ from typing import Sequence
 
 from sundog.alert.parts.reply_quoting import WITHHELD, reveals_secret
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.system.run import run
 from sundog.text import MASK, clean
 
@@ -32,13 +33,23 @@ def run_to_success(name: str, argv: Sequence[str], input: str, timeout_s: float,
     if result.ok:
         return
     if result.flooded:
-        raise SundogError(f"the command {name} printed more than {_OUTPUT_BYTES >> 10} KiB, and was killed")
-    outcome = f"did not end within {timeout_s:g} s" if result.timed_out else f"ended with status {result.rc}"
+        raise SundogError(
+            msg(
+                "the command {name} printed more than {output_bytes} KiB, and was killed",
+                name=name,
+                output_bytes=_OUTPUT_BYTES >> 10,
+            )
+        )
+    outcome = (
+        msg("did not end within {timeout_s:g} s", timeout_s=timeout_s)
+        if result.timed_out
+        else msg("ended with status {rc}", rc=result.rc)
+    )
     line = clean(result.last_line, _SEARCHED_CHARACTERS)
     if line and reveals_secret(line, secrets):
-        raise SundogError(f"the command {name} {outcome}", WITHHELD)
+        raise SundogError(msg("the command {name} {outcome}", name=name, outcome=outcome), WITHHELD)
     line = re.sub(_SECRETS_IN_OUTPUT, lambda found: (found[1] or "") + MASK, line)
-    raise SundogError(f"the command {name} {outcome}", clean(line, _QUOTED_CHARACTERS))
+    raise SundogError(msg("the command {name} {outcome}", name=name, outcome=outcome), clean(line, _QUOTED_CHARACTERS))
 
 
 def possible_secrets(command: str) -> list[str]:

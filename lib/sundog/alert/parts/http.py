@@ -20,6 +20,7 @@ from sundog import alert
 from sundog.alert.parts import tls
 from sundog.alert.parts.limited_socket import ANSWER_BYTES, AnswerCutOff, LimitedSocket
 from sundog.errors import SundogError
+from sundog.messages import msg
 
 #: A longer Retry-After is shortened to this, so that no receiver can silence an alert for days.
 LONGEST_PAUSE_S = 3600.0
@@ -90,7 +91,7 @@ def request(
         path = f"http://{target.netloc}{path}"
         all_headers.update(_proxy_headers(proxy))
     first_hop = urlsplit(proxy.url) if proxy else target
-    peer = f"proxy {first_hop.hostname}" if proxy else str(target.hostname)
+    peer = msg("proxy {hostname}", hostname=first_hop.hostname) if proxy else str(target.hostname)
     try:
         with contextlib.ExitStack() as stack:
             connection = stack.enter_context(
@@ -99,7 +100,7 @@ def request(
             if proxy and is_tls:
                 _open_tunnel(connection, peer, target, proxy)
             if proxy:
-                peer = f"{target.hostname} through {peer}"
+                peer = msg("{hostname} through {peer}", hostname=target.hostname, peer=peer)
             if is_tls:
                 connection = stack.enter_context(
                     tls.context(certificate).wrap_socket(connection, server_hostname=target.hostname)
@@ -107,15 +108,15 @@ def request(
             connection.sendall(_request_head(method, path, all_headers) + body)
             return _read_response(connection, peer, wants_body)
     except (OSError, HTTPException, ValueError) as error:
-        raise SundogError(f"cannot send to {peer}: {_explain(error)}") from None
+        raise SundogError(msg("cannot send to {peer}: {explain}", peer=peer, explain=_explain(error))) from None
 
 
 def status_text(status: int) -> str:
     """Return the status with its standard name. The server's own reason phrase may repeat a secret."""
     try:
-        return f"status {status} ({HTTPStatus(status).phrase})"
+        return msg("status {status} ({phrase})", status=status, phrase=HTTPStatus(status).phrase)
     except ValueError:
-        return f"status {status}"
+        return msg("status {status}", status=status)
 
 
 def _port(url: SplitResult) -> int:
@@ -130,7 +131,7 @@ def _request_head(method: str, path: str, headers: Mapping[str, str]) -> bytes:
 def _proxy_headers(proxy: Proxy) -> dict[str, str]:
     if not proxy.login:
         return {}
-    return {"Proxy-Authorization": "Basic " + base64.b64encode(proxy.login.encode()).decode()}
+    return {"Proxy-Authorization": msg("Basic ") + base64.b64encode(proxy.login.encode()).decode()}
 
 
 def _open_tunnel(connection: socket.socket, peer: str, target: SplitResult, proxy: Proxy) -> None:
@@ -139,11 +140,11 @@ def _open_tunnel(connection: socket.socket, peer: str, target: SplitResult, prox
     status = _read_head(connection, peer).status
     if not 200 <= status < 300:
         remedy = (
-            "check proxy_user and proxy_password_file"
+            msg("check proxy_user and proxy_password_file")
             if status in (401, 407)
-            else f"check that the proxy may connect to {authority}"
+            else msg("check that the proxy may connect to {authority}", authority=authority)
         )
-        raise SundogError(f"{peer} answers {status_text(status)}", remedy)
+        raise SundogError(msg("{peer} answers {status_text}", peer=peer, status_text=status_text(status)), remedy)
 
 
 def _read_head(connection: socket.socket, peer: str) -> HTTPResponse:
@@ -171,15 +172,15 @@ def _read_response(connection: socket.socket, peer: str, wants_body: bool) -> Re
 
 def _explain(error: Exception) -> str:
     if isinstance(error, ssl.SSLCertVerificationError):
-        return f"{error.verify_message}; set 'certificate' to its file"
+        return msg("{verify_message}; set 'certificate' to its file", verify_message=error.verify_message)
     if isinstance(error, ssl.SSLError):
-        return f"the TLS handshake failed: {tls.reason(error)}; should the url begin with http?"
+        return msg("the TLS handshake failed: {reason}; should the url begin with http?", reason=tls.reason(error))
     if isinstance(error, socket.timeout):
-        return f"it has not answered within {alert.ANSWER_S:g} s"
+        return msg("it has not answered within {answer_s:g} s", answer_s=alert.ANSWER_S)
     if isinstance(error, RemoteDisconnected):
-        return "it closed the connection without a reply"
+        return msg("it closed the connection without a reply")
     if isinstance(error, HTTPException):
-        return "it does not speak HTTP; correct the url's port, or write https"
+        return msg("it does not speak HTTP; correct the url's port, or write https")
     return getattr(error, "strerror", None) or type(error).__name__
 
 

@@ -9,6 +9,7 @@ import time
 from typing import Any
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 
 #: The maximum size of one reply, in bytes.
 ANSWER_BYTES = 64 << 10
@@ -42,8 +43,12 @@ class LimitedSocket(io.RawIOBase):
     def readinto(self, buffer: Any) -> int:
         if self._bytes_left <= 0:
             raise AnswerCutOff(
-                f"the answer of {self._peer} is larger than {ANSWER_BYTES >> 10} KiB",
-                "check the address and port of the alert",
+                msg(
+                    "the answer of {peer} is larger than {answer_bytes} KiB",
+                    peer=self._peer,
+                    answer_bytes=ANSWER_BYTES >> 10,
+                ),
+                msg("check the address and port of the alert"),
             )
         time_left_s = self._deadline - time.monotonic()
         if time_left_s <= 0:
@@ -60,4 +65,6 @@ class LimitedSocket(io.RawIOBase):
         return count
 
     def _timed_out(self) -> AnswerCutOff:
-        return AnswerCutOff(f"{self._peer} has not answered within {self._timeout_s:g} s")
+        return AnswerCutOff(
+            msg("{peer} has not answered within {timeout_s:g} s", peer=self._peer, timeout_s=self._timeout_s)
+        )

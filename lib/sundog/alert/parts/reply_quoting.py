@@ -12,9 +12,10 @@ import re
 from typing import Iterable, Iterator, Union
 from urllib.parse import unquote
 
+from sundog.messages import msg
 from sundog.text import clean
 
-WITHHELD = "its answer is not shown, because it may repeat a secret"
+WITHHELD = msg("its answer is not shown, because it may repeat a secret")
 _QUOTED_CHARACTERS = 200
 _SEARCHED_CHARACTERS = 2000
 #: This many consecutive letters and digits of a secret count as a piece of it.
@@ -30,7 +31,7 @@ def quote_answer(answer: Union[bytes, str], secrets: Iterable[str] = ()) -> str:
         return ""
     if reveals_secret(text, secrets):
         return WITHHELD
-    return f"it says: {clean(text, _QUOTED_CHARACTERS)}"
+    return msg("it says: {text}", text=clean(text, _QUOTED_CHARACTERS))
 
 
 def reveals_secret(text: str, secrets: Iterable[str]) -> bool:

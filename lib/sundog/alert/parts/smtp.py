@@ -7,6 +7,7 @@ from typing import Optional
 
 from sundog import alert
 from sundog.alert.parts.limited_socket import AnswerCutOff, LimitedSocket
+from sundog.messages import msg
 
 _START_MAIL_INPUT = 354
 
@@ -23,7 +24,7 @@ class SmtpClient(smtplib.SMTP):
 
     def __init__(self, host: str, port: int, confirmation_s: float, context: Optional[ssl.SSLContext] = None) -> None:
         self.reply_s = alert.ANSWER_S
-        self._peer = f"mail server {host}"
+        self._peer = msg("mail server {host}", host=host)
         self._confirmation_s = confirmation_s
         self._context = context
         self._last_code = 0
@@ -39,7 +40,7 @@ class SmtpClient(smtplib.SMTP):
         timeout_s = self._confirmation_s if is_confirmation else self.reply_s
         if self.file is None:  # a new connection, or TLS has just begun
             if self.sock is None:
-                raise smtplib.SMTPServerDisconnected("the connection is closed")
+                raise smtplib.SMTPServerDisconnected(msg("the connection is closed"))
             self._limited = LimitedSocket(self.sock, self._peer, timeout_s)
             self.file = self._limited.makefile()
         self._limited.restart(timeout_s)

@@ -4,6 +4,7 @@ from typing import Any
 
 from sundog.config.fields import AbsPath, Field
 from sundog.errors import ConfigProblem
+from sundog.messages import msg
 
 #: OpenSSL otherwise trusts only a self-signed certificate in a file. Python 3.9 has no name for this flag.
 _PARTIAL_CHAIN = 0x80000
@@ -12,8 +13,8 @@ _PARTIAL_CHAIN = 0x80000
 class Certificate(Field):
     """The certificate of the server, or of its issuer."""
 
-    kind = "a certificate"
-    example = "trusted, any, or a file: /etc/sundog/mail.pem"
+    kind = msg("a certificate")
+    example = msg("trusted, any, or a file: /etc/sundog/mail.pem")
 
     @classmethod
     def objection(cls, text: str) -> str:
@@ -33,8 +34,8 @@ def context(certificate: str) -> Any:
         verified = ssl.create_default_context(cafile=None if certificate == "trusted" else certificate)
     except OSError as error:  # ssl.SSLError is one
         raise ConfigProblem(
-            f"certificate file {certificate}: {error.strerror or error}",
-            "the file must exist on every node, in PEM format",
+            msg("certificate file {certificate}: {error}", certificate=certificate, error=error.strerror or error),
+            msg("the file must exist on every node, in PEM format"),
         ) from None
     # Python 3.13 is strict by default, and then refuses many private authorities.
     verified.verify_flags = (verified.verify_flags | _PARTIAL_CHAIN) & ~ssl.VERIFY_X509_STRICT

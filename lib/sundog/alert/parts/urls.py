@@ -4,6 +4,7 @@ import re
 
 from sundog.config.fields import quoted
 from sundog.config.monitor_fields import Url
+from sundog.messages import msg
 
 
 class SecretUrl(Url):
@@ -11,7 +12,7 @@ class SecretUrl(Url):
 
     kind = "a URL"
     example = "https://chat.example.com/hooks/T0/x9"
-    _instead_of_login = "use token_file"
+    _instead_of_login = msg("use token_file")
 
     @classmethod
     def told(cls, text: str) -> str:
@@ -22,25 +23,25 @@ class SecretUrl(Url):
     @classmethod
     def objection(cls, text: str) -> str:
         if re.match(r"\w+://[^/?#]*@", text):
-            return f"it contains a user name: {cls._instead_of_login}"
+            return msg("it contains a user name: {instead_of_login}", instead_of_login=cls._instead_of_login)
         from urllib.parse import urlsplit
 
         try:
             _ = urlsplit(text).port
         except ValueError:  # which quotes a part of the URL
-            return "its host or port is not valid"
+            return msg("its host or port is not valid")
         return super().objection(text)
 
 
 class ProxyUrl(SecretUrl):
     """An HTTP proxy. Requests to https URLs go through it by CONNECT."""
 
-    kind = "the URL of a proxy"
+    kind = msg("the URL of a proxy")
     example = "http://proxy.example.com:3128"
-    _instead_of_login = "use proxy_user and proxy_password_file"
+    _instead_of_login = msg("use proxy_user and proxy_password_file")
 
     @classmethod
     def objection(cls, text: str) -> str:
         if not re.fullmatch(r"http://[^/?#]+/?", text):
-            return "it is not http://HOST:PORT"
+            return msg("it is not http://HOST:PORT")
         return super().objection(text)

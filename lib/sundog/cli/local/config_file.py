@@ -13,6 +13,7 @@ from sundog.config.load import ValidationResult, read_referenced_file, read_text
 from sundog.config.membership_edits import CannotEdit
 from sundog.config.model import Cluster, DiskHolder, PassiveHolder
 from sundog.config.validation_errors import WARNING, ConfigError
+from sundog.messages import msg
 
 
 def path() -> str:
@@ -29,29 +30,30 @@ def load_active(session: Session) -> Cluster:
     cluster = load_from_disk()
     if cluster.digest != session.control.quorum()["config_digest"]:
         raise CannotEdit(
-            f"{path()} is not the active configuration", "apply it with 'sundog apply' first, or restore the active one"
+            msg("{path} is not the active configuration", path=path()),
+            msg("apply it with 'sundog apply' first, or restore the active one"),
         )
     return cluster
 
 
 def parse_with_nodes(text: str, nodes: set[str]) -> Cluster:
     """Parse the edited text, which must have exactly these nodes. Raises ConfigError, CannotEdit."""
-    cluster = read(text, f"{path()} as changed")
+    cluster = read(text, msg("{path} as changed", path=path()))
     if set(cluster.nodes) != nodes:
         raise CannotEdit(
-            "the nodes section has a layout that this command cannot edit",
-            "edit the file by hand, and run 'sundog apply'",
+            msg("the nodes section has a layout that this command cannot edit"),
+            msg("edit the file by hand, and run 'sundog apply'"),
         )
     return cluster
 
 
 def parse_with_quorum_devices(text: str, holders: set[str]) -> Cluster:
     """Parse the edited text, which must have exactly these quorum devices. Raises ConfigError, CannotEdit."""
-    cluster = read(text, f"{path()} as changed")
+    cluster = read(text, msg("{path} as changed", path=path()))
     if set(cluster.holders) != holders:
         raise CannotEdit(
-            f"{path()}: the quorum section has a layout that this command cannot edit",
-            "edit quorum.holders by hand, and run 'sundog apply'",
+            msg("{path}: the quorum section has a layout that this command cannot edit", path=path()),
+            msg("edit quorum.holders by hand, and run 'sundog apply'"),
         )
     return cluster
 
@@ -77,8 +79,13 @@ def require_usable_disk(cluster: Cluster, holder: PassiveHolder) -> None:
             and init_disk.read_store_id(other.on(here), cluster.name, key) == store_id
         ):
             raise CannotEdit(
-                f"{device} is the same partition as {other.on(here)}, which votes as {other.name}",
-                "choose one on another disk; 'format' lists the disks, and stmsboot(8) joins their paths",
+                msg(
+                    "{device} is the same partition as {on}, which votes as {other}",
+                    device=device,
+                    on=other.on(here),
+                    other=other.name,
+                ),
+                msg("choose one on another disk; 'format' lists the disks, and stmsboot(8) joins their paths"),
             )
 
 
@@ -100,7 +107,7 @@ def new_warnings(old: Cluster, new: Cluster) -> list[str]:
     """Return the warnings that `new` has and `old` has not, for example because only two of three votes are left."""
     before, after = (
         [
-            f"{warning.severity}: {warning.text}; {warning.remedy}"
+            msg("{severity}: {text}; {remedy}", severity=warning.severity, text=warning.text, remedy=warning.remedy)
             for warning in examine_text(cluster.source, "").problems
             if warning.severity == WARNING
         ]
@@ -112,5 +119,7 @@ def new_warnings(old: Cluster, new: Cluster) -> list[str]:
 def removal_warnings(old: Cluster, new: Cluster) -> list[str]:
     """Return the warnings of `new_warnings`, plus that the quorum tolerates no failure, even if that was already so."""
     return new_warnings(old, new) + (
-        [f"warning: {text}" for text in no_redundancy_warnings(new)] if no_redundancy_warnings(old) else []
+        [msg("warning: {text}", text=text) for text in no_redundancy_warnings(new)]
+        if no_redundancy_warnings(old)
+        else []
     )

@@ -7,6 +7,7 @@ from sundog import runtime
 from sundog.cli.parts.command_context import Session
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import Control
+from sundog.messages import msg
 from sundog.terminal import formatting, replicas
 
 #: The request is slow because every node reads the labels of all its disks.
@@ -30,18 +31,38 @@ def accept(session: Session, group: str, node: str, dry_run: bool) -> DataLoss:
 
 
 def describe(group: str, loss: DataLoss, dry_run: bool) -> list[str]:
-    starts, is_lost = ("would start", "would be given up") if dry_run else ("starts", "is given up")
+    starts, is_lost = (msg("would start"), msg("would be given up")) if dry_run else ("starts", msg("is given up"))
     lines = [
-        f"{group} {starts} on {loss.node} with pool {pool['pool']} on stale {', '.join(pool['devices'])}, "
-        f"last written {pool['last_written']} ({_age(pool['last_written'])} ago); newer data {is_lost}"
+        msg(
+            "{group} {starts} on {node} with pool {pool} on stale {devices}, last written {last_written} "
+            "({age} ago); newer data {is_lost}",
+            group=group,
+            starts=starts,
+            node=loss.node,
+            pool=pool["pool"],
+            devices=", ".join(pool["devices"]),
+            last_written=pool["last_written"],
+            age=_age(pool["last_written"]),
+            is_lost=is_lost,
+        )
         for pool in loss.stale
     ]
     if loss.replica is not None:
-        lines.append(f"{group} {starts} on {loss.node} with its copy of {_describe_replica(loss.replica)}")
+        lines.append(
+            msg(
+                "{group} {starts} on {node} with its copy of {replica}",
+                group=group,
+                starts=starts,
+                node=loss.node,
+                replica=_describe_replica(loss.replica),
+            )
+        )
         if loss.replica["source"]:
             lines.append(
-                f"if {loss.replica['source']} returns, it keeps those writes in a dataset that 'sundog replica "
-                "list' names"
+                msg(
+                    "if {source} returns, it keeps those writes in a dataset that 'sundog replica list' names",
+                    source=loss.replica["source"],
+                )
             )
         lines += replicas.comparison_lines({group: loss.replica.get("copies", {})})
     return lines
@@ -50,11 +71,15 @@ def describe(group: str, loss: DataLoss, dry_run: bool) -> list[str]:
 def _describe_replica(replica: Mapping[str, Any]) -> str:
     at_most_s = replica["at_most_s"]
     if at_most_s is None:
-        return f"{replica['dataset']}, whose age is unknown, so any amount of writes may be missing"
+        return msg(
+            "{dataset}, whose age is unknown, so any amount of writes may be missing", dataset=replica["dataset"]
+        )
     period = f"{at_most_s:.0f} s"
     if at_most_s >= 120:
-        period += f" (about {formatting.format_age(at_most_s)})"
-    return f"{replica['dataset']}, which lacks at most the writes of the last {period}"
+        period += msg(" (about {age})", age=formatting.format_age(at_most_s))
+    return msg(
+        "{dataset}, which lacks at most the writes of the last {period}", dataset=replica["dataset"], period=period
+    )
 
 
 def _age(instant: str) -> str:

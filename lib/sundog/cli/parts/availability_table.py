@@ -6,6 +6,7 @@ from typing import Any, Mapping, Optional, Sequence
 
 from sundog.incident.render import format_duration
 from sundog.language import localise
+from sundog.messages import msg
 from sundog.terminal import formatting
 
 COLUMNS = ("GROUP", "SINCE", "AVAILABILITY", "UNPLANNED", "PLANNED", "FAILOVERS", "STANDBYS")
@@ -26,7 +27,11 @@ def render_availability(groups: Sequence[Mapping[str, Any]]) -> str:
         for group in groups
     ]
     reasons = [
-        localise(formatting.sanitise(f"{group['group']} cannot run on {node}: {reason}"))
+        localise(
+            formatting.sanitise(
+                msg("{group} cannot run on {node}: {reason}", group=group["group"], node=node, reason=reason)
+            )
+        )
         for group in groups
         for node, reason in (group["standbys"] or {}).get("not_ready", {}).items()
     ]
@@ -40,7 +45,7 @@ def format_percent(percent: Optional[float]) -> str:
 
 def _format_downtime(seconds: float, is_lower_bound: bool) -> str:
     age = format_duration(seconds)
-    return localise(f"at least {age}") if is_lower_bound else age
+    return localise(msg("at least {age}", age=age)) if is_lower_bound else age
 
 
 def _count_ready(standbys: Optional[Mapping[str, Any]]) -> str:

@@ -6,6 +6,7 @@ from typing import Any
 import click
 
 from sundog.cli.parts.command_context import Failed
+from sundog.messages import msg
 from sundog.system.log import sanitize
 
 passphrase_option = click.option(
@@ -15,23 +16,28 @@ passphrase_option = click.option(
 )
 _LABELS = {
     "configuration": "configuration",
-    "key": "cluster key",
-    "credentials": "passwords and certificates",
+    "key": msg("cluster key"),
+    "credentials": msg("passwords and certificates"),
     "secrets": "secrets",
     "scripts": "scripts",
-    "console": "console settings",
-    "rights": "rights of",
-    "pools": "identity of pools",
+    "console": msg("console settings"),
+    "rights": msg("rights of"),
+    "pools": msg("identity of pools"),
 }
 
 
 def require_root(command: str) -> None:
     if os.geteuid() != 0:
-        raise Failed(f"only root may run 'sundog {command}', because a backup holds the cluster key", "run it as root")
+        raise Failed(
+            msg("only root may run 'sundog {command}', because a backup holds the cluster key", command=command),
+            msg("run it as root"),
+        )
 
 
 def describe_backup(summary: dict[str, Any]) -> list[str]:
     """Return lines that list the contents of a backup, and the items that it omits."""
     lines = [f"  {_LABELS[kind]}: {', '.join(names)}" for kind, names in summary["contents"].items() if names]
-    lines += [f"not included: {item}: {reason}" for item, reason in summary["omitted"].items()]
+    lines += [
+        msg("not included: {item}: {reason}", item=item, reason=reason) for item, reason in summary["omitted"].items()
+    ]
     return [sanitize(line) for line in lines]

@@ -9,6 +9,7 @@ from sundog.cli.parts.progress import Progress
 from sundog.control.client import CONTROL, Control
 from sundog.errors import SundogError
 from sundog.language import localise
+from sundog.messages import msg
 from sundog.terminal.formatting import sanitise
 
 FAILED = 1
@@ -53,7 +54,7 @@ class Session:
         return control.ask(**request)
 
     def _show_waiting(self) -> None:
-        self.step("waiting for the coordinator")
+        self.step(msg("waiting for the coordinator"))
 
     def step(self, text: str) -> None:
         """Show the current step on the progress line, at a terminal."""

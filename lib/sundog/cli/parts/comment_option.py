@@ -5,6 +5,7 @@ from typing import Any, Callable
 import click
 
 from sundog.control.client import MAX_COMMENT_LENGTH
+from sundog.messages import msg
 
 
 def comment_option(handler: Callable[..., Any]) -> Callable[..., Any]:
@@ -19,5 +20,13 @@ def comment_option(handler: Callable[..., Any]) -> Callable[..., Any]:
 
 def _check_length(context: click.Context, option: click.Parameter, value: str) -> str:
     if len(value) > MAX_COMMENT_LENGTH:
-        raise click.BadParameter(f"it has {len(value)} characters; the limit is {MAX_COMMENT_LENGTH}", context, option)
+        raise click.BadParameter(
+            msg(
+                "it has {count} characters; the limit is {max_comment_length}",
+                count=len(value),
+                max_comment_length=MAX_COMMENT_LENGTH,
+            ),
+            context,
+            option,
+        )
     return value

@@ -19,6 +19,7 @@ from sundog.control.audit_user_name import current_user_label
 from sundog.incident.log_excerpts import format_excerpt
 from sundog.json_types import Plain
 from sundog.language import localise
+from sundog.messages import join, msg
 from sundog.system.log import sanitize
 from sundog.terminal import formatting
 from sundog.terminal.status_overview import smf_setup_failure_lines
@@ -72,7 +73,7 @@ def request_preview(session: Session, **params: Any) -> Plain:
 
 def print_preview(session: Session, change: Mapping[str, Any], unified: bool) -> int:
     """Print the preview of a change. Return the exit status, which is 1 if the change would be refused."""
-    refusal = [f"it would be refused: {change['refusal']}"] if change["refusal"] else []
+    refusal = [msg("it would be refused: {refusal}", refusal=change["refusal"])] if change["refusal"] else []
     session.print_result(
         "\n".join([*(change["lines"] if unified else ()), format_change(change), *refusal]),
         {"ok": not refusal, **change},
@@ -82,7 +83,7 @@ def print_preview(session: Session, change: Mapping[str, Any], unified: bool) ->
 
 def format_change(change: Mapping[str, Any]) -> str:
     if change["same"]:
-        return f"this is configuration {change['version']}, which is already active"
+        return msg("this is configuration {version}, which is already active", version=change["version"])
     rows = [
         (
             impact["group"],
@@ -103,10 +104,10 @@ def format_change(change: Mapping[str, Any]) -> str:
     checked = [node for node, result in change["hosts"].items() if result["checked"]]
     return "\n".join(
         [
-            *(lines or ["only comments or layout differ"]),
+            *(lines or [msg("only comments or layout differ")]),
             *node_warnings(change),
-            *([f"checked on {', '.join(checked)}"] if checked else []),
-            *([] if change["interrupts"] or change["refusal"] else ["no running group stops"]),
+            *([msg("checked on {checked}", checked=", ".join(checked))] if checked else []),
+            *([] if change["interrupts"] or change["refusal"] else [msg("no running group stops")]),
         ]
     )
 
@@ -120,11 +121,15 @@ def _partial_restart(impact: Mapping[str, Any]) -> str:
         "starts": [name for name in starts if name not in stops],
         "keeps running": impact["keeps"],
     }
-    return "; ".join(f"{action} {', '.join(names)}" for action, names in parts.items() if names)
+    return join("; ", (f"{action} {', '.join(names)}" for action, names in parts.items() if names))
 
 
 def node_warnings(change: Mapping[str, Any]) -> list[str]:
-    return [f"{node}: warning: {text}" for node, result in change["hosts"].items() for text in result["warnings"]]
+    return [
+        msg("{node}: warning: {text}", node=node, text=text)
+        for node, result in change["hosts"].items()
+        for text in result["warnings"]
+    ]
 
 
 def is_interactive(session: Session) -> bool:
@@ -139,29 +144,38 @@ def confirm_change(session: Session, change: Mapping[str, Any], name: str, yes: 
     session.facts["diff"] = change
     session.close()
     if change["refusal"]:
-        raise Failed(change["refusal"], "--no-check skips the checks on the nodes" if change["hosts"] else "")
+        raise Failed(change["refusal"], msg("--no-check skips the checks on the nodes") if change["hosts"] else "")
     should_ask = not yes and is_interactive(session)
     for text in [format_change(change)] if change["interrupts"] and not session.json else node_warnings(change):
         click.echo(formatting.sanitise(text), err=True)
     removed = ", ".join(change["nodes_removed"])
     if not yes and not should_ask and (removed or change["interrupts"]):
-        raise Failed(f"nothing was applied: {name} would {_describe_disruption(change)}", "add --yes to confirm")
+        raise Failed(
+            msg("nothing was applied: {name} would {disruption}", name=name, disruption=_describe_disruption(change)),
+            msg("add --yes to confirm"),
+        )
     if (
         should_ask
         and removed
-        and not click.confirm(f"{name} does not list {removed}. Remove from the cluster?", err=True)
+        and not click.confirm(
+            msg("{name} does not list {removed}. Remove from the cluster?", name=name, removed=removed), err=True
+        )
     ):
         raise Failed(
-            "nothing was applied",
-            f"if {name} is an old copy, make your change in a new one of {DIRECTORY}/cluster.yaml",
+            msg("nothing was applied"),
+            msg(
+                "if {name} is an old copy, make your change in a new one of {directory}/cluster.yaml",
+                name=name,
+                directory=DIRECTORY,
+            ),
         )
-    if should_ask and change["interrupts"] and not click.confirm("Interrupt these groups?", err=True):
-        raise Failed("nothing was applied")
+    if should_ask and change["interrupts"] and not click.confirm(msg("Interrupt these groups?"), err=True):
+        raise Failed(msg("nothing was applied"))
     return yes or should_ask and bool(change["interrupts"])
 
 
 def _describe_disruption(change: Mapping[str, Any]) -> str:
-    removals = [f"remove {node} from the cluster" for node in change["nodes_removed"]]
+    removals = [msg("remove {node} from the cluster", node=node) for node in change["nodes_removed"]]
     return ", ".join(
         removals
         + [_interruption(impact) for impact in change["groups"] if impact["action"] in ("stop", "restart", "move")]
@@ -169,7 +183,7 @@ def _describe_disruption(change: Mapping[str, Any]) -> str:
 
 
 def _interruption(impact: Mapping[str, Any]) -> str:
-    only = f" (only {', '.join(impact['stops'])})" if impact.get("keeps") else ""
+    only = msg(" (only {stops})", stops=", ".join(impact["stops"])) if impact.get("keeps") else ""
     return f"{impact['action']} {impact['group']}{only}"
 
 
@@ -189,15 +203,17 @@ def submit_change(session: Session, **request: Any) -> Plain:
         try:
             answer = session.ask(_APPLY_TIMEOUT_S, by=current_user_label(), **request)
         except KeyboardInterrupt:
-            raise Failed("the change continues in the background", "follow it with 'sundog status --watch'") from None
+            raise Failed(
+                msg("the change continues in the background"), msg("follow it with 'sundog status --watch'")
+            ) from None
         if not answer.get("leaving"):
             return answer
         if runtime.current().monotonic() > until:
             raise TimedOut(
-                "not applied yet: " + "; ".join(answer["leaving"].values()),
-                "the node stays in the cluster; remove the cause and repeat this command",
+                msg("not applied yet: ") + join("; ", answer["leaving"].values()),
+                msg("the node stays in the cluster; remove the cause and repeat this command"),
             )
-        session.step("; ".join(answer["leaving"].values()))
+        session.step(join("; ", answer["leaving"].values()))
         request["base_version"] = answer.get("version")
         runtime.current().sleep(_POLL_S)
 
@@ -214,19 +230,33 @@ def report_result(session: Session, answer: Plain) -> None:
         session.facts.update(version=answer["version"], failed=failed, layout_failures=answer["layout_failures"])
         named = {failure["group"] for failure in answer["layout_failures"]}
         refused += [
-            f"group {name} needs attention: {reason}" for name, reason in (failed or {}).items() if name not in named
+            msg("group {name} needs attention: {reason}", name=name, reason=reason)
+            for name, reason in (failed or {}).items()
+            if name not in named
         ]
         raise Failed(
-            f"configuration {answer['version']} is active, but {'; '.join(refused)}",
-            "fix the cause and apply it again, or run 'sundog rollback'",
+            msg(
+                "configuration {version} is active, but {refused}",
+                version=answer["version"],
+                refused=join("; ", refused),
+            ),
+            msg("fix the cause and apply it again, or run 'sundog rollback'"),
         )
     if failed:
         session.facts.update(version=answer["version"], failed=failed)
-        details = [f"group {name} needs attention: {reason}" for name, reason in failed.items()][:_MAX_REASONS]
-        details += [f"also {', '.join(list(failed)[len(details) :])}"] if len(failed) > len(details) else []
+        details = [
+            msg("group {name} needs attention: {reason}", name=name, reason=reason) for name, reason in failed.items()
+        ][:_MAX_REASONS]
+        details += (
+            [msg("also {failed}", failed=", ".join(list(failed)[len(details) :]))] if len(failed) > len(details) else []
+        )
         raise Failed(
-            f"configuration {answer['version']} is active, but {'; '.join(details)}",
-            "see 'sundog log' for the cause, or undo the change with 'sundog rollback'",
+            msg(
+                "configuration {version} is active, but {details}",
+                version=answer["version"],
+                details=join("; ", details),
+            ),
+            msg("see 'sundog log' for the cause, or undo the change with 'sundog rollback'"),
         )
     session.print_result(answer["text"], {**answer, "hosts": session.facts.get("diff", {}).get("hosts", {})})
 
@@ -250,19 +280,33 @@ def _rollback_error(session: Session, answer: Plain) -> Failed:
     undone = answer["rolled_back"]
     if not undone:
         return Failed(
-            f"configuration {answer['version']} has failed: {_format_causes(answer['failed'])}; it was not rolled "
-            f"back: {answer['not_rolled_back']}",
-            "see 'sundog status' and 'sundog rollback --list'",
+            msg(
+                "configuration {version} has failed: {causes}; it was not rolled back: {not_rolled_back}",
+                version=answer["version"],
+                causes=_format_causes(answer["failed"]),
+                not_rolled_back=answer["not_rolled_back"],
+            ),
+            msg("see 'sundog status' and 'sundog rollback --list'"),
         )
-    message = (
-        f"configuration {undone['version']} was rolled back: {_format_causes(answer['failed'])}; "
-        f"configuration {answer['version']}, a copy of {undone['restored']}, is active"
+    message = msg(
+        "configuration {version} was rolled back: {causes}; configuration {version2}, a copy of {restored}, is active",
+        version=undone["version"],
+        causes=_format_causes(answer["failed"]),
+        version2=answer["version"],
+        restored=undone["restored"],
     )
     if undone["failed"]:
-        return Failed(f"{message}, and has not helped: {_format_causes(undone['failed'])}", "see 'sundog status'")
-    return Failed(message, "correct the file, and apply it again")
+        return Failed(
+            msg("{message}, and has not helped: {causes}", message=message, causes=_format_causes(undone["failed"])),
+            msg("see 'sundog status'"),
+        )
+    return Failed(message, msg("correct the file, and apply it again"))
 
 
 def _format_causes(failed: Mapping[str, str]) -> str:
-    shown = [f"group {name}: {reason}" for name, reason in failed.items()][:_MAX_REASONS]
-    return "; ".join(shown + ([f"also {', '.join(list(failed)[len(shown) :])}"] if len(failed) > len(shown) else []))
+    shown = [msg("group {name}: {reason}", name=name, reason=reason) for name, reason in failed.items()][:_MAX_REASONS]
+    return join(
+        "; ",
+        shown
+        + ([msg("also {failed}", failed=", ".join(list(failed)[len(shown) :]))] if len(failed) > len(shown) else []),
+    )

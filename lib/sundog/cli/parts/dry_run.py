@@ -10,6 +10,7 @@ from sundog.cli.parts.group_request_outcome import GroupGoal
 from sundog.control.client import Control
 from sundog.errors import SundogError
 from sundog.language import localise
+from sundog.messages import msg
 from sundog.terminal import formatting
 
 _PREVIEW_TIMEOUT_S = 120.0
@@ -27,7 +28,8 @@ def show_previews(session: Session, goals: Sequence[GroupGoal]) -> None:
     """Print a preview for each group, evaluated as if no other group moved."""
     if len(goals) > 1 and goals[0].request != "offline" and not session.json:
         click.echo(
-            "note: each group is evaluated on its own; together they may not fit, or may go to other nodes", err=True
+            msg("note: each group is evaluated on its own; together they may not fit, or may go to other nodes"),
+            err=True,
         )
     _show(
         session,
@@ -49,7 +51,7 @@ def _show(session: Session, previews: Sequence[Mapping[str, Any]]) -> None:
     )
     warn_of_unverified_monitors(session, _groups_to_stop(previews))
     session.print_result(
-        "\n".join(line for preview in previews for line in format_preview(preview)) or "no group runs there",
+        "\n".join(line for preview in previews for line in format_preview(preview)) or msg("no group runs there"),
         {"ok": ok, "groups": previews},
     )
     if not ok:
@@ -105,7 +107,12 @@ def warn_of_unverified_monitors(session: Session, groups: Collection[str], reque
             )
     for line in (line for group in warnings if group in stopped for line in warnings[group]):
         session.close()
-        click.echo(f"{localise('warning')}: {formatting.printable(localise(line))}", err=True)
+        click.echo(
+            msg(
+                "{localise}: {localise2}", localise=localise("warning"), localise2=formatting.printable(localise(line))
+            ),
+            err=True,
+        )
 
 
 def format_preview(preview: Mapping[str, Any]) -> Iterator[str]:
@@ -113,17 +120,35 @@ def format_preview(preview: Mapping[str, Any]) -> Iterator[str]:
     source = preview["from"]
     target = preview["to"]
     if preview["refusal"] or source == target:
-        yield f"{group} would stay as it is" + (f": {preview['refusal']}" if preview["refusal"] else "")
+        yield msg("{group} would stay as it is", group=group) + (
+            msg(": {refusal}", refusal=preview["refusal"]) if preview["refusal"] else ""
+        )
         return
     yield (
-        f"{group} would move from {source} to {target}; downtime: {format_estimate(preview['away_s'])}"
+        msg(
+            "{group} would move from {source} to {target}; downtime: {estimate}",
+            group=group,
+            source=source,
+            target=target,
+            estimate=format_estimate(preview["away_s"]),
+        )
         if source and target
-        else f"{group} would go {'online' if target else 'offline'}"
+        else msg("{group} would go {value}", group=group, value="online" if target else "offline")
     )
     if source:
-        yield f"  stops on {source}: {', '.join(preview['stops'])} (time: {format_estimate(preview['stop_s'])})"
+        yield msg(
+            "  stops on {source}: {stops} (time: {estimate})",
+            source=source,
+            stops=", ".join(preview["stops"]),
+            estimate=format_estimate(preview["stop_s"]),
+        )
     if target:
-        yield f"  starts on {target}: {', '.join(preview['starts'])} (time: {format_estimate(preview['start_s'])})"
-    yield from (f"  blocked: {text}" for text in preview["obstacles"])
+        yield msg(
+            "  starts on {target}: {starts} (time: {estimate})",
+            target=target,
+            starts=", ".join(preview["starts"]),
+            estimate=format_estimate(preview["start_s"]),
+        )
+    yield from (msg("  blocked: {text}", text=text) for text in preview["obstacles"])
     for other in preview["others"]:
-        yield "  with it, " + "\n  ".join(format_preview(other))
+        yield msg("  with it, ") + "\n  ".join(format_preview(other))

@@ -8,6 +8,7 @@ import click
 from sundog import runtime
 from sundog.cli.parts.command_context import Failed, Session, TimedOut
 from sundog.control.audit_user_name import current_user_label
+from sundog.messages import msg
 from sundog.terminal import formatting
 
 ForcedQuorumPlan = dict[str, Any]
@@ -15,14 +16,14 @@ ForcedQuorumPlan = dict[str, Any]
 _POLL_S = 0.2
 _ELECTION_S = 30.0  # in addition to the cluster's timeouts
 _OUTCOMES = {
-    "starts": "starts on a surviving node",
-    "runs": "keeps running",
-    "offline": "stays offline",
-    "suspended": "stays down until it is resumed",
-    "no-node": "stays down: its nodes are lost or drained",
-    "needs-request": "stays down until 'sundog group online --node' or 'sundog site takeover'",
-    "needs-consent": "stays down until 'sundog group online --accept-loss'",
-    "manual": "may wait for 'sundog group online'",
+    "starts": msg("starts on a surviving node"),
+    "runs": msg("keeps running"),
+    "offline": msg("stays offline"),
+    "suspended": msg("stays down until it is resumed"),
+    "no-node": msg("stays down: its nodes are lost or drained"),
+    "needs-request": msg("stays down until 'sundog group online --node' or 'sundog site takeover'"),
+    "needs-consent": msg("stays down until 'sundog group online --accept-loss'"),
+    "manual": msg("may wait for 'sundog group online'"),
 }
 
 
@@ -37,7 +38,7 @@ def request_plan(session: Session, dry_run: bool, lost: Optional[list[str]] = No
         if "force" in answer:
             plan: ForcedQuorumPlan = answer["force"]
             return plan
-        session.step(f"listening for the other nodes for {answer['wait_s']:.0f} s more")
+        session.step(msg("listening for the other nodes for {wait_s:.0f} s more", wait_s=answer["wait_s"]))
         runtime.current().sleep(min(answer["wait_s"], 1.0))
 
 
@@ -45,13 +46,16 @@ def confirm(session: Session, plan: ForcedQuorumPlan) -> None:
     """Show the plan and ask for confirmation. Raises Failed if it is not given."""
     if session.json or not sys.stdin.isatty():
         raise Failed(
-            "confirmation needs a terminal, so quorum was not forced", "read the risk with --dry-run, then use --yes"
+            msg("confirmation needs a terminal, so quorum was not forced"),
+            msg("read the risk with --dry-run, then use --yes"),
         )
     session.close()
     click.echo(formatting.sanitise(f"{format_plan(plan)}\n"))
     lost = ", ".join(plan["lost_nodes"])
-    if not click.confirm(f"Have you made sure that {lost} cannot run? Force quorum" if lost else "Force quorum"):
-        raise Failed("quorum was not forced")
+    if not click.confirm(
+        msg("Have you made sure that {lost} cannot run? Force quorum", lost=lost) if lost else msg("Force quorum")
+    ):
+        raise Failed(msg("quorum was not forced"))
 
 
 def wait_for_leader(session: Session, plan: ForcedQuorumPlan) -> str:
@@ -63,27 +67,31 @@ def wait_for_leader(session: Session, plan: ForcedQuorumPlan) -> str:
             return str(leader)
         if runtime.current().monotonic() > until:
             raise TimedOut(
-                f"quorum was forced, but {', '.join(plan['voters'])} have not elected a leader yet",
-                "'sundog link list' shows whether they reach each other",
+                msg("quorum was forced, but {voters} have not elected a leader yet", voters=", ".join(plan["voters"])),
+                msg("'sundog link list' shows whether they reach each other"),
             )
-        session.step("the surviving nodes are electing a leader")
+        session.step(msg("the surviving nodes are electing a leader"))
         runtime.current().sleep(_POLL_S)
 
 
 def format_plan(plan: ForcedQuorumPlan) -> str:
     """Describe the lost voters, the outcome for each group, and the risks."""
-    source = f"version {plan['ledger']}, from {plan['ledger_of']}" if plan["ledger"] else "none is left"
+    source = (
+        msg("version {ledger}, from {ledger_of}", ledger=plan["ledger"], ledger_of=plan["ledger_of"])
+        if plan["ledger"]
+        else msg("none is left")
+    )
     lines = [
-        f"surviving nodes: {', '.join(plan['survivors'])}",
-        f"lost nodes: {', '.join(plan['lost_nodes']) or 'none'}",
-        f"other lost votes: {', '.join(plan['lost_holders']) or 'none'}",
-        f"ledger: {source}",
+        msg("surviving nodes: {survivors}", survivors=", ".join(plan["survivors"])),
+        msg("lost nodes: {lost_nodes}", lost_nodes=", ".join(plan["lost_nodes"]) or "none"),
+        msg("other lost votes: {lost_holders}", lost_holders=", ".join(plan["lost_holders"]) or "none"),
+        msg("ledger: {source}", source=source),
         "",
     ]
     rows = [(name, group["owner"] or "-", _OUTCOMES[group["outcome"]]) for name, group in plan["groups"].items()]
     if rows:
         lines += [formatting.table(("GROUP", "WAS ON", "THEN"), rows), ""]
-    return "\n".join([*lines, *(f"risk: {risk}" for risk in describe_risks(plan))])
+    return "\n".join([*lines, *(msg("risk: {risk}", risk=risk) for risk in describe_risks(plan))])
 
 
 def describe_risks(plan: ForcedQuorumPlan) -> list[str]:
@@ -91,33 +99,52 @@ def describe_risks(plan: ForcedQuorumPlan) -> list[str]:
     warnings = []
     if lost:
         warnings += [
-            f"Sundog does not fence {lost}, and imports pools by force. If a lost node still runs, or boots without "
-            "reaching a survivor, groups can run twice (split brain) and their pools can be destroyed."
+            msg(
+                "Sundog does not fence {lost}, and imports pools by force. If a lost node still runs, or boots "
+                "without reaching a survivor, groups can run twice (split brain) and their pools can be "
+                "destroyed.",
+                lost=lost,
+            )
         ]
     warnings += [
-        f"{node} was running groups without its coordinator. Its silence does not show that it is off."
+        msg("{node} was running groups without its coordinator. Its silence does not show that it is off.", node=node)
         for node in plan["detached"]
     ]
     if plan["ledger"]:
         warnings += [
-            f"Whatever the cluster decided after ledger {plan['ledger']} is discarded: configuration changes, "
-            "maintenance, and which copy of the data is current."
+            msg(
+                "Whatever the cluster decided after ledger {ledger} is discarded: configuration changes, "
+                "maintenance, and which copy of the data is current.",
+                ledger=plan["ledger"],
+            )
         ]
     else:
         warnings += [
-            "No survivor has a ledger. Maintenance, offline groups and the identities of pools are forgotten, "
-            "and pools are imported by force."
+            msg(
+                "No survivor has a ledger. Maintenance, offline groups and the identities of pools are "
+                "forgotten, and pools are imported by force."
+            )
         ]
-        warnings += [f"The version of Sundog on {lost} is unknown. Upgrade it before it is connected."] if lost else []
+        warnings += (
+            [msg("The version of Sundog on {lost} is unknown. Upgrade it before it is connected.", lost=lost)]
+            if lost
+            else []
+        )
     if lost and plan["redundant_pools"]:
         warnings += [
-            f"These pools have mirrors or raidz: {', '.join(plan['redundant_pools'])}. If the lost side wrote to "
-            "devices that the survivors cannot reach, a pool starts without those writes. Connect every device "
-            "that is left first."
+            msg(
+                "These pools have mirrors or raidz: {redundant_pools}. If the lost side wrote to devices that "
+                "the survivors cannot reach, a pool starts without those writes. Connect every device that is "
+                "left first.",
+                redundant_pools=", ".join(plan["redundant_pools"]),
+            )
         ]
     if plan["ledger"] and plan["config_replaced"]:
         warnings += [
-            "No survivor has the last active configuration. A survivor's cluster.yaml becomes "
-            f"configuration {plan['config_version']}."
+            msg(
+                "No survivor has the last active configuration. A survivor's cluster.yaml becomes "
+                "configuration {config_version}.",
+                config_version=plan["config_version"],
+            )
         ]
     return warnings

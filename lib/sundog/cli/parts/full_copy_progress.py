@@ -9,6 +9,7 @@ from sundog import runtime
 from sundog.cli.parts.command_context import Session
 from sundog.control.client import Control
 from sundog.errors import SundogError
+from sundog.messages import join, msg
 from sundog.terminal import formatting, replicas
 from sundog.text import format_bytes
 
@@ -37,10 +38,12 @@ class FullCopyDisplay:
             return
         texts = [self._describe(node, progress, now, is_terminal) for node, progress in self._fetch().items()]
         if is_terminal:
-            self._session.step("; ".join(texts) or self._idle_text)
+            self._session.step(join("; ", texts) or self._idle_text)
         elif texts:
             self._next_line_at = now + LINE_INTERVAL_S
-            click.echo("\n".join(formatting.printable(f"full copy to {text}") for text in texts), err=True)
+            click.echo(
+                "\n".join(formatting.printable(msg("full copy to {text}", text=text)) for text in texts), err=True
+            )
 
     def _fetch(self) -> dict[str, Mapping[str, Any]]:
         try:
@@ -56,7 +59,7 @@ class FullCopyDisplay:
         }
 
     def _describe(self, node: str, progress: Mapping[str, Any], now: float, has_bar: bool) -> str:
-        text = f"{node}: {replicas.describe_full_copy(progress, has_bar)}"
+        text = msg("{node}: {full_copy}", node=node, full_copy=replicas.describe_full_copy(progress, has_bar))
         rate = self._measure_rate(node, progress["sent_bytes"], now)
         return text if rate is None else f"{text}, {format_bytes(rate)}/s"
 

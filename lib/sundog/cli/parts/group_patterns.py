@@ -4,6 +4,7 @@ from fnmatch import fnmatchcase
 from typing import Collection, Sequence
 
 from sundog.cli.parts.command_context import Failed
+from sundog.messages import msg
 
 
 def is_pattern(pattern: str) -> bool:
@@ -16,11 +17,15 @@ def match_groups(patterns: Sequence[str], groups: Collection[str], nodes: Collec
     for pattern in patterns:
         names = [name for name in groups if fnmatchcase(name, pattern)]
         if not names and pattern in nodes:
-            raise Failed(f"{pattern} is a node, not a group", f"write --node {pattern}")
+            raise Failed(
+                msg("{pattern} is a node, not a group", pattern=pattern), msg("write --node {pattern}", pattern=pattern)
+            )
         if not names:
             raise Failed(
-                f"no group matches {pattern}" if is_pattern(pattern) else f"there is no group {pattern}",
-                "see 'sundog status'; put a pattern in quotes, or the shell expands it",
+                msg("no group matches {pattern}", pattern=pattern)
+                if is_pattern(pattern)
+                else msg("there is no group {pattern}", pattern=pattern),
+                msg("see 'sundog status'; put a pattern in quotes, or the shell expands it"),
             )
         matches += names
     return list(dict.fromkeys(matches))

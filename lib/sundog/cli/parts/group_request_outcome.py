@@ -7,6 +7,7 @@ from typing import Any, Mapping, NamedTuple, Optional
 
 from sundog.cli.parts import cause_codes
 from sundog.cli.parts.cause_codes import cause_of
+from sundog.messages import join, msg
 from sundog.terminal.formatting import is_unconfirmed
 
 Entry = Mapping[str, Any]  # a group in the status; see docs/reference/control.md
@@ -85,26 +86,37 @@ def is_change(goal: GroupGoal, anyway: bool = False) -> bool:
 def find_outcome(goal: GroupGoal, now: Optional[Entry]) -> Optional[GoalOutcome]:
     """Return the outcome of the request, or None while it is in progress."""
     if now is None:
-        return GoalOutcome(False, f"group {goal.group} is not in the configuration any more")
+        return GoalOutcome(False, msg("group {group} is not in the configuration any more", group=goal.group))
     if is_reached(goal, now):
-        where = f" on {now['owner']}" if now["state"] == "online" else ""
-        return GoalOutcome(True, f"{goal.group} is {now['state']}{where}")
+        where = msg(" on {owner}", owner=now["owner"]) if now["state"] == "online" else ""
+        return GoalOutcome(True, msg("{group} is {state}{where}", group=goal.group, state=now["state"], where=where))
     if has_lost_owner(now):
         return fencing_failure(goal, now) if goal.request == "online" else None
     if significant_fields(now) == significant_fields(goal.before):
         return None
     if now["state"] == "stop-failed":
         return GoalOutcome(
-            False, f"{goal.group} could not be stopped on {now['owner']}: {now['why']}", code=cause_codes.STOP_FAILED
+            False,
+            msg("{group} could not be stopped on {owner}: {why}", group=goal.group, owner=now["owner"], why=now["why"]),
+            code=cause_codes.STOP_FAILED,
         )
     if goal.request != "offline" and now["wanted"] == "offline" and not is_restarting(now):
-        return GoalOutcome(False, f"{goal.group} was taken offline meanwhile: {now['why']}")
+        return GoalOutcome(False, msg("{group} was taken offline meanwhile: {why}", group=goal.group, why=now["why"]))
     if goal.request == "offline" and now["wanted"] == "online" and goal.before["wanted"] == "offline":
-        return GoalOutcome(False, f"{goal.group} was requested online meanwhile: {now['why']}")
+        return GoalOutcome(
+            False, msg("{group} was requested online meanwhile: {why}", group=goal.group, why=now["why"])
+        )
     if goal.request != "offline" and is_partly_active(now):
-        return GoalOutcome(False, f"{goal.group} runs only in part on {now['owner']}: {now['why']}", code=PARTLY_ACTIVE)
+        return GoalOutcome(
+            False,
+            msg("{group} runs only in part on {owner}: {why}", group=goal.group, owner=now["owner"], why=now["why"]),
+            code=PARTLY_ACTIVE,
+        )
     if now["state"] == "online" and now["epoch"] > goal.before["epoch"]:
-        return GoalOutcome(False, f"{goal.group} came online on {now['owner']} instead: {now['why']}")
+        return GoalOutcome(
+            False,
+            msg("{group} came online on {owner} instead: {why}", group=goal.group, owner=now["owner"], why=now["why"]),
+        )
     has_new_reason = (now["why"], now.get("since")) != (goal.before["why"], goal.before.get("since"))
     return aborted_stop(goal, now) if has_new_reason else None
 
@@ -120,9 +132,17 @@ def fencing_failure(goal: GroupGoal, now: Entry) -> Optional[GoalOutcome]:
     node = cause.get("node") or now["owner"]
     return GoalOutcome(
         False,
-        f"{goal.group} is not serving: its owner {node} is down and could not be fenced: {cause['detail']}",
-        f"it starts elsewhere when fencing succeeds; if {node} is verified to be off, run 'sundog fence "
-        f"confirm {node}'",
+        msg(
+            "{group} is not serving: its owner {node} is down and could not be fenced: {detail}",
+            group=goal.group,
+            node=node,
+            detail=cause["detail"],
+        ),
+        msg(
+            "it starts elsewhere when fencing succeeds; if {node} is verified to be off, run 'sundog fence "
+            "confirm {node}'",
+            node=node,
+        ),
         cause_codes.WAITS_FOR_FENCE,
     )
 
@@ -146,12 +166,22 @@ def aborted_stop(goal: GroupGoal, now: Optional[Entry]) -> Optional[GoalOutcome]
     # A request to bring the group online on another node is a move.
     verb = "offline" if goal.request in ("offline", "restart") else "move"
     node = f" --node {goal.node}" if goal.node else ""
-    remedy = f"end the blocking processes, or run: sundog group {verb} {goal.group}{node} --force"
+    remedy = msg(
+        "end the blocking processes, or run: sundog group {verb} {group}{node} --force",
+        verb=verb,
+        group=goal.group,
+        node=node,
+    )
     if cause_of(now).get("node"):
-        remedy = "see 'sundog replica list', and repeat the command when the replica has caught up"
+        remedy = msg("see 'sundog replica list', and repeat the command when the replica has caught up")
     return GoalOutcome(
         False,
-        f"{goal.group} stays online on {now['owner']}: {cause_of(now).get('detail', '')}",
+        msg(
+            "{group} stays online on {owner}: {detail}",
+            group=goal.group,
+            owner=now["owner"],
+            detail=cause_of(now).get("detail", ""),
+        ),
         remedy,
         cause_codes.STOP_ABORTED,
     )
@@ -186,11 +216,14 @@ def placement_failure(explanation: Mapping[str, Any]) -> Optional[GoalOutcome]:
     candidates: list[Mapping[str, str]] = explanation["candidates"]
     if explanation["state"] != "offline" or any(candidate["verdict"] in ("chosen", "fits") for candidate in candidates):
         return None
-    reasons = "; ".join(f"{candidate['node']} ({candidate['verdict']})" for candidate in candidates)
+    reasons = join("; ", (f"{candidate['node']} ({candidate['verdict']})" for candidate in candidates))
     return GoalOutcome(
         False,
-        f"{explanation['group']} stays offline, no node can run it: {reasons}",
-        f"it starts automatically as soon as one can, unless you run 'sundog group offline {explanation['group']}'; "
-        f"see 'sundog explain {explanation['group']}' and 'sundog log'",
+        msg("{group} stays offline, no node can run it: {reasons}", group=explanation["group"], reasons=reasons),
+        msg(
+            "it starts automatically as soon as one can, unless you run 'sundog group offline {group}'; see "
+            "'sundog explain {group}' and 'sundog log'",
+            group=explanation["group"],
+        ),
         cause_codes.NO_NODE,
     )

@@ -10,6 +10,7 @@ from typing import Iterable, Optional
 import click
 
 from sundog.language import ENGLISH, current_language, read_files, translate_line
+from sundog.messages import msg
 from sundog.terminal.wide_text import display_width, wrap_wide_text
 
 #: click cuts a command's summary to the formatter's width. Only a whole summary is found in the catalogue.
@@ -105,6 +106,6 @@ def format_usage_error(error: click.ClickException, language: str) -> str:
         return message
     lines = [translate_line(line, language) for line in f"Error: {message}".split("\n")]
     if context is not None:
-        hint = translate_line(f"Try '{context.command_path} --help' for help.", language)
+        hint = translate_line(msg("Try '{command_path} --help' for help.", command_path=context.command_path), language)
         lines = [context.get_usage(), hint, "", *lines]
     return "\n".join(lines)

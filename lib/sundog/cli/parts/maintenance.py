@@ -14,6 +14,7 @@ from sundog.cli.parts.progress import Progress
 from sundog.control.client import Refused
 from sundog.errors import SundogError
 from sundog.language import localise
+from sundog.messages import join, msg
 from sundog.terminal.formatting import active_nodes, describe_progress, format_age
 
 QUIET_S = 3.0  # after this long without a move, check whether the remaining groups can move at all
@@ -34,7 +35,7 @@ def parse_duration_option(context: click.Context, option: click.Parameter, value
         return 0
     for_s = parse_seconds(context, option, value)
     if not 1 <= for_s <= _MAX_DURATION_S:
-        raise click.BadParameter("must be from one second to one year", context, option)
+        raise click.BadParameter(msg("must be from one second to one year"), context, option)
     return int(for_s)
 
 
@@ -42,7 +43,7 @@ def parse_reason(context: click.Context, option: click.Parameter, value: Optiona
     if value is None:
         return ""
     if not value.split():
-        raise click.BadParameter("must not be empty; 'sundog status' shows it to other operators", context, option)
+        raise click.BadParameter(msg("must not be empty; 'sundog status' shows it to other operators"), context, option)
     return " ".join(value.split())
 
 
@@ -108,8 +109,8 @@ def send_request(session: Session, request: str, **params: Any) -> str:
         if not has_older_leader(refused, params.get("group", "")):
             raise
         raise Failed(
-            "the leader runs an earlier version of Sundog, which does not support this command",
-            "upgrade all nodes first",
+            msg("the leader runs an earlier version of Sundog, which does not support this command"),
+            msg("upgrade all nodes first"),
         ) from refused
 
 
@@ -130,7 +131,7 @@ def drain(session: Session, node: str, reason: str, for_s: int, timeout: "float 
     remaining = before = remaining_groups(session.control.status(), node, initial_groups)
     with session.control.open(op="watch") as lines, Progress() as progress:
         while remaining:
-            progress.step(f"still to move: {', '.join(remaining)}")
+            progress.step(msg("still to move: {remaining}", remaining=", ".join(remaining)))
             now = runtime.current().monotonic()
             if now >= begin + timeout:
                 first = [
@@ -139,15 +140,19 @@ def drain(session: Session, node: str, reason: str, for_s: int, timeout: "float 
                     if name in remaining and (text := describe_progress(name, group))
                 ]
                 raise TimedOut(
-                    f"not yet online elsewhere: {', '.join(remaining)}; the drain continues"
-                    + "".join(f"; {text}" for text in first),
+                    msg("not yet online elsewhere: {remaining}; the drain continues", remaining=", ".join(remaining))
+                    + "".join(msg("; {text}", text=text) for text in first),
                     "sundog status --watch",
                 )
             if now >= quiet_since + QUIET_S:
                 stuck = explain_stuck_groups(session, node, remaining)
                 if stuck:
                     raise Failed(
-                        f"{node} is not empty, because these groups cannot move: {'; '.join(stuck)}",
+                        msg(
+                            "{node} is not empty, because these groups cannot move: {stuck}",
+                            node=node,
+                            stuck=join("; ", stuck),
+                        ),
                         drain_remedy(session.control.status(), node, remaining),
                     )
                 quiet_since = now
@@ -159,10 +164,15 @@ def drain(session: Session, node: str, reason: str, for_s: int, timeout: "float 
                 before = remaining
                 quiet_since = runtime.current().monotonic()
     took = runtime.current().monotonic() - begin
-    end = f"for {format_age(for_s)}" if for_s else f"until 'sundog node resume {node}'"
+    end = msg("for {age}", age=format_age(for_s)) if for_s else msg("until 'sundog node resume {node}'", node=node)
     lines_on_power, verdict = check_switch_off(session, node)
     session.print_result(
-        "\n".join((f"{node} is empty, after {took:.1f} s, and stays so {end}", *map(localise, lines_on_power))),
+        "\n".join(
+            (
+                msg("{node} is empty, after {took:.1f} s, and stays so {end}", node=node, took=took, end=end),
+                *map(localise, lines_on_power),
+            )
+        ),
         {"ok": True, "text": text, "node": node, "elapsed_s": round(took, 3), **verdict},
     )
 
@@ -172,23 +182,36 @@ def check_switch_off(session: Session, node: str) -> tuple[list[str], dict[str, 
     try:
         reply = session.control.ask(op="drain-status", node=node)
     except SundogError as error:
-        return [f"it is not known whether {node} is safe to switch off: {error.what}"], {"safe_to_switch_off": None}
-    lines = [f"do not switch {node} off: {hazard['message']}; {hazard['remedy']}" for hazard in reply["hazards"]]
-    return lines or [f"{node} is safe to switch off"], {key: reply[key] for key in ("safe_to_switch_off", "hazards")}
+        return [msg("it is not known whether {node} is safe to switch off: {what}", node=node, what=error.what)], {
+            "safe_to_switch_off": None
+        }
+    lines = [
+        msg(
+            "do not switch {node} off: {message}; {remedy}",
+            node=node,
+            message=hazard["message"],
+            remedy=hazard["remedy"],
+        )
+        for hazard in reply["hazards"]
+    ]
+    return lines or [msg("{node} is safe to switch off", node=node)], {
+        key: reply[key] for key in ("safe_to_switch_off", "hazards")
+    }
 
 
 def drain_remedy(status: Mapping[str, Any], node: str, remaining: Mapping[str, RemainingGroup]) -> str:
     """Return the remedy for a drain that has left groups behind."""
     in_use = any(group.is_in_use for group in remaining.values())
-    return "; ".join(
+    return join(
+        "; ",
         filter(
             None,
             (
                 resume_remedy(status, remaining),
-                "'sundog group move GROUP --force' moves a group that is in use" if in_use else "",
-                f"'sundog group offline GROUP' stops it; 'sundog node resume {node}' ends the drain",
+                msg("'sundog group move GROUP --force' moves a group that is in use") if in_use else "",
+                msg("'sundog group offline GROUP' stops it; 'sundog node resume {node}' ends the drain", node=node),
             ),
-        )
+        ),
     )
 
 
@@ -198,13 +221,13 @@ def resume_remedy(status: Mapping[str, Any], groups: Iterable[str], node: str = 
     """
     commands = {
         "the cluster": "resume",
-        f"node {node}": f"node resume {node}",
-        **{f"group {name}": f"group resume {name}" for name in groups},
+        f"node {node}": msg("node resume {node}", node=node),
+        **{msg("group {name}", name=name): msg("group resume {name}", name=name) for name in groups},
     }
     due = [
         f"'sundog {commands[entry['what']]}'" for entry in status.get("maintenance") or () if entry["what"] in commands
     ]
-    return f"the maintenance ends with {' and '.join(due)}" if due else ""
+    return msg("the maintenance ends with {due}", due=join(msg(" and "), due)) if due else ""
 
 
 def is_on_node(group: Mapping[str, Any], node: str) -> bool:
@@ -233,14 +256,16 @@ def explain_stuck_groups(session: Session, node: str, remaining: Mapping[str, Re
     # Groups with an affinity to a group that is in use stay with it, although other nodes could run them.
     in_use = any(entry.is_in_use for entry in remaining.values())
     for name, (state, group_reason, is_used) in remaining.items():
-        if state == "online" and suspended & {"the cluster", f"group {name}"}:
-            reasons.append(f"{name} (it is suspended)")
+        if state == "online" and suspended & {msg("the cluster"), msg("group {name}", name=name)}:
+            reasons.append(msg("{name} (it is suspended)", name=name))
             continue
         others = [entry for entry in session.control.explain(name)["candidates"] if entry["node"] != node]
         fits = any(entry["verdict"] in ("fits", "chosen") for entry in others)
         if (fits and not (in_use and state == "online")) or state not in ("online", "offline"):
             return []
-        elsewhere = "; ".join(f"{entry['node']}: {entry['verdict']}" for entry in others) or "it has no other node"
-        elsewhere = "it waits for a group that is in use" if fits else elsewhere
-        reasons.append(f"{name} ({group_reason if is_used else elsewhere})")
+        elsewhere = join("; ", (f"{entry['node']}: {entry['verdict']}" for entry in others)) or msg(
+            "it has no other node"
+        )
+        elsewhere = msg("it waits for a group that is in use") if fits else elsewhere
+        reasons.append(msg("{name} ({group_reason})", name=name, group_reason=group_reason if is_used else elsewhere))
     return reasons

@@ -10,6 +10,7 @@ from sundog.control.client import CLUSTER_FILE, PACEMAKER_FILE
 from sundog.errors import SundogError
 from sundog.linux import installation
 from sundog.linux.service_units import CONSOLE, ServiceUnit
+from sundog.messages import msg
 from sundog.pacemaker.cib import CibDocument
 from sundog.pacemaker.settings import load_settings
 from sundog.pacemaker.tools import PacemakerTools
@@ -19,7 +20,7 @@ from sundog.system.run import run
 # The agent does not depend on Pacemaker's unit: it must run in order to report that Pacemaker does not.
 AGENT = ServiceUnit(
     "sundog-pacemaker.service",
-    "Sundog agent for Pacemaker",
+    msg("Sundog agent for Pacemaker"),
     "sundog.pacemaker.main",
     service={"Type": "notify", "TimeoutStartSec": "180", "TimeoutStopSec": "30"},
 )
@@ -37,8 +38,11 @@ def set_up_agent(session: Session, name: Optional[str], with_console: bool) -> N
     installation.require_installable(run, (AGENT, CONSOLE) if with_console else (AGENT,))
     if os.path.exists(CLUSTER_FILE):
         raise SundogError(
-            f"this host is managed by Sundog ({CLUSTER_FILE}), so it cannot also run the Pacemaker agent",
-            "run the command on another node of the Pacemaker cluster",
+            msg(
+                "this host is managed by Sundog ({cluster_file}), so it cannot also run the Pacemaker agent",
+                cluster_file=CLUSTER_FILE,
+            ),
+            msg("run the command on another node of the Pacemaker cluster"),
         )
     tools = PacemakerTools(run)
     tools.read_version()  # fails if Pacemaker is not installed
@@ -49,33 +53,36 @@ def set_up_agent(session: Session, name: Optional[str], with_console: bool) -> N
         changes = ServiceChanges(written=(PACEMAKER_FILE,))
     cluster = load_settings(PACEMAKER_FILE).name
     if name not in (None, cluster):
-        raise SundogError(f"{PACEMAKER_FILE} already names the cluster {cluster}", "edit that file, or omit --name")
-    session.step("starting Sundog")
+        raise SundogError(
+            msg("{pacemaker_file} already names the cluster {cluster}", pacemaker_file=PACEMAKER_FILE, cluster=cluster),
+            msg("edit that file, or omit --name"),
+        )
+    session.step(msg("starting Sundog"))
     changes += installation.install_service(run, AGENT) + installation.warn_of_foreign_owner()
     if with_console:
         changes += installation.install_console(run)
     status = session.control.status()
     if status["waits"]:
         changes += ServiceChanges(warnings=(status["waits"],))
-    closing = [f"the agent presents the Pacemaker cluster {cluster}; see 'sundog status'"]
+    closing = [msg("the agent presents the Pacemaker cluster {cluster}; see 'sundog status'", cluster=cluster)]
     facts = {"cluster": cluster, "manager": status["manager"], "file": PACEMAKER_FILE}
     report_changes(session, changes, closing, facts)
 
 
 def _read_cluster_name(tools: PacemakerTools) -> str:
-    remedy = "give the name with --name NAME"
+    remedy = msg("give the name with --name NAME")
     try:
         name = CibDocument(tools.read_cib()).cluster_name
     except SundogError as error:
         raise SundogError(
-            f"the cluster's name cannot be read: {error.what}",
-            "start Pacemaker, or give the name with --name NAME",
+            msg("the cluster's name cannot be read: {what}", what=error.what),
+            msg("start Pacemaker, or give the name with --name NAME"),
             code=error.code,
         ) from None
     try:
         return str(Name.parse(name))
     except BadValue as error:
-        raise SundogError(f"Pacemaker's cluster-name cannot be used: {error.what}", remedy) from None
+        raise SundogError(msg("Pacemaker's cluster-name cannot be used: {what}", what=error.what), remedy) from None
 
 
 def _write_settings(name: str) -> None:
@@ -85,4 +92,7 @@ def _write_settings(name: str) -> None:
         with open(os.open(PACEMAKER_FILE, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "w", encoding="utf-8") as file:
             file.write(_FIRST_SETTINGS.format(name=name))
     except OSError as error:
-        raise SundogError(f"{PACEMAKER_FILE}: {error.strerror}", "correct that, then repeat the command") from None
+        raise SundogError(
+            msg("{pacemaker_file}: {error}", pacemaker_file=PACEMAKER_FILE, error=error.strerror),
+            msg("correct that, then repeat the command"),
+        ) from None

@@ -14,6 +14,7 @@ from sundog.cli.parts.command_context import Session
 from sundog.cli.parts.timeout_multiplier import find_multiplier, set_multiplier, timeouts_of
 from sundog.core.ledger.timeouts import MAX_MULTIPLIER
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.solaris import smf
 from sundog.system.log import log
 from sundog.system.run import run
@@ -40,7 +41,7 @@ def restart_daemons() -> None:
     for name in SERVICES:
         result = run(["/usr/sbin/svcadm", "restart", f"svc:/system/sundog/{name}:default"], timeout_s=_SVCADM_S)
         if not result.ok:
-            log(f"sundog-upgrade: {name} is not restarted: {result.said}")
+            log(msg("sundog-upgrade: {name} is not restarted: {said}", name=name, said=result.said))
         elif name == "coordinator" and old_pid:
             deadline = runtime.current().monotonic() + _EXIT_TIMEOUT_S
             while _read_coordinator_pid() == old_pid and runtime.current().monotonic() < deadline:
@@ -63,7 +64,7 @@ def restart_with_long_leases(session: Session, restart: Callable[[], None]) -> N
         before = session.control.running() or {}
         own_stretch = _lengthen_leases(session, before)
     except SundogError as error:
-        log(f"sundog-upgrade: the timeout multiplier was not set for the restart: {error.what}")
+        log(msg("sundog-upgrade: the timeout multiplier was not set for the restart: {what}", what=error.what))
     finally:
         restart()
     if own_stretch is None:
@@ -94,7 +95,7 @@ def _lengthen_leases(session: Session, status: Status) -> Optional[Stretch]:
     factor = min(math.ceil(LEASE_S / timeout_s), MAX_MULTIPLIER)
     if earlier is not None:
         factor = max(factor, earlier["factor"])
-    set_multiplier(session, factor, MULTIPLIER_DURATION_S, reason=f"package upgrade on {status['node']}")
+    set_multiplier(session, factor, MULTIPLIER_DURATION_S, reason=msg("package upgrade on {node}", node=status["node"]))
     renewed = _wait_for(session, lambda status: (status["lease_s"] or 0) > timeout_s, LEASE_S)
     return find_multiplier(renewed) if renewed is not None and earlier is None else None
 

@@ -6,6 +6,7 @@ from typing import Optional
 import click
 
 from sundog.errors import ConfigProblem
+from sundog.messages import msg
 from sundog.secret.validation import MAX_BYTES, normalise
 
 
@@ -18,16 +19,19 @@ def read_hidden(file: Optional[str], what: str, twice: bool) -> str:
     if file not in (None, "-"):
         try:
             with open(str(file), "rb") as source:
-                return normalise(source.read(MAX_BYTES + 1), f"the {what} in {file}")
+                return normalise(source.read(MAX_BYTES + 1), msg("the {what} in {file}", what=what, file=file))
         except OSError as error:
-            raise ConfigProblem(f"{file}: {error.strerror}", f"name a file that holds the {what}") from None
+            raise ConfigProblem(
+                msg("{file}: {error}", file=file, error=error.strerror),
+                msg("name a file that holds the {what}", what=what),
+            ) from None
     if is_interactive():
         typed = click.prompt(what.capitalize(), hide_input=True, confirmation_prompt=twice, err=True)
-        return normalise(typed.encode(errors="surrogateescape"), f"the {what}")
+        return normalise(typed.encode(errors="surrogateescape"), msg("the {what}", what=what))
     raw = sys.stdin.buffer.read(MAX_BYTES + 1) if sys.stdin is not None else b""
     if not raw:
         raise ConfigProblem(
-            f"no {what} was given, and there is no terminal to ask at",
-            "pass it in a file or on standard input; see --help",
+            msg("no {what} was given, and there is no terminal to ask at", what=what),
+            msg("pass it in a file or on standard input; see --help"),
         )
-    return normalise(raw, f"the {what} on standard input")
+    return normalise(raw, msg("the {what} on standard input", what=what))

@@ -9,6 +9,7 @@ from sundog.cli.parts.command_context import Session, json_option, pass_session
 from sundog.config.fields import quoted
 from sundog.control.audit_user_name import current_user_label
 from sundog.errors import ConfigProblem
+from sundog.messages import join, msg
 
 QualifiedName = tuple[str, str]  # group and name; a host monitor has no group
 
@@ -24,14 +25,21 @@ def resolve_name(wanted: str, parts: Sequence[QualifiedName], kind: str, where: 
         return matches[0]
     names = [label(*part) for part in matches or parts]
     if matches:
-        raise ConfigProblem(f"{len(matches)} groups have a {kind} {quoted(wanted)}", f"write {' or '.join(names)}")
+        raise ConfigProblem(
+            msg("{count} groups have a {kind} {quoted}", count=len(matches), kind=kind, quoted=quoted(wanted)),
+            msg("write {names}", names=join(msg(" or "), names)),
+        )
     from sundog.config.schema_shapes import closest_match
 
     near = closest_match(wanted, [*names, *(name for _, name in parts)])
     raise ConfigProblem(
-        f"{where} has no {kind} {quoted(wanted)}",
-        (f"did you mean '{near}'? " if near else "")
-        + (f"it has {', '.join(names)}" if names else f"write one under groups.NAME.{kind}s"),
+        msg("{where} has no {kind} {quoted}", where=where, kind=kind, quoted=quoted(wanted)),
+        (msg("did you mean '{near}'? ", near=near) if near else "")
+        + (
+            msg("it has {names}", names=", ".join(names))
+            if names
+            else msg("write one under groups.NAME.{kind}s", kind=kind)
+        ),
     )
 
 
@@ -43,7 +51,7 @@ def resolve_active_name(session: Session, kind: str, wanted: str) -> QualifiedNa
         for group, entry in {**status["groups"], "": status}.items()
         for name in entry.get(f"{kind}s") or ()
     ]
-    return resolve_name(wanted, parts, kind, f"cluster {status['cluster']}")
+    return resolve_name(wanted, parts, kind, msg("cluster {cluster}", cluster=status["cluster"]))
 
 
 def suspension_options(handler: Callable[..., Any]) -> Callable[..., Any]:

@@ -12,8 +12,9 @@ from sundog.config.replica_fields import ReplicatedDataset
 from sundog.config.sections.heartbeat_links import is_in_subnets
 from sundog.joining.host_discovery import HostAddress
 from sundog.joining.initial_config import WITNESS_NAME, InitialConfig, ReplicatedPair
+from sundog.messages import join, msg
 
-OFFER = "Is this one of two hosts without a shared disk, which replicate their data?"
+OFFER = msg("Is this one of two hosts without a shared disk, which replicate their data?")
 
 
 def parse_field(kind: type[Field], text: str) -> str:
@@ -43,8 +44,8 @@ class PairSettings:
     def choose_pair(self, dataset: Optional[str], standby: Optional[str], addresses: Sequence[str]) -> ReplicatedPair:
         """Return the pair from the options, and ask for those that are missing."""
         return ReplicatedPair(
-            self._choose("--replicate", dataset, "Dataset to replicate", partial(parse_field, ReplicatedDataset)),
-            self._choose("--standby", standby, "Host name of the standby", self._parse_standby),
+            self._choose("--replicate", dataset, msg("Dataset to replicate"), partial(parse_field, ReplicatedDataset)),
+            self._choose("--standby", standby, msg("Host name of the standby"), self._parse_standby),
             self._choose_addresses(addresses),
         )
 
@@ -54,22 +55,24 @@ class PairSettings:
         def parse(text: str) -> str:
             address = ipaddress.ip_address(parse_field(Address, text))
             if address.is_loopback or address in map(ipaddress.ip_address, taken):
-                raise click.BadParameter(f"{address} is on a node, but the witness must run on a third host")
+                raise click.BadParameter(
+                    msg("{address} is on a node, but the witness must run on a third host", address=address)
+                )
             return str(address)
 
-        return self._choose("--witness", witness, "Address of the witness, a third host that breaks ties", parse)
+        return self._choose("--witness", witness, msg("Address of the witness, a third host that breaks ties"), parse)
 
     def _choose(self, option: str, given: Optional[str], question: str, parse: Callable[[str], str]) -> str:
         if given is not None:
             return parse_option(parse, option, given)
         if not self._is_interactive:
-            raise click.UsageError(f"a replicated cluster also needs {option}")
+            raise click.UsageError(msg("a replicated cluster also needs {option}", option=option))
         return str(click.prompt(question, value_proc=parse))
 
     def _parse_standby(self, text: str) -> str:
         name = parse_field(Name, text.partition(".")[0])  # a node is named by its host name without the domain
         if name.casefold() == self._node.casefold():
-            raise click.BadParameter(f"{name} is this host; name the other one")
+            raise click.BadParameter(msg("{name} is this host; name the other one", name=name))
         return name
 
     def _choose_addresses(self, given: Sequence[str]) -> tuple[str, ...]:
@@ -79,13 +82,15 @@ class PairSettings:
             address = parse_option(partial(self._parse_address, self._own), "--standby-address", text)
             network = next(own.network for own in self._own if is_in_subnets(address, own.subnets))
             if by_network.setdefault(network, address) != address:
-                raise click.BadParameter(f"there are two in {network}; give one", param_hint="'--standby-address'")
+                raise click.BadParameter(
+                    msg("there are two in {network}; give one", network=network), param_hint="'--standby-address'"
+                )
         return tuple(
             by_network.get(own.network)
             or self._choose(
-                f"--standby-address with an address in {' or '.join(own.subnets)}",
+                msg("--standby-address with an address in {subnets}", subnets=join(msg(" or "), own.subnets)),
                 None,
-                f"Address of the standby in {' or '.join(own.subnets)}",
+                msg("Address of the standby in {subnets}", subnets=join(msg(" or "), own.subnets)),
                 partial(self._parse_address, [own]),
             )
             for own in self._own
@@ -95,10 +100,12 @@ class PairSettings:
     def _parse_address(self, networks: Sequence[HostAddress], text: str) -> str:
         address = ipaddress.ip_address(parse_field(Address, text))
         if address in (ipaddress.ip_address(own.address) for own in networks):
-            raise click.BadParameter(f"{address} is this host's address; give that of the standby")
+            raise click.BadParameter(msg("{address} is this host's address; give that of the standby", address=address))
         if not any(is_in_subnets(str(address), own.subnets) for own in networks):
             subnets = [subnet for own in networks for subnet in own.subnets]
-            raise click.BadParameter(f"{address} is not in {' or '.join(subnets)}")
+            raise click.BadParameter(
+                msg("{address} is not in {subnets}", address=address, subnets=join(msg(" or "), subnets))
+            )
         return str(address)
 
 
@@ -107,16 +114,28 @@ def preparation_steps(draft: InitialConfig) -> list[str]:
     steps = []
     if draft.witness:
         steps += [
-            f"run 'sundog key witness {WITNESS_NAME} FILE', and move FILE to {draft.witness}",
-            f"run 'sundog init --as-witness --name {draft.cluster} --key FILE --listen {draft.witness}' there",
+            msg(
+                "run 'sundog key witness {witness_name} FILE', and move FILE to {witness}",
+                witness_name=WITNESS_NAME,
+                witness=draft.witness,
+            ),
+            msg(
+                "run 'sundog init --as-witness --name {cluster} --key FILE --listen {witness}' there",
+                cluster=draft.cluster,
+                witness=draft.witness,
+            ),
         ]
     if draft.pair is not None:
         pair = draft.pair
         own = next((seat for seat in draft.seats if seat.routed), draft.seats[0])
         parent = pair.dataset.rpartition("/")[0]
-        above = f"dataset {parent}" if "/" in parent else f"a local pool {parent}"
+        above = msg("dataset {parent}", parent=parent) if "/" in parent else msg("a local pool {parent}", parent=parent)
         steps += [
-            f"have {above} on both hosts, and {pair.dataset} on this host only",
-            f"run 'sundog invite' here, and 'sundog join {own.address}' on {pair.standby}",
+            msg("have {above} on both hosts, and {dataset} on this host only", above=above, dataset=pair.dataset),
+            msg(
+                "run 'sundog invite' here, and 'sundog join {address}' on {standby}",
+                address=own.address,
+                standby=pair.standby,
+            ),
         ]
     return steps

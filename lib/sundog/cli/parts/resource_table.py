@@ -5,6 +5,7 @@ from typing import Any, Mapping, Sequence
 from sundog.cli.parts.cause_codes import is_unknown_operation
 from sundog.cli.parts.command_context import Failed, Session
 from sundog.control.client import REPLY_TIMEOUT_S, Refused
+from sundog.messages import join, msg
 from sundog.terminal import formatting
 
 COLUMNS = ("RESOURCE", "TYPE", "STATE", "NODE", "HEALTH")
@@ -21,8 +22,8 @@ def send_request(session: Session, instead: str, wait_s: float = 0, **request: A
         if not is_unknown_operation(refused):
             raise
         raise Failed(
-            "the coordinator on this host is of an earlier version of Sundog, which does not support this command",
-            f"upgrade this host, or run '{instead}'",
+            msg("the coordinator on this host is of an earlier version of Sundog, which does not support this command"),
+            msg("upgrade this host, or run '{instead}'", instead=instead),
         ) from refused
 
 
@@ -39,11 +40,12 @@ def format_table(answer: Mapping[str, Any]) -> str:
         for row in answer["resources"]
     ]
     unreached = [
-        formatting.printable(f"no answer from {node}: {reason}") for node, reason in answer["unreached"].items()
+        formatting.printable(msg("no answer from {node}: {reason}", node=node, reason=reason))
+        for node, reason in answer["unreached"].items()
     ]
-    return "\n".join([formatting.table(COLUMNS, rows) if rows else "no resources are configured", *unreached])
+    return "\n".join([formatting.table(COLUMNS, rows) if rows else msg("no resources are configured"), *unreached])
 
 
 def format_health(row: Mapping[str, Any]) -> str:
-    result = ": ".join(filter(None, (row["health"], row["said"])))
-    return "; ".join(filter(None, (result, "suspended" if row["suspended"] else ""))) or "-"
+    result = join(": ", filter(None, (row["health"], row["said"])))
+    return join("; ", filter(None, (result, "suspended" if row["suspended"] else ""))) or "-"

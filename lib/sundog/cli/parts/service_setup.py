@@ -16,6 +16,7 @@ from sundog.joining import witness_init
 from sundog.joining.node_paths import NodePaths
 from sundog.joining.single_init import ensure_single_config
 from sundog.language import localise
+from sundog.messages import msg
 from sundog.net.key_files import load_key
 from sundog.platforms.installation import ServiceChanges
 from sundog.resource.parts.platform_limits import require_supported
@@ -32,21 +33,24 @@ def set_up_single(session: Session, places: NodePaths, name: Optional[str], with
     installation.prepare_node(run, with_console)
     if os.path.exists(PACEMAKER_FILE):
         raise SundogError(
-            f"this host runs the Pacemaker agent ({PACEMAKER_FILE}), so it cannot also run in single mode",
-            "after an upgrade, run 'sundog init --pacemaker'",
+            msg(
+                "this host runs the Pacemaker agent ({pacemaker_file}), so it cannot also run in single mode",
+                pacemaker_file=PACEMAKER_FILE,
+            ),
+            msg("after an upgrade, run 'sundog init --pacemaker'"),
         )
     cluster, is_new = ensure_single_config(name, places, session.control)
     session.record_change(is_new)
     require_supported(cluster)
-    session.step("starting Sundog")
+    session.step(msg("starting Sundog"))
     changes = ServiceChanges(written=(places.file,) if is_new else ()) + installation.install_node(run)
     session.record_change(changes.is_change)
     _wait_for_coordinator(session)
     if with_console:
         changes += installation.install_console(run)
-    closing = [f"Sundog runs on this host in single mode, as {cluster.name}"]
+    closing = [msg("Sundog runs on this host in single mode, as {cluster}", cluster=cluster.name)]
     if not cluster.groups:
-        closing.append(f"next: add a group to a copy of {places.file}, and run 'sundog apply COPY'")
+        closing.append(msg("next: add a group to a copy of {file}, and run 'sundog apply COPY'", file=places.file))
     report_changes(session, changes, closing, {"cluster": cluster.name, "mode": "single", "file": places.file})
 
 
@@ -61,8 +65,11 @@ def _wait_for_coordinator(session: Session) -> None:
         if status.get("leader"):
             return
         if runtime.current().monotonic() > deadline:
-            raise TimedOut(f"the coordinator is not ready after {_START_TIMEOUT_S:g} s", "see 'sundog status'")
-        session.step("waiting for the coordinator")
+            raise TimedOut(
+                msg("the coordinator is not ready after {start_timeout_s:g} s", start_timeout_s=_START_TIMEOUT_S),
+                msg("see 'sundog status'"),
+            )
+        session.step(msg("waiting for the coordinator"))
         runtime.current().sleep(_POLL_S)
 
 
@@ -77,7 +84,7 @@ def set_up_witness(
     path = witness_init.config_path(places)
     is_new = not os.path.exists(path)
     if (is_new and key is None) or (key is not None and cluster is None):
-        raise click.UsageError("a witness needs the name and the key of a cluster: --name NAME --key FILE")
+        raise click.UsageError(msg("a witness needs the name and the key of a cluster: --name NAME --key FILE"))
     installation = platforms.of_operating_system().installation
     session.record_change(False)
     installation.prepare_witness(run)
@@ -97,12 +104,22 @@ def set_up_witness(
             load_key(key_file)
         changes = installation.install_witness(run, path, settings.directory, key_files)
     except OSError as error:
-        raise SundogError(f"{error.filename}: {error.strerror}", "correct that, then repeat the command") from None
+        raise SundogError(
+            msg("{filename}: {error}", filename=error.filename, error=error.strerror),
+            msg("correct that, then repeat the command"),
+        ) from None
     served = list(settings.key_files)
     report_changes(
         session,
         ServiceChanges(written=tuple(written)) + changes,
-        [f"the witness of {', '.join(served)} runs on {settings.address} port {settings.port}"],
+        [
+            msg(
+                "the witness of {served} runs on {address} port {port}",
+                served=", ".join(served),
+                address=settings.address,
+                port=settings.port,
+            )
+        ],
         {"clusters": served, "address": settings.address, "port": settings.port, "file": path},
     )
 
@@ -111,11 +128,11 @@ def report_changes(session: Session, changes: ServiceChanges, closing: Sequence[
     """Print what was done to the services, and then the lines of `closing`. `facts` are further fields of the JSON."""
     session.record_change(changes.is_change)
     lines = [
-        *(f"wrote {path}" for path in changes.written),
-        *(f"enabled {name} at boot" for name in changes.enabled),
-        *(f"restarted {name}" for name in changes.restarted),
-        *(f"started {name}" for name in changes.started),
-        *(f"warning: {text}" for text in changes.warnings),
+        *(msg("wrote {path}", path=path) for path in changes.written),
+        *(msg("enabled {name} at boot", name=name) for name in changes.enabled),
+        *(msg("restarted {name}", name=name) for name in changes.restarted),
+        *(msg("started {name}", name=name) for name in changes.started),
+        *(msg("warning: {text}", text=text) for text in changes.warnings),
         *closing,
     ]
     session.print_result("\n".join(map(localise, lines)), {"ok": True, **facts, **asdict(changes)}, is_localised=True)

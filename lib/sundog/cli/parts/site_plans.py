@@ -8,6 +8,7 @@ import click
 from sundog.cli.parts.command_context import Failed, Session
 from sundog.control.client import Control
 from sundog.language import localise
+from sundog.messages import msg
 from sundog.terminal import formatting
 
 Plan = dict[str, Any]  # a SitePlan of control/replies/sites.py
@@ -17,12 +18,12 @@ PlanRow = dict[str, Any]
 PLAN_TIMEOUT_S = 600.0
 SITE_BLOCKED = "site-blocked"
 _ACTIONS = {
-    "move": "switches over",
-    "start": "is started",
-    "runs": "is there already",
-    "offline": "stays offline",
-    "stays": "is left alone",
-    "blocked": "is blocked",
+    "move": msg("switches over"),
+    "start": msg("is started"),
+    "runs": msg("is there already"),
+    "offline": msg("stays offline"),
+    "stays": msg("is left alone"),
+    "blocked": msg("is blocked"),
 }
 
 
@@ -31,7 +32,7 @@ def ask_with_progress(session: Session, step: str, **request: Any) -> dict[str, 
 
 
 def fetch_plan(session: Session, site: str, request: str) -> Plan:
-    reply = ask_with_progress(session, "checking the nodes and groups", op="site-plan", site=site, request=request)
+    reply = ask_with_progress(session, msg("checking the nodes and groups"), op="site-plan", site=site, request=request)
     return dict(reply["plan"])
 
 
@@ -57,7 +58,11 @@ def announce(session: Session, plan: Plan, risks: Sequence[str] = ()) -> None:
         )
         for row in plan["groups"]
     ]
-    notes = [f"{row['group']}: {localise(row['reason'])}" for row in plan["groups"] if row["reason"]]
+    notes = [
+        msg("{group}: {localise}", group=row["group"], localise=localise(row["reason"]))
+        for row in plan["groups"]
+        if row["reason"]
+    ]
     notes += [f"{localise('risk')}: {localise(risk)}" for risk in risks]
     print_line(session, formatting.table(("GROUP", "FROM", "TO", "THEN", "LOSS"), rows) + "\n")
     if notes:
@@ -68,39 +73,48 @@ def describe_switchover_risks(plan: Plan) -> list[str]:
     if not plan["needs_wan"] or not rows_with(plan, "move", "start"):
         return []
     return [
-        f"Site {plan['site']} has no quorum alone. If the WAN fails or the other votes are shut down, its nodes that "
-        "run groups reset themselves. For a long stay, move the votes too."
+        msg(
+            "Site {site} has no quorum alone. If the WAN fails or the other votes are shut down, its nodes "
+            "that run groups reset themselves. For a long stay, move the votes too.",
+            site=plan["site"],
+        )
     ]
 
 
 def describe_loss(row: PlanRow) -> str:
     loss = row["loss"]
     if loss is None:
-        return "none" if row["replicated"] else "not replicated"
+        return "none" if row["replicated"] else msg("not replicated")
     if loss["last_round"] is None:
-        return "any amount of writes"
+        return msg("any amount of writes")
     if loss["at_most_s"] is None:
-        return f"the writes after the round of {loss['last_round']}"
-    return f"at most {loss['at_most_s']:.0f} s of writes, after the round of {loss['last_round']}"
+        return msg("the writes after the round of {last_round}", last_round=loss["last_round"])
+    return msg(
+        "at most {at_most_s:.0f} s of writes, after the round of {last_round}",
+        at_most_s=loss["at_most_s"],
+        last_round=loss["last_round"],
+    )
 
 
 def require_no_blocked_group(plan: Plan) -> None:
     blocked = [row["group"] for row in rows_with(plan, "blocked")]
     if blocked:
         raise Failed(
-            f"site {plan['site']} cannot take {', '.join(blocked)}; nothing was changed",
-            "remove the cause, or take these groups offline",
+            msg(
+                "site {site} cannot take {blocked}; nothing was changed", site=plan["site"], blocked=", ".join(blocked)
+            ),
+            msg("remove the cause, or take these groups offline"),
             code=SITE_BLOCKED,
         )
 
 
 def end_dry_run(session: Session) -> None:
-    session.print_result("nothing was changed", {"ok": True, **session.facts})
+    session.print_result(msg("nothing was changed"), {"ok": True, **session.facts})
 
 
 def confirm(session: Session, question: str) -> None:
     """Raise Failed unless the operator agrees."""
     if session.json or not sys.stdin.isatty():
-        raise Failed("confirmation needs a terminal", "read the plan with --dry-run, then use --yes")
+        raise Failed(msg("confirmation needs a terminal"), msg("read the plan with --dry-run, then use --yes"))
     if not click.confirm(localise(question), err=True):
-        raise Failed("nothing was changed")
+        raise Failed(msg("nothing was changed"))

@@ -14,6 +14,7 @@ from sundog.cli.parts.group_request_outcome import Entry
 from sundog.cli.parts.site_plans import Plan, PlanRow, fetch_plan, rows_with
 from sundog.control.client import Refused
 from sundog.language import localise
+from sundog.messages import msg
 
 _POLL_S = 0.5
 #: How long a refused start is tried again. A new leader needs the nodes' reports first.
@@ -37,11 +38,16 @@ def prepare(session: Session, site: str) -> tuple[Plan, Optional[ForcedQuorumPla
 
 def describe_risks(plan: Plan, force: Optional[ForcedQuorumPlan]) -> list[str]:
     if force is not None:
-        return ["The cluster has no quorum, so the takeover forces it.", *forced_quorum.describe_risks(force)]
+        return [msg("The cluster has no quorum, so the takeover forces it."), *forced_quorum.describe_risks(force)]
     if not rows_with(plan, "start"):
         return []
     lost = ", ".join(plan["lost_nodes"])
-    return [f"The takeover counts {lost} as powered off. If one still runs, groups can run twice (split brain)."]
+    return [
+        msg(
+            "The takeover counts {lost} as powered off. If one still runs, groups can run twice (split brain).",
+            lost=lost,
+        )
+    ]
 
 
 def await_release(session: Session, plan: Plan, timeout_s: float) -> Entry:
@@ -61,11 +67,11 @@ def await_release(session: Session, plan: Plan, timeout_s: float) -> Entry:
         if not held:
             return groups
         if runtime.current().monotonic() >= deadline:
-            raise TimedOut(f"lost nodes still hold {', '.join(held)}", "repeat the command")
+            raise TimedOut(msg("lost nodes still hold {held}", held=", ".join(held)), msg("repeat the command"))
         unfenced = {group["owner"] for group in held.values() if group["cause"]["code"] == cause_codes.WAITS_FOR_FENCE}
         for node in sorted(unfenced):
             _confirm_fencing(session, node)
-        session.step(localise("waiting for the leases of the lost nodes to expire"))
+        session.step(localise(msg("waiting for the leases of the lost nodes to expire")))
         runtime.current().sleep(_POLL_S)
 
 
@@ -82,7 +88,7 @@ def _confirm_fencing(session: Session, node: str) -> None:
 def request_starts(session: Session, plan: Plan) -> None:
     """Request the announced starts in their order. The row of a group that is refused gets `ok` and `text`."""
     pending = {row["group"]: row for row in rows_with(plan, "start")}
-    refusals = {name: f"group {name} is not in the configuration any more" for name in pending}
+    refusals = {name: msg("group {name} is not in the configuration any more", name=name) for name in pending}
     wait_s = session.control.status()["timeouts"]["wait_s"]
     deadline = runtime.current().monotonic() + wait_s + _RETRY_FOR_S
     while pending:
@@ -97,7 +103,7 @@ def request_starts(session: Session, plan: Plan) -> None:
             break
         runtime.current().sleep(2 * _POLL_S)
     for name, row in pending.items():
-        row.update(ok=False, text=f"{name} was not started: {refusals[name]}")
+        row.update(ok=False, text=msg("{name} was not started: {refusals}", name=name, refusals=refusals[name]))
 
 
 def _request_start(session: Session, announced: PlanRow, current: PlanRow) -> str:
@@ -106,12 +112,12 @@ def _request_start(session: Session, announced: PlanRow, current: PlanRow) -> st
     if current["action"] == "runs":
         return ""
     if current["action"] != "start":
-        return str(current["reason"] or "it was taken offline")
+        return str(current["reason"] or msg("it was taken offline"))
     if loses_more(current, announced):
-        return "it would now lose more than was announced"
-    session.step(localise(f"starting {name} on {current['target']}"))
+        return msg("it would now lose more than was announced")
+    session.step(localise(msg("starting {name} on {target}", name=name, target=current["target"])))
     if session.control.status()["groups"].get(name, {}).get("state") != "offline":
-        return "its last owner has not released it"
+        return msg("its last owner has not released it")
     try:
         if not current["loss"] or not accept_loss_option.accept(session, name, current["target"], False).replica:
             session.control.request("online", name, current["target"])

@@ -8,6 +8,7 @@ from sundog import platforms, runtime
 from sundog.cli.parts.cause_codes import require_supported
 from sundog.cli.parts.command_context import Failed, Session, TimedOut
 from sundog.core.ledger.timeouts import MAX_MULTIPLIER
+from sundog.messages import msg
 
 FACTOR = click.FloatRange(1, MAX_MULTIPLIER)
 _ACTIVATION_TIMEOUT_S = 20.0
@@ -23,7 +24,7 @@ def timeouts_of(status: Mapping[str, Any]) -> Mapping[str, float]:
     if "timeouts" not in status:
         commands = platforms.current().commands
         restart = commands.restart(commands.short_daemon_name("coordinator"))
-        raise Failed("the coordinator that runs here is of an earlier version", restart)
+        raise Failed(msg("the coordinator that runs here is of an earlier version"), restart)
     return dict(status["timeouts"])
 
 
@@ -44,7 +45,9 @@ def set_multiplier(session: Session, factor: float, for_s: int, group: str = "",
             runtime.current().sleep(_RENEWED_AFTER * now["timeout_s"])
             break
         if runtime.current().monotonic() >= until:
-            raise TimedOut("the timeout multiplier is accepted, but leases are not longer yet", "sundog timeouts show")
-        session.step("leases are not longer yet")
+            raise TimedOut(
+                msg("the timeout multiplier is accepted, but leases are not longer yet"), "sundog timeouts show"
+            )
+        session.step(msg("leases are not longer yet"))
         runtime.current().sleep(_POLL_S)
     return text

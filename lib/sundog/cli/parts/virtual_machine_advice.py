@@ -8,16 +8,23 @@ from typing import Any, Optional
 
 from sundog.config.fence_offers import format_offers, offer_devices
 from sundog.config.hypervisors import VirtualMachine
+from sundog.messages import msg
 
 
 def format_advice(node: str, machine: Optional[VirtualMachine]) -> list[str]:
     if machine is None:
         return []
-    risk = f"{node} is a virtual machine ({machine.hypervisor}): without fencing, a pause can corrupt a shared pool"
+    risk = msg(
+        "{node} is a virtual machine ({hypervisor}): without fencing, a pause can corrupt a shared pool",
+        node=node,
+        hypervisor=machine.hypervisor,
+    )
     offers = format_offers(node, machine)
     if not offers:
-        return [risk, "choose a fence device with docs/virtual-machines.md"]
-    step = "complete the entry for your hypervisor, and add it to 'fence' in cluster.yaml (docs/virtual-machines.md)"
+        return [risk, msg("choose a fence device with docs/virtual-machines.md")]
+    step = msg(
+        "complete the entry for your hypervisor, and add it to 'fence' in cluster.yaml (docs/virtual-machines.md)"
+    )
     return [risk, step, *(f"  {offer}" for offer in offers)]
 
 

@@ -21,6 +21,7 @@ from sundog.clusterpro.commands.states import ClusterStates, is_active
 from sundog.clusterpro.commands.waiting import DEFAULT_TIMEOUT_S, GroupOutcomes, calling_group, wait_until
 from sundog.control.client import CLUSTER_FILE, CONTROL, START_COMMAND, Control
 from sundog.errors import SundogError
+from sundog.messages import msg
 
 USAGE = """\
 usage: clpcl -s [-a | -h SERVER]                start the cluster, that server, or this one
@@ -41,12 +42,14 @@ def operate(arguments: Arguments, control: Control) -> None:
     timeout_s = arguments.seconds("-w", 0) or arguments.seconds("--apito", DEFAULT_TIMEOUT_S)
     if action in ("--suspend", "--resume"):
         if arguments.has("-h"):
-            raise BadOption(f"{action} applies to the whole cluster, and takes no -h")
-        control.maintain(action[2:], **({"reason": "clpcl --suspend"} if action == "--suspend" else {}))
+            raise BadOption(msg("{action} applies to the whole cluster, and takes no -h", action=action))
+        control.maintain(action[2:], **({"reason": msg("clpcl --suspend")} if action == "--suspend" else {}))
         write_lines([SUCCEEDED])
         return
     if action == "-r" and calling_group():
-        raise SundogError("a script of a group cannot wait for its own stop", "use 'sundog group restart --no-wait'")
+        raise SundogError(
+            msg("a script of a group cannot wait for its own stop"), msg("use 'sundog group restart --no-wait'")
+        )
     if action != "-t" and control.path == CONTROL and control.running() is None:
         _start_coordinator(control)
         # This server's service was stopped, so only its start is left to do.
@@ -70,7 +73,7 @@ def _stop(control: Control, node: str, timeout_s: float) -> None:
     if stops_cluster:
         control.request("stop-cluster", "", "")
     else:
-        control.maintain("suspend", node=node, reason="clpcl -t")
+        control.maintain("suspend", node=node, reason=msg("clpcl -t"))
     outcomes = GroupOutcomes(before.status)
     check_at = runtime.current().monotonic() + _DRAIN_CHECK_S
 
@@ -79,7 +82,10 @@ def _stop(control: Control, node: str, timeout_s: float) -> None:
         if remaining and node and states.is_drained(node) and runtime.current().monotonic() >= check_at:
             for name, reason in control.standbys().items():
                 if name in remaining and states.status["groups"][name]["state"] == "online":
-                    raise SundogError(f"group {name} stays on {node}: {reason}", f"stop it with 'clpgrp -t {name} -f'")
+                    raise SundogError(
+                        msg("group {name} stays on {node}: {reason}", name=name, node=node, reason=reason),
+                        msg("stop it with 'clpgrp -t {name} -f'", name=name),
+                    )
         # A start that follows ends the drain only if this node has learnt of it.
         return not remaining and (stops_cluster or states.is_drained(node))
 
@@ -96,7 +102,10 @@ def _start(control: Control, node: str, timeout_s: float) -> None:
     if groups:
         control.request("start-cluster", "", "")
     if absent:
-        raise SundogError(f"no coordinator runs on {', '.join(absent)}", f"run '{START_COMMAND}' there")
+        raise SundogError(
+            msg("no coordinator runs on {absent}", absent=", ".join(absent)),
+            msg("run '{start_command}' there", start_command=START_COMMAND),
+        )
     outcomes = GroupOutcomes(before.status)
 
     def is_done(states: ClusterStates) -> bool:
@@ -111,7 +120,7 @@ def _start_coordinator(control: Control) -> None:
     from sundog.system.run import CommandFailed, run
 
     if not os.path.exists(CLUSTER_FILE):
-        raise SundogError("this host is not in a cluster", "run 'sundog init' or 'sundog join'")
+        raise SundogError(msg("this host is not in a cluster"), msg("run 'sundog init' or 'sundog join'"))
     program, *words = START_COMMAND.split()
     result = run([f"/usr/sbin/{program}", *words], timeout_s=_SVCADM_TIMEOUT_S)
     if not result.ok:
@@ -119,7 +128,10 @@ def _start_coordinator(control: Control) -> None:
     deadline = runtime.current().monotonic() + _JOIN_TIMEOUT_S
     while not (control.running() or {}).get("leader"):
         if runtime.current().monotonic() >= deadline:
-            raise SundogError("the coordinator has no quorum yet", f"run '{START_COMMAND}' on the other servers")
+            raise SundogError(
+                msg("the coordinator has no quorum yet"),
+                msg("run '{start_command}' on the other servers", start_command=START_COMMAND),
+            )
         runtime.current().sleep(_POLL_S)
 
 

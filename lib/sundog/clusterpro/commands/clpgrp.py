@@ -9,6 +9,7 @@ from sundog.clusterpro.commands.states import OFFLINE, STARTING, STOPPING, UNKNO
 from sundog.clusterpro.commands.waiting import DEFAULT_TIMEOUT_S, GroupOutcomes, wait_until
 from sundog.control.client import Control
 from sundog.errors import SundogError
+from sundog.messages import msg
 
 USAGE = """\
 usage: clpgrp -s [GROUP] [-h SERVER] [-f] [--apito SECONDS]          start on that server, or on this one
@@ -22,9 +23,9 @@ def operate(arguments: Arguments, control: Control) -> None:
     action = arguments.choose("-s", "-t", "-m", "-n")
     timeout_s = arguments.seconds("--apito", DEFAULT_TIMEOUT_S)
     if arguments.has("-a") and action != "-m":
-        raise BadOption("-a is only for -m")
+        raise BadOption(msg("-a is only for -m"))
     if action == "-n" and not arguments.operands:
-        raise BadOption("-n needs a group")
+        raise BadOption(msg("-n needs a group"))
     names = NameTable(control)
     node = names.find_node(arguments.value("-h"))
     states = ClusterStates(control.status())
@@ -49,7 +50,10 @@ def change_groups(
     outcomes = GroupOutcomes(before.status)
     for group in groups:
         if action == "-m" and before.owner(group) == target:
-            raise SundogError(f"group {group} is already on {target}", "name another server with -a")
+            raise SundogError(
+                msg("group {group} is already on {target}", group=group, target=target),
+                msg("name another server with -a"),
+            )
     for group in groups:
         control.request({"-s": "online", "-t": "offline", "-m": "move"}[action], group, target)
 
@@ -68,16 +72,24 @@ def _all_for(action: str, names: NameTable, states: ClusterStates, node: str) ->
     else:
         groups = [group for group in names.groups if group["group"] in states.groups_on(node)]
     if not groups:
-        problem = "is stopped and can start" if action == "-s" else "is running"
-        raise SundogError(f"no group {problem} on {names.server_name(node)}", "see 'clpstat'")
+        problem = msg("is stopped and can start") if action == "-s" else msg("is running")
+        raise SundogError(
+            msg("no group {problem} on {server_name}", problem=problem, server_name=names.server_name(node)),
+            msg("see 'clpstat'"),
+        )
     return groups
 
 
 def _require_state(states: ClusterStates, group: Named, refused: Sequence[str]) -> None:
     state = states.group(group["group"])
     if state in refused:
-        problem = {UNKNOWN: "is in an unknown state", STARTING: "is starting", STOPPING: "is stopping"}[state]
-        raise SundogError(f"group {group['name']} {problem}", f"see 'sundog explain {group['group']}'")
+        problem = {UNKNOWN: msg("is in an unknown state"), STARTING: msg("is starting"), STOPPING: msg("is stopping")}[
+            state
+        ]
+        raise SundogError(
+            msg("group {group} {problem}", group=group["name"], problem=problem),
+            msg("see 'sundog explain {group}'", group=group["group"]),
+        )
 
 
 def _require_place(
@@ -85,13 +97,25 @@ def _require_place(
 ) -> None:
     owner = states.owner(group["group"])
     if action != "-s" and states.group(group["group"]) == OFFLINE:
-        raise SundogError(f"group {group['name']} has already stopped")
+        raise SundogError(msg("group {group} has already stopped", group=group["name"]))
     if action == "-s" and owner == node:
-        raise SundogError(f"group {group['name']} has already started on {names.server_name(node)}")
+        raise SundogError(
+            msg(
+                "group {group} has already started on {server_name}",
+                group=group["name"],
+                server_name=names.server_name(node),
+            )
+        )
     if owner not in (None, node) and not (is_forced and action != "-m"):
         server = names.server_name(owner or "")
-        remedy = f"move it with 'clpgrp -m {group['name']} -h {server}'" if action == "-s" else f"add -h {server}"
-        raise SundogError(f"group {group['name']} has started on another server, {server}", remedy)
+        remedy = (
+            msg("move it with 'clpgrp -m {group} -h {server}'", group=group["name"], server=server)
+            if action == "-s"
+            else msg("add -h {server}", server=server)
+        )
+        raise SundogError(
+            msg("group {group} has started on another server, {server}", group=group["name"], server=server), remedy
+        )
 
 
 COMMAND = ClpCommand(

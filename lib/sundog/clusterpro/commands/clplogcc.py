@@ -10,6 +10,7 @@ from sundog.clusterpro.commands.names import NameTable
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import Control, NoDaemon, Refused
 from sundog.errors import SundogError
+from sundog.messages import join, msg
 
 USAGE = """\
 usage: clplogcc [-n SERVER]... [-l] [-o DIRECTORY]   write SERVER-log.tar.gz for these servers, this one, or all
@@ -21,11 +22,13 @@ _COLLECT_TIMEOUT_S = 360.0
 def collect(arguments: Arguments, control: Control) -> None:
     directory = arguments.value("-o", ".")
     if not os.path.isdir(directory):
-        raise SundogError(f"{directory} is not a directory", "create it, or name another with -o")
+        raise SundogError(
+            msg("{directory} is not a directory", directory=directory), msg("create it, or name another with -o")
+        )
     try:
         names = NameTable(control)
     except NoDaemon as error:
-        raise NoDaemon(error.what, "use 'sundog collect', which needs no coordinator") from None
+        raise NoDaemon(error.what, msg("use 'sundog collect', which needs no coordinator")) from None
     wanted = [*arguments.options.get("-n", ()), *arguments.options.get("-h", ()), *arguments.options.get("-l", ())]
     nodes = [names.find_node(name) for name in wanted] or [server["node"] for server in names.servers]
     failed = []
@@ -39,9 +42,9 @@ def collect(arguments: Arguments, control: Control) -> None:
         _write_private(
             os.path.join(directory, f"{server.replace('/', '_')}-log.tar.gz"), base64.b64decode(reply["content"])
         )
-        write_lines([f"{server} : Completed"])
+        write_lines([msg("{server} : Completed", server=server)])
     if failed:
-        raise SundogError(f"no logs of {'; '.join(failed)}", "use 'sundog collect' there")
+        raise SundogError(msg("no logs of {failed}", failed=join("; ", failed)), msg("use 'sundog collect' there"))
 
 
 def _write_private(path: str, content: bytes) -> None:
@@ -56,7 +59,9 @@ def _write_private(path: str, content: bytes) -> None:
             os.unlink(temporary)
             raise
     except OSError as error:
-        raise SundogError(f"{path}: {error.strerror}", "name another directory with -o") from None
+        raise SundogError(
+            msg("{path}: {error}", path=path, error=error.strerror), msg("name another directory with -o")
+        ) from None
 
 
 COMMAND = ClpCommand(

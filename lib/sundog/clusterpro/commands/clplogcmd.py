@@ -15,6 +15,7 @@ from sundog.clusterpro.commands.command_line import (
 from sundog.clusterpro.commands.waiting import calling_group
 from sundog.control.client import Control
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.text import printable
 
 USAGE = """\
@@ -33,11 +34,11 @@ _SEVERITIES = {
 def write_message(arguments: Arguments, control: Control) -> None:
     level = arguments.value("-l", "INFO")
     if not arguments.has("-m"):
-        raise BadOption("-m is required")
+        raise BadOption(msg("-m is required"))
     if level.upper() not in _SEVERITIES:
-        raise BadOption(f"-l {level} is not INFO, WARN or ERR")
+        raise BadOption(msg("-l {level} is not INFO, WARN or ERR", level=level))
     if not is_number(arguments.value("-i", "1")):
-        raise BadOption(f"-i {arguments.value('-i')} is not a number")
+        raise BadOption(msg("-i {value} is not a number", value=arguments.value("-i")))
     prefix = [f"[{arguments.value('-i')}]"] if arguments.has("-i") else []
     # Scripts often leave the message unquoted.
     text = _decode_message(" ".join([*prefix, arguments.value("-m"), *arguments.operands]))
@@ -47,13 +48,18 @@ def write_message(arguments: Arguments, control: Control) -> None:
     except SundogError as error:
         if not calling_group():
             raise
-        _warn(f"{error.what}, so this message is not in the journal: {text}")
+        _warn(msg("{what}, so this message is not in the journal: {text}", what=error.what, text=text))
     for option in filter(arguments.has, ("--mail", "--trap")):
-        _warn(f"option {option} sends nothing in Sundog; for the cluster's own incidents, use 'sundog alert'")
+        _warn(
+            msg(
+                "option {option} sends nothing in Sundog; for the cluster's own incidents, use 'sundog alert'",
+                option=option,
+            )
+        )
 
 
 def _warn(text: str) -> None:
-    sys.stderr.write(f"clplogcmd: warning: {printable(text)}\n")
+    sys.stderr.write(msg("clplogcmd: warning: {text}\n", text=printable(text)))
 
 
 def _decode_message(text: str) -> str:

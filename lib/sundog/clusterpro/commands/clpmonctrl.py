@@ -11,6 +11,7 @@ from sundog.clusterpro.commands.status_layouts import RULE
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import Control
 from sundog.errors import SundogError
+from sundog.messages import msg
 
 USAGE = """\
 usage: clpmonctrl -s [-m MONITOR]   suspend the monitor, or all monitors, on every server
@@ -29,13 +30,13 @@ def operate(arguments: Arguments, control: Control) -> None:
     for monitor in monitors if action in ("-s", "-r") else ():
         if not monitor["targets"]:
             raise SundogError(
-                f"monitor {monitor['name']} has no health check that could be suspended",
-                "use 'sundog timeouts stretch', or change protection in cluster.yaml",
+                msg("monitor {monitor} has no health check that could be suspended", monitor=monitor["name"]),
+                msg("use 'sundog timeouts stretch', or change protection in cluster.yaml"),
                 code="unknown-monitor",
             )
     monitors = monitors or list(names.monitors)
     if not monitors:
-        raise SundogError("the cluster has no monitor", code="no-monitor")
+        raise SundogError(msg("the cluster has no monitor"), code="no-monitor")
     states = ClusterStates(control.status())
     if action == "-v":
         write_lines([*(line for monitor in monitors for line in _count_lines(states, monitor)), RULE])
@@ -46,7 +47,7 @@ def operate(arguments: Arguments, control: Control) -> None:
             if group and states.status["groups"][group]["failures"]:
                 control.request("clear", group, "")
     else:
-        suspension = {"request": "suspend", "reason": "clpmonctrl -s", "for_s": LONGEST_SUSPENSION_S}
+        suspension = {"request": "suspend", "reason": msg("clpmonctrl -s"), "for_s": LONGEST_SUSPENSION_S}
         for check in checks:
             group, _, name = check.rpartition(".")
             fields = suspension if action == "-s" else {"request": "resume"}
@@ -65,10 +66,17 @@ def _count_lines(states: ClusterStates, monitor: Named) -> Iterator[str]:
     )
     settings = monitor["settings"]
     yield RULE
-    yield f"  Resource          : {monitor['name']}"
-    yield f"  Restart Count     : -/{settings.get('Maximum Reactivation Count', '-')}"
-    yield f"  Failover Count    : {failovers}/{settings.get('Maximum Failover Count', '-')}"
-    yield f"  FinalAction Count : -[{settings.get('Final Action', '-')}]"
+    yield msg("  Resource          : {monitor}", monitor=monitor["name"])
+    yield msg(
+        "  Restart Count     : -/{maximum_reactivation_count}",
+        maximum_reactivation_count=settings.get(msg("Maximum Reactivation Count"), "-"),
+    )
+    yield msg(
+        "  Failover Count    : {failovers}/{maximum_failover_count}",
+        failovers=failovers,
+        maximum_failover_count=settings.get(msg("Maximum Failover Count"), "-"),
+    )
+    yield msg("  FinalAction Count : -[{final_action}]", final_action=settings.get(msg("Final Action"), "-"))
 
 
 COMMAND = ClpCommand(

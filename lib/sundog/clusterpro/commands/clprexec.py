@@ -22,6 +22,7 @@ from sundog.clusterpro.commands.states import ERROR, ONLINE, ClusterStates
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import Control
 from sundog.errors import SundogError
+from sundog.messages import msg
 
 USAGE = """\
 usage: clprexec --failover GROUP -h ADDRESS [-w SECONDS]   move the group away from that server
@@ -35,7 +36,7 @@ def request(arguments: Arguments, control: Control) -> None:
     action = arguments.choose("--failover", "--script")
     timeout_s = arguments.seconds("-w", _DEFAULT_TIMEOUT_S)
     if not arguments.value("-h"):
-        raise BadOption("-h is required")
+        raise BadOption(msg("-h is required"))
     subject = arguments.value(action)
     hosts = arguments.value("-h").split(",")
     names = NameTable(control)
@@ -46,14 +47,20 @@ def request(arguments: Arguments, control: Control) -> None:
         return
     if action == "--script":
         raise UnsupportedOption(
-            f"{hosts[0]} is not an address of a remote cluster, and --script is supported only for those",
-            "add the cluster under cluster_links, and see 'sundog event send'",
+            msg(
+                "{hosts} is not an address of a remote cluster, and --script is supported only for those",
+                hosts=hosts[0],
+            ),
+            msg("add the cluster under cluster_links, and see 'sundog event send'"),
         )
     nodes = [names.find_node(host) for host in hosts]
     group = find("group", names.groups, subject)["group"]
     states = ClusterStates(control.status())
     if states.owner(group) not in nodes or states.group(group) not in (ONLINE, ERROR):
-        raise SundogError(f"group {subject} is not online on {arguments.value('-h')}", "see 'clpstat'")
+        raise SundogError(
+            msg("group {subject} is not online on {value}", subject=subject, value=arguments.value("-h")),
+            msg("see 'clpstat'"),
+        )
     change_groups(control, states, [group], "-m", "", timeout_s)
 
 
@@ -63,14 +70,22 @@ def _send_event(control: Control, cluster: str, event: str, timeout_s: float) ->
     while runtime.current().monotonic() < deadline:
         for row in control.ask(op="events", id=sent)["events"]:
             if row["state"] == "failed":
-                raise SundogError(f"cluster {cluster}, event {event}: {row['text']}", "see 'sundog event list'")
+                raise SundogError(
+                    msg("cluster {cluster}, event {event}: {text}", cluster=cluster, event=event, text=row["text"]),
+                    msg("see 'sundog event list'"),
+                )
             if row["state"] == "done":
                 write_lines([SUCCEEDED])
                 return
         runtime.current().sleep(_POLL_S)
     raise SundogError(
-        f"cluster {cluster} has not replied within {timeout_s:g} s; event {event} stays queued",
-        "see 'sundog event list'",
+        msg(
+            "cluster {cluster} has not replied within {timeout_s:g} s; event {event} stays queued",
+            cluster=cluster,
+            timeout_s=timeout_s,
+            event=event,
+        ),
+        msg("see 'sundog event list'"),
     )
 
 

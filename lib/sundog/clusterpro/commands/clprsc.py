@@ -22,6 +22,7 @@ from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import REPLY_TIMEOUT_S, Control, Refused
 from sundog.control.operation_table import MAX_RESTART_WAIT_S
 from sundog.errors import SundogError
+from sundog.messages import msg
 
 USAGE = """\
 usage: clprsc -s RESOURCE [-h SERVER] [-f] [--apito SECONDS]   start; with -f also the resources that it needs
@@ -36,7 +37,7 @@ def operate(arguments: Arguments, control: Control) -> None:
     action = arguments.choose("-s", "-t", "-n")
     wait_s = int(min(arguments.seconds("--apito", DEFAULT_TIMEOUT_S), MAX_RESTART_WAIT_S))
     if not arguments.operands:
-        raise BadOption("the resource is missing")
+        raise BadOption(msg("the resource is missing"))
     names = NameTable(control)
     resource = find("resource", names.resources, arguments.operands[0])
     group = resource["group"]
@@ -45,17 +46,27 @@ def operate(arguments: Arguments, control: Control) -> None:
     if action == "-n":
         state = states.resource(group, resource["resource"])
         if state == UNKNOWN:
-            raise SundogError(f"resource {resource['name']} is in an unknown state", f"see 'sundog explain {group}'")
+            raise SundogError(
+                msg("resource {resource} is in an unknown state", resource=resource["name"]),
+                msg("see 'sundog explain {group}'", group=group),
+            )
         write_lines([names.server_name(owner) if owner and state != OFFLINE else "None"])
         return
     if states.group(group) != ONLINE or owner is None or states.status["groups"][group].get("doing"):
         raise SundogError(
-            f"group {names.group_name(group)} is not online, or is starting or stopping resources",
-            f"Sundog starts a group only as a whole: see 'sundog status {group}' and 'sundog group online {group}'",
+            msg(
+                "group {group_name} is not online, or is starting or stopping resources",
+                group_name=names.group_name(group),
+            ),
+            msg(
+                "Sundog starts a group only as a whole: see 'sundog status {group}' and 'sundog group online {group}'",
+                group=group,
+            ),
         )
     if owner != names.find_node(arguments.value("-h")):
         raise SundogError(
-            f"group {names.group_name(group)} runs on another server", f"add -h {names.server_name(owner)}"
+            msg("group {group_name} runs on another server", group_name=names.group_name(group)),
+            msg("add -h {server_name}", server_name=names.server_name(owner)),
         )
     members = {entry["resource"]: entry for entry in names.resources if entry["group"] == group}
     order = _plan(members, states, resource, action == "-t", arguments.has("-f"))
@@ -76,7 +87,13 @@ def _read_states(control: Control, names: NameTable, group: str) -> ClusterState
         return states
     reply = control.ask(op="node-statuses", nodes=[owner])
     if owner not in reply["statuses"]:
-        raise SundogError(f"server {names.server_name(owner or '')} does not reply: {reply['unreached'][owner]}")
+        raise SundogError(
+            msg(
+                "server {server_name} does not reply: {unreached}",
+                server_name=names.server_name(owner or ""),
+                unreached=reply["unreached"][owner],
+            )
+        )
     return ClusterStates(reply["statuses"][owner])
 
 
@@ -96,11 +113,22 @@ def _plan(
     is_stopped = {name: states.resource(resource["group"], name) == OFFLINE for name in related}
     due = [name for name in order if name in related and is_stopped[name] != is_stop]
     if resource["resource"] not in due and (is_stop or not states.is_frozen(resource["targets"][0])):
-        raise SundogError(f"resource {resource['name']} has already {'stopped' if is_stop else 'started'}")
+        raise SundogError(
+            msg(
+                "resource {resource} has already {value}",
+                resource=resource["name"],
+                value="stopped" if is_stop else "started",
+            )
+        )
     others = ", ".join(members[name]["name"] for name in due if name != resource["resource"])
     if others and not is_forced:
-        relation = f"is needed by {others}" if is_stop else f"needs the stopped {others}"
-        raise SundogError(f"resource {resource['name']} {relation}", "add -f to include them")
+        relation = (
+            msg("is needed by {others}", others=others) if is_stop else msg("needs the stopped {others}", others=others)
+        )
+        raise SundogError(
+            msg("resource {resource} {relation}", resource=resource["name"], relation=relation),
+            msg("add -f to include them"),
+        )
     return due or [resource["resource"]]
 
 
@@ -115,7 +143,7 @@ def _stop(control: Control, states: ClusterStates, group: str, order: Sequence[s
         for name in suspended:
             _freeze(control, "resume", group, name)
         raise
-    write_lines([SUCCEEDED if is_done else "The request is accepted, and continues in the background."])
+    write_lines([SUCCEEDED if is_done else msg("The request is accepted, and continues in the background.")])
 
 
 def _start(control: Control, states: ClusterStates, group: str, order: Sequence[str], wait_s: int) -> None:
@@ -127,7 +155,7 @@ def _start(control: Control, states: ClusterStates, group: str, order: Sequence[
 
 
 def _freeze(control: Control, request: str, group: str, name: str) -> None:
-    suspension = {"reason": "stopped with clprsc", "for_s": LONGEST_SUSPENSION_S} if request == "suspend" else {}
+    suspension = {"reason": msg("stopped with clprsc"), "for_s": LONGEST_SUSPENSION_S} if request == "suspend" else {}
     control.ask(op="freeze", request=request, group=group, name=name, by=current_user_label(), **suspension)
 
 
@@ -137,8 +165,11 @@ def _request(control: Control, request: str, group: str, name: str, wait_s: int)
         op="resource-switch", request=request, group=group, resource=name, wait_s=wait_s, by=current_user_label()
     )
     if reply["result"] == "failed" or reply["result"] == "running" and wait_s:
-        reason = reply["reason"] or f"no result within {wait_s} s; the operation continues"
-        raise SundogError(f"{group}.{name} did not {request}: {reason}", f"see 'sundog status {group}'")
+        reason = reply["reason"] or msg("no result within {wait_s} s; the operation continues", wait_s=wait_s)
+        raise SundogError(
+            msg("{group}.{name} did not {request}: {reason}", group=group, name=name, request=request, reason=reason),
+            msg("see 'sundog status {group}'", group=group),
+        )
     return bool(reply["result"] == "done")
 
 

@@ -17,6 +17,7 @@ from sundog.clusterpro.commands.states import ClusterStates
 from sundog.clusterpro.commands.status_layouts import StatusLayouts
 from sundog.control.client import Control
 from sundog.errors import SundogError
+from sundog.messages import msg
 
 USAGE = """\
 usage: clpstat [-s | -g | -m | -n | -p] [--long] [--local | -h SERVER]
@@ -37,7 +38,9 @@ def show(arguments: Arguments, control: Control) -> None:
     is_local = arguments.choose("--local", "-h", default="-h") == "--local"
     shows_settings = arguments.has("-i", *_SETTINGS)
     if shows_settings and arguments.has(*_LAYOUTS):
-        raise BadOption(f"{layout} shows states, and cannot be combined with an option that shows settings")
+        raise BadOption(
+            msg("{layout} shows states, and cannot be combined with an option that shows settings", layout=layout)
+        )
     names = NameTable(control)
     node = names.find_node(arguments.value("-h"))
     if shows_settings:
@@ -47,7 +50,13 @@ def show(arguments: Arguments, control: Control) -> None:
     asks_all = not is_local and layout in ("-s", "-m", "-p")
     reply = control.ask(op="node-statuses", nodes=[server["node"] for server in names.servers] if asks_all else [node])
     if node not in reply["statuses"]:
-        raise SundogError(f"server {names.server_name(node)} does not reply: {reply['unreached'][node]}")
+        raise SundogError(
+            msg(
+                "server {server_name} does not reply: {unreached}",
+                server_name=names.server_name(node),
+                unreached=reply["unreached"][node],
+            )
+        )
     links = control.links()["links"] if names.heartbeats and layout in ("-s", "-n") else []
     states = ClusterStates(reply["statuses"][node], reply["statuses"], links)
     write_lines(list(_LAYOUTS[layout](StatusLayouts(names, states, arguments.has("--long"), is_local))))

@@ -13,6 +13,7 @@ from sundog.clusterpro.commands.command_line import (
     write_lines,
 )
 from sundog.control.client import Control
+from sundog.messages import msg
 
 USAGE = """\
 usage: clptoratio -r RATIO -t TIME   multiply the timeouts by 1 to 100, for a time such as 30m, 3h or 1d
@@ -26,18 +27,18 @@ _LONGEST_S = 30 * 86400
 def operate(arguments: Arguments, control: Control) -> None:
     action = arguments.choose("-r", "-i", "-s")
     if arguments.has("-t") != (action == "-r"):
-        raise BadOption("-r and -t must be given together")
+        raise BadOption(msg("-r and -t must be given together"))
     if action == "-s":
         factors = [entry["factor"] for entry in control.status()["maintenance"] if entry.get("group") == ""]
-        write_lines([f"present toratio : {max(factors, default=1):g}"])
+        write_lines([msg("present toratio : {factors:g}", factors=max(factors, default=1))])
         return
     ratio = arguments.value("-r", "1")
     time = arguments.value("-t", "1m")
     if not is_number(ratio):
-        raise BadOption(f"-r {ratio} is not a whole number")
+        raise BadOption(msg("-r {ratio} is not a whole number", ratio=ratio))
     for_s = int(time[:-1]) * _UNIT_S.get(time[-1].lower(), 0) if is_number(time[:-1]) else 0
     if not 0 < for_s <= _LONGEST_S:
-        raise BadOption(f"-t {time} is not a time from 1m to 30d")
+        raise BadOption(msg("-t {time} is not a time from 1m to 30d", time=time))
     control.stretch(int(ratio), for_s, "", "clptoratio")
     write_lines([SUCCEEDED])
 

@@ -6,13 +6,14 @@ from typing import Callable, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.control.client import CONTROL, Control
 from sundog.errors import SundogError
+from sundog.messages import join, msg
 from sundog.text import printable
 
 #: How an option takes its value.
 FLAG = "flag"
 VALUE = "value"
 OPTIONAL_VALUE = "optional"
-SUCCEEDED = "Command succeeded."
+SUCCEEDED = msg("Command succeeded.")
 
 
 class BadOption(SundogError):
@@ -43,9 +44,9 @@ class Arguments(NamedTuple):
         """Return the one of these options that is given. Raises BadOption."""
         given = [name for name in names if name in self.options]
         if len(given) > 1:
-            raise BadOption(f"{' and '.join(given)} exclude each other")
+            raise BadOption(msg("{given} exclude each other", given=join(msg(" and "), given)))
         if not given and not default:
-            raise BadOption(f"one of {', '.join(names)} is required")
+            raise BadOption(msg("one of {names} is required", names=", ".join(names)))
         return given[0] if given else default
 
     def seconds(self, name: str, default_s: float) -> float:
@@ -53,7 +54,7 @@ class Arguments(NamedTuple):
         if name not in self.options:
             return default_s
         if not is_number(self.value(name)):
-            raise BadOption(f"{name} {self.value(name)} is not a number of seconds")
+            raise BadOption(msg("{name} {value} is not a number of seconds", name=name, value=self.value(name)))
         return int(self.value(name))
 
 
@@ -83,7 +84,7 @@ class ClpCommand(NamedTuple):
             return 130
         except SundogError as error:
             usage = f"{self.usage}\n" if isinstance(error, BadOption) else ""
-            sys.stderr.write(f"{self.name}: {printable(str(error))}\n{usage}")
+            sys.stderr.write(msg("{name}: {error}\n{usage}", name=self.name, error=printable(str(error)), usage=usage))
             return self.statuses.get(error.code, self.other_status)
         return 0
 
@@ -97,14 +98,16 @@ class ClpCommand(NamedTuple):
                 continue
             if word not in self.options:
                 instead = self.unsupported.get(word, self.instead)
-                raise UnsupportedOption(f"option {word} is not supported by Sundog", f"use '{instead}'")
+                raise UnsupportedOption(
+                    msg("option {word} is not supported by Sundog", word=word), msg("use '{instead}'", instead=instead)
+                )
             kind = self.options[word]
             if kind == VALUE and not words:
-                raise BadOption(f"option {word} needs a value")
+                raise BadOption(msg("option {word} needs a value", word=word))
             has_value = kind == VALUE or kind == OPTIONAL_VALUE and words and not words[0].startswith("-")
             options.setdefault(word, []).append(words.pop(0) if has_value else "")
         if len(operands) > self.max_operands:
-            raise BadOption(f"unexpected argument {operands[self.max_operands]}")
+            raise BadOption(msg("unexpected argument {operands}", operands=operands[self.max_operands]))
         return Arguments(options, operands)
 
 

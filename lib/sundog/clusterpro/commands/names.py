@@ -5,6 +5,7 @@ from typing import Any, Mapping, Sequence
 from sundog.control.client import Control, Refused
 from sundog.control.operation_table import UNKNOWN_OP, UNSUPPORTED
 from sundog.errors import SundogError
+from sundog.messages import msg
 
 #: An object of the reply to `clusterpro-names`; see control/replies/clusterpro.py.
 Named = Mapping[str, Any]
@@ -19,15 +20,15 @@ class NameTable:
         except Refused as refused:
             if refused.code == UNSUPPORTED:
                 raise SundogError(
-                    "the clp commands are not available, because another cluster manager runs this cluster",
-                    "use 'sundog status' and 'sundog group'",
+                    msg("the clp commands are not available, because another cluster manager runs this cluster"),
+                    msg("use 'sundog status' and 'sundog group'"),
                     code=UNSUPPORTED,
                 ) from None
             if refused.code not in (UNKNOWN_OP, "refused"):
                 raise
             raise SundogError(
-                f"the coordinator does not support the clp commands: {refused.what}",
-                "after an upgrade, wait until it has restarted",
+                msg("the coordinator does not support the clp commands: {what}", what=refused.what),
+                msg("after an upgrade, wait until it has restarted"),
             ) from None
         self.cluster: str = reply["cluster"]
         self.node: str = reply["node"]
@@ -66,5 +67,9 @@ def find(kind: str, objects: Sequence[Named], name: str) -> Named:
     if len(matches) == 1:
         return matches[0]
     choices = ", ".join(entry["name"] for entry in (matches or objects)[:20]) or "none"
-    problem = f"{len(matches)} {kind}s are named {name}" if matches else f"there is no {kind} {name}"
-    raise SundogError(problem, f"the choices are: {choices}", code=f"unknown-{kind}")
+    problem = (
+        msg("{count} {kind}s are named {name}", count=len(matches), kind=kind, name=name)
+        if matches
+        else msg("there is no {kind} {name}", kind=kind, name=name)
+    )
+    raise SundogError(problem, msg("the choices are: {choices}", choices=choices), code=f"unknown-{kind}")

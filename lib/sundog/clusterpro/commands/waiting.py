@@ -8,6 +8,7 @@ from sundog.clusterpro.commands.command_line import SUCCEEDED, write_lines
 from sundog.clusterpro.commands.states import ClusterStates, Status, is_active
 from sundog.control.client import Control
 from sundog.errors import SundogError
+from sundog.messages import msg
 
 DEFAULT_TIMEOUT_S = 1800.0
 _QUIET_S = 1.0
@@ -31,11 +32,19 @@ def wait_until(
         while not is_done(ClusterStates(status)):
             if _waits_for_caller(status, names):
                 write_lines(
-                    [f"The request is accepted, and continues when this script of {calling_group()} has ended."]
+                    [
+                        msg(
+                            "The request is accepted, and continues when this script of {calling_group} has ended.",
+                            calling_group=calling_group(),
+                        )
+                    ]
                 )
                 return
             if runtime.current().monotonic() >= deadline:
-                raise SundogError(f"no result within {timeout_s:g} s; the operation continues", "see 'sundog status'")
+                raise SundogError(
+                    msg("no result within {timeout_s:g} s; the operation continues", timeout_s=timeout_s),
+                    msg("see 'sundog status'"),
+                )
             change = changes.next(_QUIET_S)
             status = change["status"] if change and "status" in change else control.status()
     write_lines([SUCCEEDED])
@@ -61,21 +70,21 @@ class GroupOutcomes:
         if group is None or not is_active(group) or group["epoch"] != self._before[name]["epoch"]:
             return True
         if group["state"] == "stop-failed" or group["cause"]["code"] == "stop-aborted" and self._is_new(name, group):
-            raise _failure(name, "did not stop", group)
+            raise _failure(name, msg("did not stop"), group)
         return False
 
     def has_started(self, states: ClusterStates, name: str, node: str = "") -> bool:
         """Return whether the group has started, on `node` if that is given. Raises SundogError if it has failed."""
         group = states.status["groups"].get(name)
         if group is None:
-            raise SundogError(f"group {name} has been removed")
+            raise SundogError(msg("group {name} has been removed", name=name))
         if not self.has_stopped(states, name):
             return False
         if group["state"] == "online" and node not in ("", group["owner"]):
-            raise _failure(name, f"has started on {group['owner']} instead", group)
+            raise _failure(name, msg("has started on {owner} instead", owner=group["owner"]), group)
         is_stuck = group["wanted"] != "online" or group["cause"]["code"] in ("no-node", "suspended")
         if group["state"] == "stop-failed" or not is_active(group) and is_stuck and self._is_new(name, group):
-            raise _failure(name, "did not start", group)
+            raise _failure(name, msg("did not start"), group)
         return bool(group["state"] == "online")
 
     def _is_new(self, name: str, group: Status) -> bool:
@@ -85,4 +94,7 @@ class GroupOutcomes:
 
 
 def _failure(name: str, problem: str, group: Status) -> SundogError:
-    return SundogError(f"group {name} {problem}: {group['why']}", f"see 'sundog explain {name}'")
+    return SundogError(
+        msg("group {name} {problem}: {why}", name=name, problem=problem, why=group["why"]),
+        msg("see 'sundog explain {name}'", name=name),
+    )

@@ -4,26 +4,28 @@ from itertools import zip_longest
 from typing import Any, Callable, NamedTuple, Optional
 from unicodedata import east_asian_width
 
+from sundog.messages import msg
+
 #: The shortest `start_wait`, which stands for none.
 MIN_START_WAIT_S = 1
 _ROWS = {
-    "interval_s": "check interval",
-    "start_wait_s": "wait after a start",
-    "tolerates_errors_s": "errors are tolerated for",
-    "tolerates_hang_s": "a hang is tolerated for",
-    "actions": "actions that follow",
+    "interval_s": msg("check interval"),
+    "start_wait_s": msg("wait after a start"),
+    "tolerates_errors_s": msg("errors are tolerated for"),
+    "tolerates_hang_s": msg("a hang is tolerated for"),
+    "actions": msg("actions that follow"),
 }
 _ACTIONS = {
-    "script": "run the recovery script",
-    "restart-resource": "restart of resource {target}",
-    "restart-group": "restart of group {target}",
-    "failover": "failover of the group",
-    "stop-resource": "stop of the resource",
-    "stop-group": "stop of the group",
-    "stop-service": "stop of the cluster service",
-    "shut-down": "shutdown of the host",
-    "reboot": "orderly reboot of the host",
-    "reset-host": "reset of the host",
+    "script": msg("run the recovery script"),
+    "restart-resource": msg("restart of resource {target}"),
+    "restart-group": msg("restart of group {target}"),
+    "failover": msg("failover of the group"),
+    "stop-resource": msg("stop of the resource"),
+    "stop-group": msg("stop of the group"),
+    "stop-service": msg("stop of the cluster service"),
+    "shut-down": msg("shutdown of the host"),
+    "reboot": msg("orderly reboot of the host"),
+    "reset-host": msg("reset of the host"),
 }
 
 
@@ -102,11 +104,11 @@ class MonitorComparison(NamedTuple):
 
 def _format_cell(behaviour: MonitorBehaviour, field: str, translate: Callable[[str], str]) -> list[str]:
     if field == "actions":
-        return [_format_stage(stage, translate) for stage in behaviour.actions] or [translate("only a report")]
+        return [_format_stage(stage, translate) for stage in behaviour.actions] or [translate(msg("only a report"))]
     seconds = getattr(behaviour, field)
     if seconds is not None:
         return [f"{seconds} s"]
-    return [translate("any length of time")] if behaviour.interval_s is not None else []
+    return [translate(msg("any length of time"))] if behaviour.interval_s is not None else []
 
 
 def _format_stage(stage: RecoveryStage, translate: Callable[[str], str]) -> str:

@@ -28,13 +28,17 @@ from sundog.config.install import FILE
 from sundog.config.load import validate
 from sundog.config.script_files import decode_script
 from sundog.config.validation_errors import ERROR, Problem
+from sundog.messages import msg
 from sundog.resource import parameters
 
 HEADER = (
-    "Imported from CLUSTERPRO's clp.conf by 'sundog import clusterpro'. report.txt says what became of each setting.",
-    "A comment that begins with TODO needs a person. One that begins with 'Assumed' marks a guess.",
+    msg(
+        "Imported from CLUSTERPRO's clp.conf by 'sundog import clusterpro'. report.txt says what became of "
+        "each setting."
+    ),
+    msg("A comment that begins with TODO needs a person. One that begins with 'Assumed' marks a guess."),
 )
-NAMES_COMMENT = "The names under CLUSTERPRO, for the clp commands and the CLP_* variables."
+NAMES_COMMENT = msg("The names under CLUSTERPRO, for the clp commands and the CLP_* variables.")
 _KEY_ORDER = [
     "cluster",
     "mode",
@@ -53,7 +57,7 @@ _KEY_ORDER = [
     "clusterpro",
 ]
 NO_OPTIONS = ImportOptions()
-_COMMENT_PREFIXES = {TODO: "TODO: ", ASSUMED: "Assumed: ", SAFETY: "Note: "}
+_COMMENT_PREFIXES = {TODO: "TODO: ", ASSUMED: msg("Assumed: "), SAFETY: msg("Note: ")}
 
 
 class ImportResult(NamedTuple):
@@ -74,8 +78,8 @@ class _Rendering(NamedTuple):
 def convert(source: Source, options: ImportOptions = NO_OPTIONS) -> ImportResult:
     """Convert clp.conf and its scripts. Raises InputRefused for a faulty input, and BadValue for a faulty option."""
     if len(source.data) > xml_reader.MAX_BYTES:
-        text = f"the file is larger than {xml_reader.MAX_BYTES >> 20} MiB"
-        raise InputRefused(source.name, [InputFault("too-large", 1, 1, text, "is it clp.conf?")])
+        text = msg("the file is larger than {max_bytes} MiB", max_bytes=xml_reader.MAX_BYTES >> 20)
+        raise InputRefused(source.name, [InputFault("too-large", 1, 1, text, msg("is it clp.conf?"))])
     decoded = decode(source.data, source.name)
     # A first pass without questions finds every fault, so that the operator answers none in vain.
     silent = options._replace(ask=lambda question: None)
@@ -83,12 +87,21 @@ def convert(source: Source, options: ImportOptions = NO_OPTIONS) -> ImportResult
     unknown = sorted(options.passwords.keys() - draft.secrets.keys())
     if unknown:
         known = ", ".join(draft.secrets) or "none"
-        raise BadValue(f"no password is called {quoted(unknown[0])}", f"this configuration has: {known}")
+        raise BadValue(
+            msg("no password is called {quoted}", quoted=quoted(unknown[0])),
+            msg("this configuration has: {known}", known=known),
+        )
     if options.ask is not NO_OPTIONS.ask:
         draft = _build_draft(source, decoded.text, options)
     if decoded.encoding != decoded.declared:
-        text = f"the file declares {decoded.declared}, but was read as {decoded.encoding}"
-        draft.add_note(ASSUMED, "encoding", draft.root, (), text, "check that the comments in cluster.yaml are legible")
+        text = msg(
+            "the file declares {declared}, but was read as {encoding}",
+            declared=decoded.declared,
+            encoding=decoded.encoding,
+        )
+        draft.add_note(
+            ASSUMED, "encoding", draft.root, (), text, msg("check that the comments in cluster.yaml are legible")
+        )
     rendering = _render(draft)
     if _add_todos_for_errors(draft, rendering):
         rendering = _render(draft)
@@ -101,8 +114,10 @@ def _build_draft(source: Source, text: str, options: ImportOptions) -> Draft:
     draft = Draft(source, xml_reader.parse(text, source.name), options)
     system = draft.root.child("all/serveros")
     if system.text.lower().startswith("win"):
-        problem = "this is a configuration of CLUSTERPRO for Windows, whose drives, services and scripts Solaris lacks"
-        draft.add_fault("windows", system, problem, "import a configuration of the Solaris or Linux edition")
+        problem = msg(
+            "this is a configuration of CLUSTERPRO for Windows, whose drives, services and scripts Solaris lacks"
+        )
+        draft.add_fault("windows", system, problem, msg("import a configuration of the Solaris or Linux edition"))
     _raise_faults(draft)
     servers = convert_servers(draft)
     if not servers:
@@ -135,9 +150,9 @@ def _account_for_other_devices(draft: Draft) -> None:
     for device in draft.root.all("server/device"):
         kind = device.child("type")
         if kind.text == "mdc":
-            device.mark_unsupported("it connects mirror disks", "see the resource type zfs-replica")
+            device.mark_unsupported(msg("it connects mirror disks"), msg("see the resource type zfs-replica"))
         elif kind.outcome is None and kind.text in ("lan", "disk", "com", "ping"):
-            device.mark_unsupported("no imported heartbeat or tie-breaker uses this device")
+            device.mark_unsupported(msg("no imported heartbeat or tie-breaker uses this device"))
 
 
 def _render(draft: Draft) -> _Rendering:
@@ -149,13 +164,18 @@ def _render(draft: Draft) -> _Rendering:
         comments.setdefault(nearest_key(path, keys), []).extend(texts)
     for note in draft.notes:
         if note.kind == TODO or (note.target and note.kind in _COMMENT_PREFIXES):
-            text = f"{_COMMENT_PREFIXES[note.kind]}{note.text}; {note.action}"
+            text = msg(
+                "{comment_prefixes}{text}; {action}",
+                comment_prefixes=_COMMENT_PREFIXES[note.kind],
+                text=note.text,
+                action=note.action,
+            )
             comments.setdefault(nearest_key(note.target, keys), []).append(text)
     text, line_of = yaml_writer.render(config, {path: list(dict.fromkeys(texts)) for path, texts in comments.items()})
 
     def fetch(name: str) -> str:
         if name not in draft.files:
-            raise BadValue(f"{name} is missing", "copy it there")
+            raise BadValue(msg("{name} is missing", name=name), msg("copy it there"))
         return decode_script(draft.files[name])
 
     return _Rendering(text, line_of, validate(text, name=FILE, types=parameters(), fetch=fetch).problems)
@@ -173,7 +193,7 @@ def _add_todos_for_errors(draft: Draft, rendering: _Rendering) -> bool:
         if problem.severity != ERROR or nearest_key(path, covered):
             continue
         element = draft.origins.get(nearest_key(path, draft.origins), draft.root)
-        action = problem.remedy or "correct it"
+        action = problem.remedy or msg("correct it")
         draft.add_note(TODO, "invalid", element, path, problem.text, action)
         if path in draft.origins and not element.children:
             element.mark_unsupported(problem.text, action)

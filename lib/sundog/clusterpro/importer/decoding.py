@@ -6,6 +6,7 @@ from typing import NamedTuple, Optional
 
 from sundog.clusterpro.importer.errors import InputFault, InputRefused
 from sundog.config.fields import quoted
+from sundog.messages import msg
 
 #: The codecs to try for each encoding. The later ones add vendor characters, such as circled digits.
 _CODECS = {
@@ -45,13 +46,13 @@ class DecodedText(NamedTuple):
 def decode(data: bytes, file: str) -> DecodedText:
     """Decode the bytes of clp.conf. Raises InputRefused."""
     if _ARCHIVE.match(data) and not _DECLARATION.match(data):
-        remedy = "unpack it, and name the folder that has clp.conf"
-        raise InputRefused(file, [InputFault("archive", 1, 1, "the file is an archive, or is compressed", remedy)])
+        remedy = msg("unpack it, and name the folder that has clp.conf")
+        raise InputRefused(file, [InputFault("archive", 1, 1, msg("the file is an archive, or is compressed"), remedy)])
     if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
         try:
             return DecodedText(data.decode("utf-16"), "UTF-16", "UTF-16")
         except UnicodeDecodeError:
-            raise _refusal(file, 1, "the file begins as UTF-16, but is cut off or damaged") from None
+            raise _refusal(file, 1, msg("the file begins as UTF-16, but is cut off or damaged")) from None
     data = data.removeprefix(codecs.BOM_UTF8)
     match = _DECLARATION.match(data)
     name = match[1].decode("ascii", "replace") if match else "UTF-8"
@@ -59,7 +60,7 @@ def decode(data: bytes, file: str) -> DecodedText:
     if data.isascii():
         return DecodedText(data.decode(), declared or "ASCII", declared or "ASCII")
     if declared is None:
-        raise _refusal(file, 1, f"the encoding {quoted(name)} is not known")
+        raise _refusal(file, 1, msg("the encoding {quoted} is not known", quoted=quoted(name)))
     as_utf8 = _try_decode(data, "UTF-8")
     if as_utf8 is not None and max(as_utf8) >= _FIRST_TELLING_CHARACTER:
         return DecodedText(as_utf8, "UTF-8", declared)
@@ -72,7 +73,7 @@ def decode(data: bytes, file: str) -> DecodedText:
             return DecodedText(text, encoding, declared)
     position = _first_invalid_byte(data, declared)
     line = data.count(b"\n", 0, position) + 1
-    raise _refusal(file, line, f"byte 0x{data[position]:02x} is not {declared} text")
+    raise _refusal(file, line, msg("byte 0x{data:02x} is not {declared} text", data=data[position], declared=declared))
 
 
 def _try_decode(data: bytes, encoding: str) -> Optional[str]:
@@ -93,5 +94,5 @@ def _first_invalid_byte(data: bytes, encoding: str) -> int:
 
 
 def _refusal(file: str, line: int, text: str) -> InputRefused:
-    remedy = "save the file as UTF-8, or fetch it again with 'clpcfctrl --pull'"
+    remedy = msg("save the file as UTF-8, or fetch it again with 'clpcfctrl --pull'")
     return InputRefused(file, [InputFault("encoding", line, 1, text, remedy)])

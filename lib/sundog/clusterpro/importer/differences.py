@@ -12,6 +12,7 @@ from typing import Mapping
 from sundog.clusterpro.importer.draft import TODO, Draft
 from sundog.clusterpro.importer.elements import CARRIED_OVER, NOT_SUPPORTED, Element, KeyPath
 from sundog.clusterpro.importer.report import UNKNOWN
+from sundog.messages import msg
 
 #: In place of the values: the element matters by its presence, unless it is imported in some form.
 _IF_DROPPED = "*"
@@ -120,4 +121,11 @@ def _add_todos_for_unknown(draft: Draft, parent: Element, settled: set[Element])
         if any(part.outcome for part in element.walk()):
             _add_todos_for_unknown(draft, element, settled)
         elif element not in settled and any(part.text or part.key for part in element.walk()):
-            draft.add_note(TODO, "unknown-setting", element, (), f"{element.path}; {UNKNOWN.text}", UNKNOWN.action)
+            draft.add_note(
+                TODO,
+                "unknown-setting",
+                element,
+                (),
+                msg("{path}; {text}", path=element.path, text=UNKNOWN.text),
+                UNKNOWN.action,
+            )

@@ -10,6 +10,7 @@ from sundog.clusterpro.importer.options import ImportOptions
 from sundog.clusterpro.importer.source import Source
 from sundog.clusterpro.importer.yaml_writer import ItemLines, format_duration
 from sundog.config.fields import quoted
+from sundog.messages import msg
 from sundog.text import clean, printable, shorten
 
 #: Stands in cluster.yaml for a value that a person must supply.
@@ -96,13 +97,15 @@ class Draft:
         outcome = element.outcome
         assert outcome is not None
         if outcome.action == NOTHING_TO_DO:
-            outcome = element.outcome = outcome._replace(action="check that the site can accept this")
-        text = f"{element.path}; {outcome.text}"
+            outcome = element.outcome = outcome._replace(action=msg("check that the site can accept this"))
+        text = msg("{path}; {text}", path=element.path, text=outcome.text)
         self.add_note(TODO, "behaves-differently", element, outcome.target or target, text, outcome.action)
 
     def add_fault(self, code: str, element: Element, text: str, remedy: str) -> None:
         """Record a reason to refuse the input. The conversion continues, so that one run finds all of them."""
-        self.faults.append(InputFault(code, element.line, element.column, f"{element.path}: {text}", remedy))
+        self.faults.append(
+            InputFault(code, element.line, element.column, msg("{path}: {text}", path=element.path, text=text), remedy)
+        )
 
     def read_number(self, element: Element, default: int, most: int = 999_999_999) -> int:
         """Return the element's whole number, or `default` if the file is silent."""
@@ -110,8 +113,8 @@ class Draft:
             return default
         if re.fullmatch(r"[0-9]{1,12}", element.text) and int(element.text) <= most:
             return int(element.text)
-        text = f"{quoted(element.text)} is not a whole number from 0 to {most}"
-        self.add_fault("not-a-number", element, text, "write the number that the cluster uses")
+        text = msg("{quoted} is not a whole number from 0 to {most}", quoted=quoted(element.text), most=most)
+        self.add_fault("not-a-number", element, text, msg("write the number that the cluster uses"))
         return default
 
     def read_switch(self, element: Element, default: bool) -> bool:
@@ -129,7 +132,9 @@ class Draft:
             self.copy_text(element, path)
         else:
             self.set(path, PLACEHOLDER)
-            self.add_todo("missing-value", element, path, f"clp.conf does not give {what}", "fill it in")
+            self.add_todo(
+                "missing-value", element, path, msg("clp.conf does not give {what}", what=what), msg("fill it in")
+            )
 
     def copy_number(self, element: Element, path: KeyPath, default: int, least: int, most: int) -> int:
         """Copy a number, or NEC's default, limited to the range that Sundog allows. Return the result."""
@@ -139,7 +144,16 @@ class Draft:
         if limited == number:
             element.mark_carried(path)
         else:
-            element.mark_changed(path, f"{number} became {limited}, because Sundog allows {least} to {most}")
+            element.mark_changed(
+                path,
+                msg(
+                    "{number} became {limited}, because Sundog allows {least} to {most}",
+                    number=number,
+                    limited=limited,
+                    least=least,
+                    most=most,
+                ),
+            )
             self.add_difference(element)
         return limited
 
@@ -156,7 +170,9 @@ class Draft:
         if element.key == path[-1]:
             element.mark_carried(path)
         else:
-            element.mark_changed(path, f"the name is {path[-1]}; the clp commands still accept the old one")
+            element.mark_changed(
+                path, msg("the name is {path}; the clp commands still accept the old one", path=path[-1])
+            )
         self.origins.setdefault(path, element)
 
     def copy_comment(self, owner: Element, path: KeyPath) -> str:
@@ -164,9 +180,13 @@ class Draft:
         comment = clean(element.text, MAX_COMMENT_LENGTH)
         if comment:
             self.add_comment(path, comment)
-        element.mark_carried(path, "as a comment")
+        element.mark_carried(path, msg("as a comment"))
         if len(element.text) > MAX_COMMENT_LENGTH:
-            element.outcome = Outcome(CHANGED, path, f"the comment is cut to {MAX_COMMENT_LENGTH} characters")
+            element.outcome = Outcome(
+                CHANGED,
+                path,
+                msg("the comment is cut to {max_comment_length} characters", max_comment_length=MAX_COMMENT_LENGTH),
+            )
         return comment
 
     def index_by_name(self, elements: list[Element], what: str, most: int) -> dict[str, Element]:
@@ -174,12 +194,19 @@ class Draft:
         found: dict[str, Element] = {}
         for element in elements:
             if not element.key:
-                self.add_fault("no-name", element, f"the {what} has no name", "add the attribute name")
+                self.add_fault(
+                    "no-name", element, msg("the {what} has no name", what=what), msg("add the attribute name")
+                )
             elif element.key in found:
-                text = f"line {found[element.key].line} has a {what} of the same name"
-                self.add_fault("duplicate-name", element, text, "remove or rename one of them")
+                text = msg("line {line} has a {what} of the same name", line=found[element.key].line, what=what)
+                self.add_fault("duplicate-name", element, text, msg("remove or rename one of them"))
             elif len(found) == most:
-                self.add_fault("too-large", element, f"there are more than {most} {what}s", "split the cluster")
+                self.add_fault(
+                    "too-large",
+                    element,
+                    msg("there are more than {most} {what}s", most=most, what=what),
+                    msg("split the cluster"),
+                )
                 break
             else:
                 found[element.key] = element
@@ -190,10 +217,10 @@ class Draft:
         found = []
         for parent in self.root.all(section):
             if not parent.children and not parent.text:
-                parent.mark_carried(text="it is empty")
+                parent.mark_carried(text=msg("it is empty"))
             for element in parent.children:
                 if element.tag == "types":
-                    element.mark_carried(text="it only lists a type that is in use")
+                    element.mark_carried(text=msg("it only lists a type that is in use"))
                 elif element.key:
                     found.append(element)
         return found

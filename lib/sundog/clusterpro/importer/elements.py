@@ -2,12 +2,13 @@
 
 from typing import Iterator, NamedTuple, Optional
 
+from sundog.messages import msg
 from sundog.text import printable, shorten
 
-CARRIED_OVER = "carried over"
+CARRIED_OVER = msg("carried over")
 CHANGED = "changed"
-NOT_SUPPORTED = "not supported"
-NOTHING_TO_DO = "nothing to do"
+NOT_SUPPORTED = msg("not supported")
+NOTHING_TO_DO = msg("nothing to do")
 _MAX_STEP_LENGTH = 100
 
 #: The keys that lead to a value in cluster.yaml, such as ("groups", "db", "nodes").

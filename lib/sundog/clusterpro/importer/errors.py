@@ -3,6 +3,7 @@
 from typing import Any, NamedTuple, Sequence
 
 from sundog.errors import ConfigProblem
+from sundog.messages import msg
 
 MAX_SHOWN = 50
 
@@ -26,11 +27,23 @@ class InputRefused(ConfigProblem):
         first = self.faults[0]
         problems: list[dict[str, Any]] = [{"file": file, **fault._asdict()} for fault in self.faults]
         super().__init__(
-            f"{file}:{first.line}:{first.column}: {first.text}", first.remedy, fields={"problems": problems}
+            msg("{file}:{line}:{column}: {text}", file=file, line=first.line, column=first.column, text=first.text),
+            first.remedy,
+            fields={"problems": problems},
         )
 
     def __str__(self) -> str:
-        lines = [f"{self.file}:{fault.line}:{fault.column}: {fault.text}; {fault.remedy}" for fault in self.faults]
+        lines = [
+            msg(
+                "{file}:{line}:{column}: {text}; {remedy}",
+                file=self.file,
+                line=fault.line,
+                column=fault.column,
+                text=fault.text,
+                remedy=fault.remedy,
+            )
+            for fault in self.faults
+        ]
         if len(lines) > MAX_SHOWN:
-            lines[MAX_SHOWN:] = [f"and {len(lines) - MAX_SHOWN} more"]
+            lines[MAX_SHOWN:] = [msg("and {count} more", count=len(lines) - MAX_SHOWN)]
         return "\n".join(lines)

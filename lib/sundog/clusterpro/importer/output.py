@@ -12,6 +12,7 @@ from sundog.clusterpro.importer.passwords import SECRETS_FOLDER
 from sundog.clusterpro.importer.source import SCRIPTS, Source, is_inside
 from sundog.config import install
 from sundog.errors import ConfigProblem, SundogError
+from sundog.messages import msg
 
 REPORT_TEXT = "report.txt"
 REPORT_JSON = "report.json"
@@ -23,17 +24,20 @@ _PRIVATE_FOLDER = 0o700
 def find_existing(folder: str, source: Source) -> list[str]:
     """Return the entries of `folder` that an import would replace. Raises ConfigProblem for an unsuitable folder."""
     if not folder or (os.path.lexists(folder) and not os.path.isdir(folder)):
-        raise ConfigProblem(f"{folder!r} is not a folder", "name a new folder with --out")
+        raise ConfigProblem(msg("{folder!r} is not a folder", folder=folder), msg("name a new folder with --out"))
     if is_inside(folder, install.DIRECTORY):
         raise ConfigProblem(
-            f"{install.DIRECTORY} holds the active configuration", "import into another folder, and run 'sundog apply'"
+            msg("{directory} holds the active configuration", directory=install.DIRECTORY),
+            msg("import into another folder, and run 'sundog apply'"),
         )
     scripts = os.path.join(source.folder, SCRIPTS)
     has_scripts = bool(source.folder and (source.files or source.unreadable))
     if any(is_inside(source.name, os.path.join(folder, name)) for name in ENTRIES) or (
         has_scripts and (is_inside(folder, scripts) or is_inside(scripts, os.path.join(folder, SCRIPTS)))
     ):
-        raise ConfigProblem(f"writing to {folder} would change the input", "name another folder with --out")
+        raise ConfigProblem(
+            msg("writing to {folder} would change the input", folder=folder), msg("name another folder with --out")
+        )
     return [name for name in ENTRIES if os.path.lexists(os.path.join(folder, name))]
 
 
@@ -53,7 +57,9 @@ def write_result(result: ImportResult, folder: str, may_replace: bool = False) -
         return ""
     except OSError as error:
         remedy = install.write_failure_hint(os.path.dirname(folder))
-        raise SundogError(f"cannot write to {folder}: {error.strerror}", remedy) from None
+        raise SundogError(
+            msg("cannot write to {folder}: {error}", folder=folder, error=error.strerror), remedy
+        ) from None
     finally:
         if staging:
             shutil.rmtree(staging, ignore_errors=True)
@@ -78,7 +84,10 @@ def _move_entries(staging: str, folder: str, may_replace: bool) -> str:
     existing = [name for name in reversed(ENTRIES) if os.path.lexists(os.path.join(folder, name))]
     backup = ""
     if existing and not may_replace:
-        raise ConfigProblem(f"{folder} already has {', '.join(existing)}", "name another folder, or add --force")
+        raise ConfigProblem(
+            msg("{folder} already has {existing}", folder=folder, existing=", ".join(existing)),
+            msg("name another folder, or add --force"),
+        )
     if existing:
         candidates = (os.path.join(folder, f"before-import-{number}") for number in itertools.count(1))
         backup = next(path for path in candidates if not os.path.lexists(path))

@@ -8,6 +8,7 @@ from sundog.clusterpro.importer.elements import CHANGED, Element, KeyPath, Outco
 from sundog.clusterpro.importer.options import Question
 from sundog.config.install import DIRECTORY
 from sundog.errors import ConfigProblem
+from sundog.messages import msg
 from sundog.secret.validation import normalise
 
 SECRETS_FOLDER = "secrets"
@@ -23,8 +24,8 @@ def convert_password(draft: Draft, element: Element, path: KeyPath, name: str, i
     draft.set(path, f"{DIRECTORY}/{name}")
     if not draft.options.copies_passwords:
         draft.secrets[name] = None
-        text = "the password is not copied"
-        action = f"run 'sundog secret set {name}' before you apply"
+        text = msg("the password is not copied")
+        action = msg("run 'sundog secret set {name}' before you apply", name=name)
         draft.add_note(TODO, "password-needed", element, path, text, action)
         element.outcome = Outcome(CHANGED, path, text, action)
         return
@@ -33,16 +34,22 @@ def convert_password(draft: Draft, element: Element, path: KeyPath, name: str, i
         if value is None and not is_encrypted:
             value = _plain_text(element.exact_text)
         if value is None:
-            value = draft.options.ask(Question("password", name, f"Password for {element.path}"))
+            value = draft.options.ask(Question("password", name, msg("Password for {path}", path=element.path)))
         draft.secrets[name] = value or None
         if value:
             command = f"sundog secret set {name} --file {SECRETS_FOLDER}/{name}"
-            draft.add_note(STEP, "set-secret", element, (), f"Store the secret {name} before you apply", command)
-    text = f"it is in the file {SECRETS_FOLDER}/{name}, mode 0600"
-    action = "store it with 'sundog secret set', and delete the file"
+            draft.add_note(
+                STEP, "set-secret", element, (), msg("Store the secret {name} before you apply", name=name), command
+            )
+    text = msg("it is in the file {secrets_folder}/{name}, mode 0600", secrets_folder=SECRETS_FOLDER, name=name)
+    action = msg("store it with 'sundog secret set', and delete the file")
     if draft.secrets[name] is None:
-        text = "the password is encrypted, and cannot be read" if element.text else "clp.conf gives no password"
-        action = f"run 'sundog secret set {name}' before you apply, or import with '--password {name}=FILE'"
+        text = (
+            msg("the password is encrypted, and cannot be read") if element.text else msg("clp.conf gives no password")
+        )
+        action = msg(
+            "run 'sundog secret set {name}' before you apply, or import with '--password {name}=FILE'", name=name
+        )
         draft.add_note(TODO, "password-needed", element, path, text, action)
     element.outcome = Outcome(CHANGED, path, text, action)
 
@@ -51,6 +58,6 @@ def _plain_text(text: str) -> Optional[str]:
     if _CIPHER_TEXT.fullmatch(text.strip()):
         return None
     try:
-        return normalise((text.strip() if "\n" in text else text).encode(), "the password")
+        return normalise((text.strip() if "\n" in text else text).encode(), msg("the password"))
     except ConfigProblem:
         return None

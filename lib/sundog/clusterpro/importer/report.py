@@ -6,16 +6,17 @@ from sundog.clusterpro.importer.behaviour import MonitorComparison
 from sundog.clusterpro.importer.draft import ASSUMED, SAFETY, STEP, TODO, Draft, Note
 from sundog.clusterpro.importer.elements import CARRIED_OVER, CHANGED, NOT_SUPPORTED, Element, KeyPath, Outcome
 from sundog.config.validation_errors import ERROR, Problem
+from sundog.messages import join, msg
 from sundog.text import clean, printable
 
 STATUSES = (CARRIED_OVER, CHANGED, NOT_SUPPORTED)
 UNKNOWN = Outcome(
     NOT_SUPPORTED,
-    text="the importer does not know this setting, or it repeats an earlier one",
-    action="look it up in NEC's reference guide, and check whether the site depends on it",
+    text=msg("the importer does not know this setting, or it repeats an earlier one"),
+    action=msg("look it up in NEC's reference guide, and check whether the site depends on it"),
 )
 _MAX_VALUE_LENGTH = 80
-_HEADINGS = {SAFETY: "Where Sundog behaves differently", ASSUMED: "Assumed", TODO: "Needs a person"}
+_HEADINGS = {SAFETY: msg("Where Sundog behaves differently"), ASSUMED: "Assumed", TODO: msg("Needs a person")}
 
 
 class ReportEntry(NamedTuple):
@@ -88,20 +89,26 @@ class ImportReport(NamedTuple):
 
     def format(self, translate: Callable[[str], str] = str) -> str:
         """Return the report as text. It ends with what matters most, which stays on the screen."""
-        lines = [translate(f"Import of {self.source} ({self.encoding})"), "", f"{'LINE':>5}  {'STATUS':13}  ELEMENT"]
+        lines = [
+            translate(msg("Import of {source} ({encoding})", source=self.source, encoding=self.encoding)),
+            "",
+            f"{'LINE':>5}  {'STATUS':13}  ELEMENT",
+        ]
         previous = None
         for entry in (*self.elements, *self.files):
             lines.append(_format_entry(entry))
             is_file_with_action = not entry.line and entry.action
             if is_file_with_action or ((entry.text, entry.action) != previous and (entry.text or entry.action)):
-                lines.append(" " * 24 + translate("; ".join(filter(None, (entry.text, entry.action)))))
+                lines.append(" " * 24 + translate(join("; ", filter(None, (entry.text, entry.action)))))
             previous = (entry.text, entry.action)
         if self.monitors:
-            lines += ["", translate("What each monitor does when its check fails:")]
+            lines += ["", translate(msg("What each monitor does when its check fails:"))]
             lines += [line for monitor in self.monitors for line in ("", *monitor.format(translate))]
-        findings = [translate(f"  {problem}") for problem in self.problems if problem.severity != ERROR]
+        findings = [
+            translate(msg("  {problem}", problem=problem)) for problem in self.problems if problem.severity != ERROR
+        ]
         if findings:
-            lines += ["", translate("Warnings and risks from 'sundog check':"), *findings]
+            lines += ["", translate(msg("Warnings and risks from 'sundog check':")), *findings]
         for kind, heading in _HEADINGS.items():
             if self.notes_of(kind):
                 lines += [
@@ -110,9 +117,12 @@ class ImportReport(NamedTuple):
                     *(line for note in self.notes_of(kind) for line in self._format_note(note, translate)),
                 ]
         if self.notes_of(STEP):
-            lines += ["", translate("Commands for the cut-over, to run in the folder of cluster.yaml:")]
+            lines += ["", translate(msg("Commands for the cut-over, to run in the folder of cluster.yaml:"))]
             for note in self.notes_of(STEP):
-                lines += [f"  {translate(note.text)}:", f"    {note.action}"]
+                lines += [
+                    msg("  {translate}:", translate=translate(note.text)),
+                    msg("    {action}", action=note.action),
+                ]
         return "\n".join(map(printable, [*lines, "", *map(translate, self._format_summary())]))
 
     def _format_note(self, note: ReportNote, translate: Callable[[str], str]) -> list[str]:
@@ -120,20 +130,32 @@ class ImportReport(NamedTuple):
         places += [f"cluster.yaml:{note.target_line}"] if note.target_line else []
         return [
             f"  * {', '.join(places)}{': ' if places else ''}{translate(note.text)}",
-            f"    {translate('To do')}: {translate(note.action)}",
+            msg("    {translate}: {translate2}", translate=translate(msg("To do")), translate2=translate(note.action)),
         ]
 
     def _format_summary(self) -> list[str]:
         counts = ", ".join(f"{count} {status}" for status, count in self.count_statuses().items())
         unknown = sum(not entry.is_known for entry in self.elements)
         verdict = (
-            "cluster.yaml passes 'sundog check'" if self.is_valid else "cluster.yaml does not pass 'sundog check' yet"
+            msg("cluster.yaml passes 'sundog check'")
+            if self.is_valid
+            else msg("cluster.yaml does not pass 'sundog check' yet")
         )
         todo = len(self.notes_of(TODO))
         return [
-            f"{len(self.elements)} elements: {counts}" + (f" ({unknown} of them unknown)" if unknown else ""),
-            verdict + (f"; {todo} {'item needs' if todo == 1 else 'items need'} a person, marked TODO" if todo else ""),
-            "docs/from-clusterpro.md describes the cut-over and the way back",
+            msg("{count} elements: {counts}", count=len(self.elements), counts=counts)
+            + (msg(" ({unknown} of them unknown)", unknown=unknown) if unknown else ""),
+            verdict
+            + (
+                msg(
+                    "; {todo} {value} a person, marked TODO",
+                    todo=todo,
+                    value=msg("item needs") if todo == 1 else msg("items need"),
+                )
+                if todo
+                else ""
+            ),
+            msg("docs/from-clusterpro.md describes the cut-over and the way back"),
         ]
 
 

@@ -18,11 +18,12 @@ from sundog.clusterpro.importer.script_references import (
 from sundog.config.exposed_secrets import seems_to_contain_password
 from sundog.config.fields import quoted
 from sundog.config.script_files import SCRIPTS_PREFIX, ScriptFile
+from sundog.messages import msg
 
 #: A larger file next to a script, such as a log or a core dump, travels only if a script names it.
 MAX_NEIGHBOUR_BYTES = 256 << 10
-_DROP_DIRECTORY = "call the clp commands by their names alone, which finds those of Sundog"
-_REPLACE_CALL = "remove or replace the call; see docs/reference/clusterpro-commands.md"
+_DROP_DIRECTORY = msg("call the clp commands by their names alone, which finds those of Sundog")
+_REPLACE_CALL = msg("remove or replace the call; see docs/reference/clusterpro-commands.md")
 _SHELL_SAFE = re.compile(r"[\w./@+-]+(?: +[\w./@+=:,%-]+)*", re.ASCII)
 
 
@@ -37,8 +38,10 @@ def convert_script(draft: Draft, element: Element, path: KeyPath, folder: str, n
         return
     relative = posixpath.normpath(element.text)
     if ".." in re.split(r"[/\\]", f"{folder}/{relative}"):
-        text = f"the script {quoted(element.text)} in {quoted(folder)} leaves its folder"
-        draft.add_fault("leaves-folder", element, text, "give a file in that folder, or an absolute path")
+        text = msg(
+            "the script {quoted} in {quoted2} leaves its folder", quoted=quoted(element.text), quoted2=quoted(folder)
+        )
+        draft.add_fault("leaves-folder", element, text, msg("give a file in that folder, or an absolute path"))
         return
     name = f"{SCRIPTS_PREFIX}{folder}/{relative}"
     new_name = f"{SCRIPTS_PREFIX}{new_folder}/{_portable_name(relative)}"
@@ -46,20 +49,23 @@ def convert_script(draft: Draft, element: Element, path: KeyPath, folder: str, n
     if name in draft.source.files:
         _copy_file(draft, name, new_name)
         _copy_neighbours(draft, f"{SCRIPTS_PREFIX}{folder}/", f"{SCRIPTS_PREFIX}{new_folder}/")
-        element.mark_carried(path, "the script travels with the configuration")
+        element.mark_carried(path, msg("the script travels with the configuration"))
         return
     parts = name.split("/")
     above = ("/".join(parts[:length]) for length in range(1, min(len(parts), 20) + 1))
     unreadable = next((draft.source.unreadable[step] for step in above if step in draft.source.unreadable), None)
     if unreadable and unreadable.leaves_folder:
-        text = f"{display_name(name)} is not read: {unreadable.reason}"
-        draft.add_fault("leaves-folder", element, text, "replace the link with a copy of the script")
+        text = msg("{display_name} is not read: {reason}", display_name=display_name(name), reason=unreadable.reason)
+        draft.add_fault("leaves-folder", element, text, msg("replace the link with a copy of the script"))
         return
     draft.add_item(("scripts",), new_name, new_name)
-    text = f"the script {display_name(name)} " + (
-        f"cannot be read: {unreadable.reason}" if unreadable else "is missing"
+    text = msg("the script {display_name} ", display_name=display_name(name)) + (
+        msg("cannot be read: {reason}", reason=unreadable.reason) if unreadable else msg("is missing")
     )
-    action = f"copy it to {new_name} next to cluster.yaml, or import the whole folder of 'clpcfctrl --pull'"
+    action = msg(
+        "copy it to {new_name} next to cluster.yaml, or import the whole folder of 'clpcfctrl --pull'",
+        new_name=new_name,
+    )
     element.mark_changed(path, text, action)
     draft.add_note(TODO, "missing-script", element, ("scripts", new_name), text, action)
 
@@ -68,8 +74,8 @@ def _convert_installed_program(draft: Draft, element: Element, path: KeyPath) ->
     """CLUSTERPRO takes a path with arguments, but Sundog runs a shell. Each word is quoted, so that it stays a word."""
     if seems_to_contain_password(element.text):
         draft.set(path, PLACEHOLDER)
-        action = "put the command into a script that reads the password from a file, and name that script here"
-        draft.add_todo("password-in-command", element, path, "the command seems to contain a password", action)
+        action = msg("put the command into a script that reads the password from a file, and name that script here")
+        draft.add_todo("password-in-command", element, path, msg("the command seems to contain a password"), action)
         return
     command = element.text
     if not _SHELL_SAFE.fullmatch(command):
@@ -80,19 +86,25 @@ def _convert_installed_program(draft: Draft, element: Element, path: KeyPath) ->
     draft.set(path, command, element)
     missing = find_foreign_commands(command.encode())
     if command.startswith(f"{NEC_COMMANDS}/"):
-        text = "the program is a command of CLUSTERPRO, which cannot reach Sundog"
-        draft.add_todo("clusterpro-command", element, path, text, f"name a script here, and {_DROP_DIRECTORY}")
+        text = msg("the program is a command of CLUSTERPRO, which cannot reach Sundog")
+        draft.add_todo(
+            "clusterpro-command",
+            element,
+            path,
+            text,
+            msg("name a script here, and {drop_directory}", drop_directory=_DROP_DIRECTORY),
+        )
     elif missing:
-        text = f"the command uses {missing[0].name}, which Sundog does not provide"
+        text = msg("the command uses {missing}, which Sundog does not provide", missing=missing[0].name)
         draft.add_todo("clusterpro-command", element, path, text, _REPLACE_CALL)
     elif command.startswith(f"{NEC_DIRECTORY}/"):
         element.mark_changed(
-            path, "the program is in CLUSTERPRO's directory", "move it before you uninstall CLUSTERPRO"
+            path, msg("the program is in CLUSTERPRO's directory"), msg("move it before you uninstall CLUSTERPRO")
         )
     elif command != element.text:
-        element.mark_changed(path, "the words are quoted, so that no shell expands them", "check the command")
+        element.mark_changed(path, msg("the words are quoted, so that no shell expands them"), msg("check the command"))
     else:
-        element.mark_carried(path, "the program must be installed on every node, as before")
+        element.mark_carried(path, msg("the program must be installed on every node, as before"))
     element.is_public = False  # the arguments may be confidential
 
 
@@ -114,16 +126,20 @@ def _copy_neighbours(draft: Draft, folder: str, new_folder: str) -> None:
 def _copy_file(draft: Draft, name: str, new_name: str) -> None:
     data = draft.source.files[name]
     target = ("scripts", new_name)
-    outcome = Outcome(CARRIED_OVER, target, "byte for byte")
+    outcome = Outcome(CARRIED_OVER, target, msg("byte for byte"))
     first_line = data.partition(b"\n")[0]
     is_shell_script = name.endswith(".sh") or first_line.removeprefix(codecs.BOM_UTF8).startswith(b"#!")
     if is_shell_script and (first_line.endswith(b"\r") or data.startswith(codecs.BOM_UTF8)):
         data = data.removeprefix(codecs.BOM_UTF8).replace(b"\r\n", b"\n")
-        outcome = Outcome(CHANGED, target, "CR LF or a byte order mark was removed, because no shell accepts them")
+        outcome = Outcome(CHANGED, target, msg("CR LF or a byte order mark was removed, because no shell accepts them"))
     if NEC_DIRECTORY.encode() in data:
         line = data.count(b"\n", 0, data.index(NEC_DIRECTORY.encode())) + 1
         outcome = outcome._replace(
-            action=f"line {line} names {NEC_DIRECTORY}: change it before you uninstall CLUSTERPRO"
+            action=msg(
+                "line {line} names {nec_directory}: change it before you uninstall CLUSTERPRO",
+                line=line,
+                nec_directory=NEC_DIRECTORY,
+            )
         )
     draft.files[new_name] = data
     draft.file_outcomes[name] = outcome
@@ -146,8 +162,14 @@ def follow_references(draft: Draft) -> None:
             unreadable = draft.source.unreadable.get(name)
             obstacle = unreadable.reason if unreadable else ScriptFile.objection(new_name)
             if obstacle:
-                text = f"names {display_name(name)}, which was not copied: {obstacle}"
-                action = "put a copy with a plain ASCII name below scripts/, list it in the key scripts, and use that"
+                text = msg(
+                    "names {display_name}, which was not copied: {obstacle}",
+                    display_name=display_name(name),
+                    obstacle=obstacle,
+                )
+                action = msg(
+                    "put a copy with a plain ASCII name below scripts/, list it in the key scripts, and use that"
+                )
                 _add_script_todo(draft, "missing-file", script, line, text, action)
             else:
                 _copy_file(draft, name, new_name)
@@ -157,35 +179,48 @@ def follow_references(draft: Draft) -> None:
 
 def _report_bash_features(draft: Draft) -> None:
     for script, (feature, line) in find_bash_features({name: draft.source.files[name] for name in draft.file_outcomes}):
-        text = f"uses {quoted(feature)} of bash, but /bin/sh is ksh93"
-        action = "begin the script, and each script that sources it, with #!/bin/bash"
+        text = msg("uses {quoted} of bash, but /bin/sh is ksh93", quoted=quoted(feature))
+        action = msg("begin the script, and each script that sources it, with #!/bin/bash")
         _add_script_todo(draft, "needs-bash", script, line, text, action)
 
 
 def _report_foreign_commands(draft: Draft, script: str) -> None:
     for name, line in find_foreign_commands(draft.source.files[script]):
         if name in COMMAND_DIRECTORIES:
-            text, action = f"uses {name}, whose commands cannot reach Sundog", _DROP_DIRECTORY
+            text, action = msg("uses {name}, whose commands cannot reach Sundog", name=name), _DROP_DIRECTORY
         else:
-            text = f"runs {name}, which Sundog does not provide"
+            text = msg("runs {name}, which Sundog does not provide", name=name)
             action = _REPLACE_CALL
         _add_script_todo(draft, "clusterpro-command", script, line, text, action)
 
 
 def _add_script_todo(draft: Draft, code: str, script: str, line: int, text: str, action: str) -> None:
     outcome = draft.file_outcomes[script]
-    draft.file_outcomes[script] = outcome._replace(action=f"line {line} {text}: {action}")
-    draft.add_note(TODO, code, draft.root, outcome.target, f"line {line} of {outcome.target[-1]} {text}", action)
+    draft.file_outcomes[script] = outcome._replace(
+        action=msg("line {line} {text}: {action}", line=line, text=text, action=action)
+    )
+    draft.add_note(
+        TODO,
+        code,
+        draft.root,
+        outcome.target,
+        msg("line {line} of {target} {text}", line=line, target=outcome.target[-1], text=text),
+        action,
+    )
 
 
 def account_for_other_files(draft: Draft) -> None:
     """Give an outcome to each file of the input that was not copied."""
-    action = "if a script needs it, copy it below scripts/ and list it in the key scripts"
+    action = msg("if a script needs it, copy it below scripts/ and list it in the key scripts")
     for name in draft.source.files:
         objection = ScriptFile.objection(draft.neighbour_names.get(name, name))
         text = (
-            f"its name is not allowed: {objection}" if objection else "no imported resource, monitor or script names it"
+            msg("its name is not allowed: {objection}", objection=objection)
+            if objection
+            else msg("no imported resource, monitor or script names it")
         )
         draft.file_outcomes.setdefault(name, Outcome(NOT_SUPPORTED, (), text, action))
     for name, unreadable in draft.source.unreadable.items():
-        draft.file_outcomes[name] = Outcome(NOT_SUPPORTED, (), f"it was not read: {unreadable.reason}", action)
+        draft.file_outcomes[name] = Outcome(
+            NOT_SUPPORTED, (), msg("it was not read: {reason}", reason=unreadable.reason), action
+        )

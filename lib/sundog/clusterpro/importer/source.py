@@ -7,6 +7,7 @@ from typing import Mapping, NamedTuple
 from sundog.clusterpro.importer.xml_reader import MAX_BYTES
 from sundog.config.size_limits import MAX_FILE_BYTES, MAX_TOTAL_BYTES
 from sundog.errors import ConfigProblem
+from sundog.messages import msg
 
 CONFIG_NAME = "clp.conf"
 SCRIPTS = "scripts"
@@ -38,7 +39,9 @@ def read_source(path: str) -> Source:
         with open(file, "rb") as stream:
             data = stream.read(MAX_BYTES + 1)
     except OSError as error:
-        raise ConfigProblem(f"{file}: {error.strerror}", "name a clp.conf, or the folder that has it") from None
+        raise ConfigProblem(
+            msg("{file}: {error}", file=file, error=error.strerror), msg("name a clp.conf, or the folder that has it")
+        ) from None
     folder = os.path.dirname(os.path.abspath(file))
     if os.path.basename(folder) == "etc" and not os.path.lexists(os.path.join(folder, SCRIPTS)):
         folder = os.path.dirname(folder)  # an installation has etc/clp.conf and scripts/
@@ -58,7 +61,10 @@ def _find_config(folder: str) -> str:
     for name in (CONFIG_NAME, f"etc/{CONFIG_NAME}"):
         if os.path.lexists(os.path.join(folder, name)):
             return os.path.join(folder, name)
-    raise ConfigProblem(f"{folder} has no {CONFIG_NAME}", "name the folder that 'clpcfctrl --pull -l -x FOLDER' wrote")
+    raise ConfigProblem(
+        msg("{folder} has no {config_name}", folder=folder, config_name=CONFIG_NAME),
+        msg("name the folder that 'clpcfctrl --pull -l -x FOLDER' wrote"),
+    )
 
 
 class _ScriptReader:
@@ -75,34 +81,42 @@ class _ScriptReader:
         self.entries += 1
         if self.entries > MAX_FILES or self.total_bytes > MAX_TOTAL_BYTES:
             raise ConfigProblem(
-                f"{self.folder}/{SCRIPTS} has more than {MAX_FILES} files, or more than {MAX_TOTAL_BYTES >> 20} MiB",
-                "import a copy that has only the scripts",
+                msg(
+                    "{folder}/{scripts} has more than {max_files} files, or more than {max_total_bytes} MiB",
+                    folder=self.folder,
+                    scripts=SCRIPTS,
+                    max_files=MAX_FILES,
+                    max_total_bytes=MAX_TOTAL_BYTES >> 20,
+                ),
+                msg("import a copy that has only the scripts"),
             )
         try:
             if not is_inside(path, self.folder):
-                self.unreadable[name] = Unreadable("a symbolic link leads out of the folder", leaves_folder=True)
+                self.unreadable[name] = Unreadable(msg("a symbolic link leads out of the folder"), leaves_folder=True)
             elif os.path.isdir(path):
                 self.read_folder(name, path)
             else:
                 self.read_file(name, path)
         except OSError as error:
-            self.unreadable[name] = Unreadable(error.strerror or "it cannot be read")
+            self.unreadable[name] = Unreadable(error.strerror or msg("it cannot be read"))
 
     def read_folder(self, name: str, path: str) -> None:
         if name.count("/") > MAX_FOLDER_DEPTH or is_inside(os.path.dirname(path), path):
-            self.unreadable[name] = Unreadable("the folders are nested too deeply, or form a loop")
+            self.unreadable[name] = Unreadable(msg("the folders are nested too deeply, or form a loop"))
             return
         for entry in sorted(os.listdir(path)):
             self.read(f"{name}/{entry}")
 
     def read_file(self, name: str, path: str) -> None:
         if not stat.S_ISREG(os.stat(path).st_mode):
-            self.unreadable[name] = Unreadable("it is not a regular file")
+            self.unreadable[name] = Unreadable(msg("it is not a regular file"))
             return
         with open(path, "rb") as stream:
             data = stream.read(MAX_FILE_BYTES + 1)
         if len(data) > MAX_FILE_BYTES:
-            self.unreadable[name] = Unreadable(f"it is larger than {MAX_FILE_BYTES >> 20} MiB")
+            self.unreadable[name] = Unreadable(
+                msg("it is larger than {max_file_bytes} MiB", max_file_bytes=MAX_FILE_BYTES >> 20)
+            )
         else:
             self.files[name] = data
             self.total_bytes += len(data)

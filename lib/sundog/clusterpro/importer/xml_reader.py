@@ -7,11 +7,12 @@ from xml.parsers import expat
 from sundog.clusterpro.importer.elements import Element
 from sundog.clusterpro.importer.errors import InputFault, InputRefused
 from sundog.config.fields import quoted
+from sundog.messages import msg
 
 MAX_BYTES = 4 << 20
 MAX_ELEMENTS = 100_000
 MAX_DEPTH = 20
-FETCH_AGAIN = "fetch the configuration again with 'clpcfctrl --pull'"
+FETCH_AGAIN = msg("fetch the configuration again with 'clpcfctrl --pull'")
 _TRUNCATED = {
     expat.errors.codes[message]
     for message in (
@@ -46,12 +47,12 @@ class _TreeBuilder:
 
     def build(self, text: str) -> Element:
         if not text.strip():
-            self.refuse("empty", "the file is empty", FETCH_AGAIN)
+            self.refuse("empty", msg("the file is empty"), FETCH_AGAIN)
         if not text.lstrip().startswith("<"):
             self.refuse(
                 "not-xml",
-                "the file does not begin with '<', so it is not XML",
-                "name a clp.conf, or remove the text before '<?xml'",
+                msg("the file does not begin with '<', so it is not XML"),
+                msg("name a clp.conf, or remove the text before '<?xml'"),
             )
         prologue = _PROLOGUE.match(text)
         if prologue:  # replaced by blanks, which keeps all positions
@@ -60,13 +61,22 @@ class _TreeBuilder:
             self.parser.Parse(text.rstrip("\0\x1a"), True)
         except expat.ExpatError as error:
             if error.code in _TRUNCATED:
-                inside = f" inside {self.open[-1][0].path}" if self.open else ""
-                code, problem = "truncated", f"the file is cut off{inside}"
+                inside = msg(" inside {path}", path=self.open[-1][0].path) if self.open else ""
+                code, problem = "truncated", msg("the file is cut off{inside}", inside=inside)
             elif _BARE_AMPERSAND.search(re.split(r"\r\n?|\n", text)[error.lineno - 1][: error.offset + 1]):
-                code, problem = "not-xml", "this is not valid XML: '&' must be written as '&amp;'"
+                code, problem = "not-xml", msg("this is not valid XML: '&' must be written as '&amp;'")
             else:
-                code, problem = "not-xml", f"this is not valid XML: {expat.ErrorString(error.code)}"
-            fault = InputFault(code, error.lineno, error.offset + 1, problem, f"correct it, or {FETCH_AGAIN}")
+                code, problem = (
+                    "not-xml",
+                    msg("this is not valid XML: {errorstring}", errorstring=expat.ErrorString(error.code)),
+                )
+            fault = InputFault(
+                code,
+                error.lineno,
+                error.offset + 1,
+                problem,
+                msg("correct it, or {fetch_again}", fetch_again=FETCH_AGAIN),
+            )
             raise InputRefused(self.file, [fault]) from None
         return self.roots[0]
 
@@ -77,20 +87,30 @@ class _TreeBuilder:
     def refuse_doctype(self, *_: object) -> None:
         self.refuse(
             "doctype",
-            "the file has a DOCTYPE, which can define entities; CLUSTERPRO writes none, and no entity is expanded",
-            "remove the DOCTYPE, and write the values out",
+            msg("the file has a DOCTYPE, which can define entities; CLUSTERPRO writes none, and no entity is expanded"),
+            msg("remove the DOCTYPE, and write the values out"),
         )
 
     def start_element(self, tag: str, attributes: dict[str, str]) -> None:
         self.count += 1 + len(attributes)
         if self.count > MAX_ELEMENTS:
             self.refuse(
-                "too-large", f"the file has more than {MAX_ELEMENTS} elements and attributes", "is it clp.conf?"
+                "too-large",
+                msg("the file has more than {max_elements} elements and attributes", max_elements=MAX_ELEMENTS),
+                msg("is it clp.conf?"),
             )
         if len(self.open) >= MAX_DEPTH:
-            self.refuse("too-large", f"elements are nested more than {MAX_DEPTH} levels deep", "is it clp.conf?")
+            self.refuse(
+                "too-large",
+                msg("elements are nested more than {max_depth} levels deep", max_depth=MAX_DEPTH),
+                msg("is it clp.conf?"),
+            )
         if not self.open and tag != "root":
-            self.refuse("not-clusterpro", f"the top element is {quoted(tag)}, not 'root'", "is it clp.conf?")
+            self.refuse(
+                "not-clusterpro",
+                msg("the top element is {quoted}, not 'root'", quoted=quoted(tag)),
+                msg("is it clp.conf?"),
+            )
         parent = self.open[-1][0] if self.open else None
         line, column = self.parser.CurrentLineNumber, self.parser.CurrentColumnNumber + 1
         key = attributes.pop("name" if "name" in attributes else "id", "")

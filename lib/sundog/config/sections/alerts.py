@@ -6,19 +6,20 @@ from sundog.config.fields import Duration, Name, Word, quoted
 from sundog.config.model import Alert
 from sundog.config.schema_shapes import Key, ListOf, ParsedSection, ProblemCollector, Scalar, closest_match
 from sundog.kinds import ALERTS
+from sundog.messages import msg
 
 
 class AlertCondition(Word):
     """A value of `when`: the outcome of an incident, or a category of problem."""
 
-    kind = "an alert condition"
+    kind = msg("an alert condition")
     allowed = ("moved", "down", "well", "host-lost", "no-host", "warning", "degraded", "unknown")
 
 
 class PingInterval(Duration):
     """The time between two pings."""
 
-    example = "1m or 5m; from 5s to 1d"
+    example = msg("1m or 5m; from 5s to 1d")
     least_s = 5.0
     most_s = 86400.0
 
@@ -38,14 +39,24 @@ def check(top: ParsedSection, report: ProblemCollector, checks_groups: bool = Tr
         conflict = ALERTS.hook(str(params.value("type")), "conflict") if "type" in params else None
         reason = conflict({key: params.value(key) for key in params.names}) if conflict else ""
         if reason:
-            report.say(params.mark, f"alert {alert}: {reason}", "see docs/reference/alerts.md")
+            report.say(
+                params.mark,
+                msg("alert {alert}: {reason}", alert=alert, reason=reason),
+                msg("see docs/reference/alerts.md"),
+            )
         for found in params.value("groups", ()) if checks_groups else ():
             if found.value not in groups:
                 near = closest_match(found.value, groups)
                 report.say(
                     found.mark,
-                    f"alert {alert} is for group {quoted(found.value)}, which does not exist",
-                    f"did you mean '{near}'?" if near else f"groups are {', '.join(groups)}",
+                    msg(
+                        "alert {alert} is for group {quoted}, which does not exist",
+                        alert=alert,
+                        quoted=quoted(found.value),
+                    ),
+                    msg("did you mean '{near}'?", near=near)
+                    if near
+                    else msg("groups are {groups}", groups=", ".join(groups)),
                 )
         if "ping" in params:
             _check_ping(alert, params, report)
@@ -56,14 +67,14 @@ def _check_ping(alert: str, params: ParsedSection, report: ProblemCollector) -> 
     if filters:
         report.say(
             params.mark,
-            f"alert {alert} gets only pings, so it cannot have '{filters[0]}'",
-            "write a second alert, without ping, for incidents and problems",
+            msg("alert {alert} gets only pings, so it cannot have '{filters}'", alert=alert, filters=filters[0]),
+            msg("write a second alert, without ping, for incidents and problems"),
         )
     elif "type" in params and ALERTS.hook(str(params.value("type")), "SHOWS_STATE"):
         report.say(
             params.mark,
-            f"alert {alert} is a signal light, which cannot be pinged",
-            "use ping with a webhook, mail or command alert",
+            msg("alert {alert} is a signal light, which cannot be pinged", alert=alert),
+            msg("use ping with a webhook, mail or command alert"),
         )
 
 
@@ -72,7 +83,11 @@ def keys_needing_format_3(alerts: Mapping[str, Alert]) -> Iterator[str]:
     for name, alert in alerts.items():
         if alert.ping_s:
             yield f"alerts.{name}.ping"
-        yield from (f"alerts.{name}.when: {kind}" for kind in ("degraded", "unknown") if kind in alert.when)
+        yield from (
+            msg("alerts.{name}.when: {kind}", name=name, kind=kind)
+            for kind in ("degraded", "unknown")
+            if kind in alert.when
+        )
 
 
 def build(given: ParsedSection) -> dict[str, Alert]:

@@ -16,6 +16,7 @@ from sundog.config.schema_shapes import (
     Section,
     closest_match,
 )
+from sundog.messages import msg
 
 PORT = 3125
 
@@ -29,11 +30,13 @@ class GroupStateChange(Word):
 SECTION = Named(
     Section(
         {
-            "key_file": Key(Scalar(AbsPath), True, "the key that both clusters share"),
-            "addresses": Key(ListOf(Scalar(Address), least=1), False, "the addresses of the remote cluster's nodes"),
-            "port": Key(Integer(1, 65535), False, "the TCP port on both sides"),
+            "key_file": Key(Scalar(AbsPath), True, msg("the key that both clusters share")),
+            "addresses": Key(
+                ListOf(Scalar(Address), least=1), False, msg("the addresses of the remote cluster's nodes")
+            ),
+            "port": Key(Integer(1, 65535), False, msg("the TCP port on both sides")),
             "listen": Key(
-                ListOf(Scalar(Address), least=1), False, "the addresses on which this cluster receives events"
+                ListOf(Scalar(Address), least=1), False, msg("the addresses on which this cluster receives events")
             ),
             "send": Key(Named(Section({"group": Key(Scalar(Name), True), "when": Key(Scalar(GroupStateChange))}))),
             "receive": Key(
@@ -58,19 +61,31 @@ def check(top: ParsedSection, report: ProblemCollector, cluster_key: str) -> Non
     for name, link in top.record("cluster_links").records():
         if name == top.value("cluster"):
             report.say(
-                link.mark, f"cluster link {name} has this cluster's own name", "use the name of the remote cluster"
+                link.mark,
+                msg("cluster link {name} has this cluster's own name", name=name),
+                msg("use the name of the remote cluster"),
             )
         if link.value("key_file") == top.value("key_file", cluster_key):
             report.say(
                 link["key_file"].mark,
-                f"cluster link {name} uses the cluster's own key, which would give the remote cluster root access here",
-                "create a separate key for the link",
+                msg(
+                    "cluster link {name} uses the cluster's own key, which would give the remote cluster root "
+                    "access here",
+                    name=name,
+                ),
+                msg("create a separate key for the link"),
             )
         if "addresses" not in link.names and ("send" in link.names or "receive" not in link.names):
-            report.say(link.mark, f"cluster link {name} has no addresses to send to", f"list the hosts of {name}")
+            report.say(
+                link.mark,
+                msg("cluster link {name} has no addresses to send to", name=name),
+                msg("list the hosts of {name}", name=name),
+            )
         for event, trigger in link.record("send").records():
             if "group" in trigger:
-                _check_exists(trigger["group"], groups.names, f"event {event}: there is no group", report)
+                _check_exists(
+                    trigger["group"], groups.names, msg("event {event}: there is no group", event=event), report
+                )
         for event, reaction in link.record("receive").records():
             _check_reaction(event, reaction, groups, report)
 
@@ -78,14 +93,19 @@ def check(top: ParsedSection, report: ProblemCollector, cluster_key: str) -> Non
 def _check_reaction(event: str, reaction: ParsedSection, groups: ParsedSection, report: ProblemCollector) -> None:
     if ("restart" in reaction.names) == ("run" in reaction.names):
         report.say(
-            reaction.mark, f"event {event} needs exactly one of restart and run", "name a resource, or a command"
+            reaction.mark,
+            msg("event {event} needs exactly one of restart and run", event=event),
+            msg("name a resource, or a command"),
         )
     for group in reaction.value("groups", ()):
-        if _check_exists(group, groups.names, f"event {event}: there is no group", report) and "restart" in reaction:
+        if (
+            _check_exists(group, groups.names, msg("event {event}: there is no group", event=event), report)
+            and "restart" in reaction
+        ):
             _check_exists(
                 reaction["restart"],
                 groups.record(group.value).record("resources").names,
-                f"event {event}: group {group.value} has no resource",
+                msg("event {event}: group {value} has no resource", event=event, value=group.value),
                 report,
             )
 
@@ -97,8 +117,10 @@ def _check_exists(found: LocatedValue, names: Iterable[str], what: str, report: 
         near = closest_match(found.value, known)
         report.say(
             found.mark,
-            f"{what} {quoted(found.value)}",
-            f"did you mean '{near}'?" if near else f"there are: {', '.join(known) or 'none'}",
+            msg("{what} {quoted}", what=what, quoted=quoted(found.value)),
+            msg("did you mean '{near}'?", near=near)
+            if near
+            else msg("there are: {known}", known=", ".join(known) or "none"),
         )
     return found.value in known
 

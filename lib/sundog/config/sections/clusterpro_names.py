@@ -10,6 +10,7 @@ from sundog.config.fields import Field, Name, quoted
 from sundog.config.model import ClusterproNames, FormerName
 from sundog.config.schema_shapes import Integer, Key, ListOf, ParsedSection, ProblemCollector, Scalar, Section
 from sundog.config.validation_errors import WARNING
+from sundog.messages import msg
 
 #: Each list of the section, and the key with which its entries refer to Sundog's objects.
 _TARGET_KEYS = {
@@ -22,19 +23,19 @@ _TARGET_KEYS = {
 
 
 class ClusterproName(Field):
-    kind = "a CLUSTERPRO name"
+    kind = msg("a CLUSTERPRO name")
     example = "failover1"
 
     @classmethod
     def objection(cls, text: str) -> str:
-        return super().objection(text) or ("it is longer than 255 characters" if len(text) > 255 else "")
+        return super().objection(text) or (msg("it is longer than 255 characters") if len(text) > 255 else "")
 
 
 class PartName(Field):
     """A resource or monitor of a group, or a host monitor."""
 
-    kind = "the name of a resource or monitor"
-    example = "db.server, or a host monitor's name"
+    kind = msg("the name of a resource or monitor")
+    example = msg("db.server, or a host monitor's name")
 
     @classmethod
     def objection(cls, text: str) -> str:
@@ -66,12 +67,18 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
         for entry, mark, _ in top.record("clusterpro").value(kind, ()):
             name = entry.value("name")
             if name is not None and name in seen:
-                report.say(mark, f"clusterpro.{kind} has {quoted(name)} twice", "keep one of them")
+                report.say(
+                    mark,
+                    msg("clusterpro.{kind} has {quoted} twice", kind=kind, quoted=quoted(name)),
+                    msg("keep one of them"),
+                )
             seen.add(name)
             for target in _targets(entry, kind):
                 if target not in objects:
-                    problem = f"clusterpro.{kind} refers to {target}, which does not exist"
-                    report.say(mark, problem, "correct the entry, or remove it", WARNING)
+                    problem = msg(
+                        "clusterpro.{kind} refers to {target}, which does not exist", kind=kind, target=target
+                    )
+                    report.say(mark, problem, msg("correct the entry, or remove it"), WARNING)
 
 
 def _existing_objects(top: ParsedSection) -> Mapping[str, Collection[str]]:

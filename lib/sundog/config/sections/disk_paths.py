@@ -9,6 +9,7 @@ from typing import Any, Collection, Mapping
 from sundog.config.fields import RawPartition, quoted
 from sundog.config.schema_shapes import Key, LocatedValue, Named, ParsedSection, ProblemCollector, Scalar
 from sundog.config.sections import sites
+from sundog.messages import msg
 
 #: A node, and the path of a device on that node.
 NodeDevice = tuple[str, str]
@@ -32,26 +33,30 @@ def check(
     if one in spec.names and "devices" in spec.names:
         report.say(
             spec.names["devices"],
-            f"{what} has both {one} and devices",
-            f"keep {one} if all nodes have the same path, otherwise devices",
+            msg("{what} has both {one} and devices", what=what, one=one),
+            msg("keep {one} if all nodes have the same path, otherwise devices", one=one),
         )
     elif not {one, "devices"} & set(spec.names):
         report.say(
             spec.mark,
-            f"{what} has no {quoted(one)}",
-            f"add '{one}: …', or 'devices: {{NODE: …}}' if the paths differ between nodes",
+            msg("{what} has no {quoted}", what=what, quoted=quoted(one)),
+            msg("add '{one}: …', or 'devices: {{NODE: …}}' if the paths differ between nodes", one=one),
         )
     elif "devices" in spec:
         named = spec.record("devices").names
         for node, mark in named.items():
             if nodes and node not in nodes:
-                report.say(mark, f"{what}: there is no node {node}", f"nodes are {', '.join(nodes)}")
+                report.say(
+                    mark,
+                    msg("{what}: there is no node {node}", what=what, node=node),
+                    msg("nodes are {nodes}", nodes=", ".join(nodes)),
+                )
         absent = [node for node in attached or nodes if node not in named]
         if absent:
             report.say(
                 spec["devices"].key,
-                f"{what} has no device on {', '.join(absent)}",
-                f"add '{absent[0]}: …': 'format' lists the disks on that node",
+                msg("{what} has no device on {absent}", what=what, absent=", ".join(absent)),
+                msg("add '{absent}: …': 'format' lists the disks on that node", absent=absent[0]),
             )
 
 
@@ -65,7 +70,7 @@ def node_devices(spec: ParsedSection, nodes: Collection[str]) -> dict[NodeDevice
 def describe_device(spec: ParsedSection) -> str:
     """Return the disk's path or paths for a message."""
     return str(spec.value("device", "")) or ", ".join(
-        f"{found.value} on {node}" for node, found in spec.record("devices").items()
+        msg("{value} on {node}", value=found.value, node=node) for node, found in spec.record("devices").items()
     )
 
 

@@ -6,18 +6,19 @@ from sundog.config.fields import Duration, Size
 from sundog.config.model import DrillSettings
 from sundog.config.schema_shapes import Key, ParsedSection, ProblemCollector, Scalar, Section
 from sundog.config.sections.placement import DailyWindow
+from sundog.messages import msg
 
 
 class DrillInterval(Duration):
-    kind = "an interval between drills"
-    example = "1d or 7d; from 1m to 365d"
+    kind = msg("an interval between drills")
+    example = msg("1d or 7d; from 1m to 365d")
     least_s = 60
     most_s = 365 * 86400
 
 
 class DrillTimeout(Duration):
-    kind = "a time limit for a drill"
-    example = "15m or 2h; from 1s to 1d"
+    kind = msg("a time limit for a drill")
+    example = msg("15m or 2h; from 1s to 1d")
     least_s = 1
     most_s = 86400
 
@@ -25,7 +26,7 @@ class DrillTimeout(Duration):
 class DrillSpace(Size):
     @classmethod
     def objection(cls, text: str) -> str:
-        return super().objection(text) or ("it is less than 1M" if cls(text).bytes < 1 << 20 else "")
+        return super().objection(text) or (msg("it is less than 1M") if cls(text).bytes < 1 << 20 else "")
 
 
 SECTION = Section(
@@ -44,7 +45,11 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
             continue
         keys = spec.record("drill")
         if "window" in keys and "every" not in keys.names:
-            report.say(keys["window"].key, f"the drills of group {name} have no schedule", "add 'every: 1d'")
+            report.say(
+                keys["window"].key,
+                msg("the drills of group {name} have no schedule", name=name),
+                msg("add 'every: 1d'"),
+            )
 
 
 def build(spec: ParsedSection) -> Optional[DrillSettings]:

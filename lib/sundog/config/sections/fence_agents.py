@@ -9,6 +9,7 @@ from typing import Any, Iterable, Mapping, NamedTuple
 from sundog.config.fields import AbsPath, Field, Word, strangers
 from sundog.config.schema_shapes import Key, Named, ParsedSection, ProblemCollector, Scalar, closest_match
 from sundog.config.validation_errors import RISK, WARNING
+from sundog.messages import msg
 
 #: Agents that leave the host running. They close a network or storage port that is reopened later, treat silence as
 #: "off", or do something other than cut the power.
@@ -35,8 +36,8 @@ _LEAVE_HOST_RUNNING = frozenset(
 )
 #: Options that make an agent report "off" for a host that may be running.
 _UNSAFE_OPTIONS = {
-    "missing_as_off": "for a machine that it cannot find, which may be running elsewhere",
-    "network_fencing": "for a machine that is only cut off from its network",
+    "missing_as_off": msg("for a machine that it cannot find, which may be running elsewhere"),
+    "network_fencing": msg("for a machine that is only cut off from its network"),
 }
 #: Agents that report "off" for a machine that is suspended, paused or asleep and can resume, or whose state they do not
 #: know. If such an agent finds a machine already off, its "off" counts only after the machine has been seen on.
@@ -209,23 +210,23 @@ _FORBIDDEN_OPTIONS = (*_PASSWORDS, "snmp_priv_passwd")
 class AgentName(Field):
     """The name of a ClusterLabs fence agent, which is a command such as /usr/sbin/fence_ipmilan."""
 
-    kind = "a fence agent"
-    example = "fence_ipmilan, by its name without a directory"
+    kind = msg("a fence agent")
+    example = msg("fence_ipmilan, by its name without a directory")
 
     @classmethod
     def objection(cls, text: str) -> str:
-        return strangers(text, "_-") if text.startswith("fence_") else "it does not begin with 'fence_'"
+        return strangers(text, "_-") if text.startswith("fence_") else msg("it does not begin with 'fence_'")
 
 
 class OptionName(Field):
     """The name of an agent's option, as `AGENT -o metadata` lists it."""
 
-    kind = "an agent option"
-    example = "port or tls1.0"
+    kind = msg("an agent option")
+    example = msg("port or tls1.0")
 
     @classmethod
     def objection(cls, text: str) -> str:
-        return strangers(text, "_-.") or ("" if text else "it is empty")
+        return strangers(text, "_-.") or ("" if text else msg("it is empty"))
 
 
 class Trust(Word):
@@ -245,14 +246,19 @@ class Agent(NamedTuple):
 
 
 KEYS: Mapping[str, Key] = {
-    "agent": Key(Scalar(AgentName), True, "the ClusterLabs agent"),
-    "options": Key(Named(Scalar(Field), names=OptionName), False, "the agent's options, without secrets", "none"),
-    "password_file": Key(Scalar(AbsPath), False, "a file of mode 0600 with the agent's `password`", "no password"),
+    "agent": Key(Scalar(AgentName), True, msg("the ClusterLabs agent")),
+    "options": Key(Named(Scalar(Field), names=OptionName), False, msg("the agent's options, without secrets"), "none"),
+    "password_file": Key(
+        Scalar(AbsPath), False, msg("a file of mode 0600 with the agent's `password`"), msg("no password")
+    ),
     "secrets": Key(
-        Named(Scalar(AbsPath), names=OptionName), False, "other secret options, each read from a file", "none"
+        Named(Scalar(AbsPath), names=OptionName), False, msg("other secret options, each read from a file"), "none"
     ),
     "trust": Key(
-        Scalar(Trust), False, "confirms that an agent unknown to Sundog cuts the power", "such an agent is refused"
+        Scalar(Trust),
+        False,
+        msg("confirms that an agent unknown to Sundog cuts the power"),
+        msg("such an agent is refused"),
     ),
 }
 
@@ -265,10 +271,17 @@ def normalize_option(option: str) -> str:
 def unsafe_reason(agent: str, options: Iterable[str]) -> str:
     """Return the reason why this agent's "off" proves nothing, or "" if none is known."""
     if agent in _LEAVE_HOST_RUNNING:
-        return f"{agent} is not safe for fencing: it does not cut the host's power, so the host may resume"
+        return msg(
+            "{agent} is not safe for fencing: it does not cut the host's power, so the host may resume", agent=agent
+        )
     unsafe = next((option for option in options if normalize_option(option) in _UNSAFE_OPTIONS), None)
     return (
-        f"with {unsafe}, whatever its value, {agent} reports 'off' {_UNSAFE_OPTIONS[normalize_option(unsafe)]}"
+        msg(
+            "with {unsafe}, whatever its value, {agent} reports 'off' {unsafe_options}",
+            unsafe=unsafe,
+            agent=agent,
+            unsafe_options=_UNSAFE_OPTIONS[normalize_option(unsafe)],
+        )
         if unsafe
         else ""
     )
@@ -277,8 +290,8 @@ def unsafe_reason(agent: str, options: Iterable[str]) -> str:
 def guest_agent_remedy(agent: str) -> str:
     """Return the advice for a hypervisor's agent whose "off" is ambiguous."""
     if agent in _REPLACEMENTS:
-        return f"use a fence device of type {_REPLACEMENTS[agent]}"
-    return "if the guest is off on every hypervisor and has no saved memory, run 'sundog fence confirm'"
+        return msg("use a fence device of type {replacements}", replacements=_REPLACEMENTS[agent])
+    return msg("if the guest is off on every hypervisor and has no saved memory, run 'sundog fence confirm'")
 
 
 def controller_address(agent: str, options: Mapping[str, Any]) -> str:
@@ -316,22 +329,35 @@ def check(node: str, level: ParsedSection, report: ProblemCollector) -> None:
     _check_secrets(node, level, report)
     reason = unsafe_reason(agent, options)
     if reason:
-        report.refuse(level["agent"].mark, f"fence.{node}: {reason}", "use a device that cuts the power")
+        report.refuse(
+            level["agent"].mark,
+            msg("fence.{node}: {reason}", node=node, reason=reason),
+            msg("use a device that cuts the power"),
+        )
     elif agent not in _CUTS_POWER and "trust" not in level.names:
         near = closest_match(agent.partition("_")[2], [name.partition("_")[2] for name in sorted(_CUTS_POWER)])
         report.refuse(
             level["agent"].mark,
-            f"fence.{node}: {agent} is not among the agents that are known to cut a host's power",
-            (f"did you mean fence_{near}? " if near else "")
-            + "if its 'off' does mean that the host has no power, add 'trust: cuts-power'",
+            msg(
+                "fence.{node}: {agent} is not among the agents that are known to cut a host's power",
+                node=node,
+                agent=agent,
+            ),
+            (msg("did you mean fence_{near}? ", near=near) if near else "")
+            + msg("if its 'off' does mean that the host has no power, add 'trust: cuts-power'"),
         )
     elif agent in MAY_MISS_RUNNING_GUEST or agent in _REPLACEMENTS:
         problem = (
-            "cannot fence a guest that is already off, is suspended or has migrated"
+            msg("cannot fence a guest that is already off, is suspended or has migrated")
             if agent in MAY_MISS_RUNNING_GUEST
-            else "reports a suspended guest as off, so fencing must first start a guest that reads off"
+            else msg("reports a suspended guest as off, so fencing must first start a guest that reads off")
         )
-        report.say(level["agent"].mark, f"fence.{node}: {agent} {problem}", guest_agent_remedy(agent), WARNING)
+        report.say(
+            level["agent"].mark,
+            msg("fence.{node}: {agent} {problem}", node=node, agent=agent, problem=problem),
+            guest_agent_remedy(agent),
+            WARNING,
+        )
     plugs = next((found for name, found in options.items() if normalize_option(name) in ("port", "plug")), None)
     if (
         agent in _OUTLETS
@@ -341,16 +367,26 @@ def check(node: str, level: ParsedSection, report: ProblemCollector) -> None:
     ):
         report.say(
             plugs.mark,
-            f"fence.{node}: {agent} switches only one outlet: a host with a second power supply keeps running",
-            f"list all of the host's outlets, '{plugs.value},…', or use the host's own controller",
+            msg(
+                "fence.{node}: {agent} switches only one outlet: a host with a second power supply keeps running",
+                node=node,
+                agent=agent,
+            ),
+            msg("list all of the host's outlets, '{value},…', or use the host's own controller", value=plugs.value),
             RISK,
         )
     takes_s = agent_timeout_s(agent, {name: found.value for name, found in options.items()})
     if "timeout" in level and level.value("timeout").seconds < takes_s:
         report.say(
             level["timeout"].mark,
-            f"fence.{node}: {agent} may take {takes_s} s, but is killed and restarted after {level.value('timeout')}",
-            f"set 'timeout: {takes_s}s', or remove the key",
+            msg(
+                "fence.{node}: {agent} may take {takes_s} s, but is killed and restarted after {value}",
+                node=node,
+                agent=agent,
+                takes_s=takes_s,
+                value=level.value("timeout"),
+            ),
+            msg("set 'timeout: {takes_s}s', or remove the key", takes_s=takes_s),
             WARNING,
         )
 
@@ -360,27 +396,41 @@ def _check_secrets(node: str, level: ParsedSection, report: ProblemCollector) ->
     secrets = level.record("secrets")
     for name, mark in (*options.names.items(), *secrets.names.items()):
         if normalize_option(name) in _RESERVED_OPTIONS:
-            report.say(mark, f"fence.{node}: option {name} is set by Sundog itself", "remove it")
+            report.say(
+                mark, msg("fence.{node}: option {name} is set by Sundog itself", node=node, name=name), msg("remove it")
+            )
     for name, found in options.items():
-        remedy = "remove it; put the secret into a file of mode 0600 and name that file "
+        remedy = msg("remove it; put the secret into a file of mode 0600 and name that file ")
         remedy += (
-            "as password_file"
+            msg("as password_file")
             if normalize_option(name) in _PASSWORDS
-            else f"in 'secrets: {{{name}: /etc/sundog/FILE}}'"
+            else msg("in 'secrets: {{{name}: /etc/sundog/FILE}}'", name=name)
         )
         if name in _FORBIDDEN_OPTIONS:
-            report.say(found.key, f"fence.{node}: option {name} would put a secret into the configuration", remedy)
+            report.say(
+                found.key,
+                msg("fence.{node}: option {name} would put a secret into the configuration", node=node, name=name),
+                remedy,
+            )
         elif normalize_option(name) in (*_PASSWORDS, *_SECRETS):
             report.say(
                 found.key,
-                f"fence.{node}: option {name} puts a secret into the configuration, which is copied to every node and "
-                "archived",
+                msg(
+                    "fence.{node}: option {name} puts a secret into the configuration, which is copied to "
+                    "every node and archived",
+                    node=node,
+                    name=name,
+                ),
                 remedy,
                 WARNING,
             )
     for name, mark in secrets.names.items():
         if name in options.names or normalize_option(name) in _PASSWORDS and "password_file" in level.names:
-            report.say(mark, f"fence.{node} has option {name} twice", "keep it under secrets only")
+            report.say(
+                mark,
+                msg("fence.{node} has option {name} twice", node=node, name=name),
+                msg("keep it under secrets only"),
+            )
 
 
 def build(spec: ParsedSection) -> Agent:

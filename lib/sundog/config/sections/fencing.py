@@ -13,6 +13,7 @@ from sundog.config.schema_shapes import Key, ParsedSection, ProblemCollector, Sc
 from sundog.config.sections import fence_agents, ping_tie_breaker, scsi_fencing
 from sundog.config.validation_errors import WARNING
 from sundog.kinds import FENCES
+from sundog.messages import join, msg
 
 #: Keys that every type of device has.
 COMMON = ("type", "timeout", "delay", "after", "early_failover")
@@ -23,15 +24,15 @@ HEAD_START_S = 5.0
 class FenceTimeout(Duration):
     """The time that a device may take until it reports "off"."""
 
-    kind = "a timeout"
-    example = "5s, 20s or 1m; from 1s to 10m"
+    kind = msg("a timeout")
+    example = msg("5s, 20s or 1m; from 1s to 10m")
     least_s = 1
     most_s = 600
 
 
 class Delay(Duration):
-    kind = "a delay"
-    example = "2s or 500ms; at most 1m"
+    kind = msg("a delay")
+    example = msg("2s or 500ms; at most 1m")
     most_s = 60
 
 
@@ -72,8 +73,9 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
             near = closest_match(node, nodes.names)
             report.say(
                 mark,
-                f"fence names node {quoted(node)}, which does not exist",
-                (f"did you mean '{near}'? " if near else "") + f"nodes are {', '.join(nodes.names)}",
+                msg("fence names node {quoted}, which does not exist", quoted=quoted(node)),
+                (msg("did you mean '{near}'? ", near=near) if near else "")
+                + msg("nodes are {names}", names=", ".join(nodes.names)),
             )
     for node, found in top.record("fence").items():
         levels = [level.value for level in found.value]
@@ -85,8 +87,12 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
             if FENCES.trait(kind, "BY_HAND") and position < len(levels) - 1:
                 report.say(
                     level.mark,
-                    f"fence.{node}: {kind} is not the last level, so the levels after it are never tried",
-                    "move it to the end of the list",
+                    msg(
+                        "fence.{node}: {kind} is not the last level, so the levels after it are never tried",
+                        node=node,
+                        kind=kind,
+                    ),
+                    msg("move it to the end of the list"),
                 )
             device = _device_identity(level)
             other = owners.setdefault(device, node) if device else node
@@ -94,21 +100,33 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
             if other != node:
                 report.refuse(
                     mark,
-                    f"device {device[0]} of node {node} is already used by node {other}",
-                    "give every node its own device, or the wrong host is powered off",
+                    msg(
+                        "device {device} of node {node} is already used by node {other}",
+                        device=device[0],
+                        node=node,
+                        other=other,
+                    ),
+                    msg("give every node its own device, or the wrong host is powered off"),
                 )
             if device and device[0] in hosts:
                 report.refuse(
                     mark,
-                    f"fence.{node}: {device[0]} is an address of node {hosts[device[0]]} itself, which does not answer "
-                    "when that node is down",
-                    "use the address of its controller, which 'ipmitool lan print' shows on that host",
+                    msg(
+                        "fence.{node}: {device} is an address of node {hosts} itself, which does not answer "
+                        "when that node is down",
+                        node=node,
+                        device=device[0],
+                        hosts=hosts[device[0]],
+                    ),
+                    msg("use the address of its controller, which 'ipmitool lan print' shows on that host"),
                 )
         if len(levels) == 1 and FENCES.trait(levels[0].value("type"), "BY_HAND"):
             report.say(
                 levels[0].mark,
-                f"node {node} has only manual fencing: its groups wait for 'sundog fence confirm {node}'",
-                "add a fence device before it",
+                msg(
+                    "node {node} has only manual fencing: its groups wait for 'sundog fence confirm {node}'", node=node
+                ),
+                msg("add a fence device before it"),
                 WARNING,
             )
     scsi_fencing.check(top, report)
@@ -209,23 +227,35 @@ def describe_protection(cluster: Cluster) -> list[str]:
         levels = cluster.fence.get(node)
         if not levels:
             lines.append(
-                f"node {node}: no fence device; it resets itself when its lease expires, but a host that is paused "
-                "with its clock can corrupt its pools when it resumes"
+                msg(
+                    "node {node}: no fence device; it resets itself when its lease expires, but a host that is "
+                    "paused with its clock can corrupt its pools when it resumes",
+                    node=node,
+                )
             )
             continue
-        names = ", then ".join(map(level_label, levels))
-        lines.append(f"node {node}: {names}; {_describe_guarantee(cluster, levels)}")
+        names = join(msg(", then "), map(level_label, levels))
+        lines.append(
+            msg(
+                "node {node}: {names}; {guarantee}",
+                node=node,
+                names=names,
+                guarantee=_describe_guarantee(cluster, levels),
+            )
+        )
     return lines
 
 
 def _describe_guarantee(cluster: Cluster, levels: tuple[FenceLevel, ...]) -> str:
     if cluster.recovery.fencing != "required":
-        return "its groups fail over when its lease expires, even if fencing fails (recovery.fencing: tried)"
+        return msg("its groups fail over when its lease expires, even if fencing fails (recovery.fencing: tried)")
     barred = next((level.params for level in levels if isinstance(level.params, scsi_fencing.Scsi)), None)
     if barred is None:
-        return "its groups fail over only when it is known to be off: a paused or hung host cannot write"
+        return msg("its groups fail over only when it is known to be off: a paused or hung host cannot write")
     others = any(map(cuts_power, levels))
-    return (
-        f"its groups fail over only when its lease has expired and its key is removed from these disks"
-        f"{', or it is known to be off' if others else ''}: {scsi_fencing.describe_protection(barred)}"
+    return msg(
+        "its groups fail over only when its lease has expired and its key is removed from these "
+        "disks{value}: {protection}",
+        value=msg(", or it is known to be off") if others else "",
+        protection=scsi_fencing.describe_protection(barred),
     )

@@ -19,6 +19,7 @@ from sundog.config.schema_shapes import (
 )
 from sundog.config.sections import disk_paths, sites
 from sundog.config.validation_errors import RISK, SourcePosition
+from sundog.messages import join, msg
 
 Link = Union[LanLink, SerialLink, DiskLink]
 
@@ -33,8 +34,8 @@ class SerialSpeed(Integer):
         if value is not None and value not in self.known:
             report.say(
                 SourcePosition(node.start_mark.line + 1, node.start_mark.column + 1),
-                f"{path} is {value}",
-                f"write one of {', '.join(map(str, self.known))}",
+                msg("{path} is {value}", path=path, value=value),
+                msg("write one of {known}", known=", ".join(map(str, self.known))),
             )
             return None
         return value
@@ -106,18 +107,32 @@ def _check_name(
     if holder not in (None, name):
         report.say(
             mark,
-            f"device {disk_paths.describe_device(link)} of link {name} is already used by quorum disk {holder}",
-            f"give both the same name, or remove the link: quorum disk {holder} already carries the disk heartbeat",
+            msg(
+                "device {device} of link {name} is already used by quorum disk {holder}",
+                device=disk_paths.describe_device(link),
+                name=name,
+                holder=holder,
+            ),
+            msg(
+                "give both the same name, or remove the link: quorum disk {holder} already carries the disk heartbeat",
+                holder=holder,
+            ),
         )
     elif holder and None in overlapping:
         report.say(
             mark,
-            f"link {name} and quorum disk {name} are the same partition on some nodes, but not on others",
-            "use the same devices, or remove the link: the quorum disk already carries the disk heartbeat",
+            msg(
+                "link {name} and quorum disk {name} are the same partition on some nodes, but not on others", name=name
+            ),
+            msg("use the same devices, or remove the link: the quorum disk already carries the disk heartbeat"),
         )
     elif name in top.record("nodes").names or holder is None and name in top.record("quorum").record("holders").names:
-        other = "node" if name in top.record("nodes").names else "quorum device"
-        report.say(mark, f"link {name} has the same name as an unrelated {other}", "choose another name")
+        other = "node" if name in top.record("nodes").names else msg("quorum device")
+        report.say(
+            mark,
+            msg("link {name} has the same name as an unrelated {other}", name=name, other=other),
+            msg("choose another name"),
+        )
 
 
 def _report_if_taken(
@@ -132,8 +147,14 @@ def _report_if_taken(
     if before is not None:
         report.say(
             mark,
-            f"device {at[1]} of link {name} is already used by link {before[0]} on line {before[1].line}",
-            "give every link its own device",
+            msg(
+                "device {at} of link {name} is already used by link {before} on line {line}",
+                at=at[1],
+                name=name,
+                before=before[0],
+                line=before[1].line,
+            ),
+            msg("give every link its own device"),
         )
     known[at] = (name, mark)
     return before is not None
@@ -151,17 +172,29 @@ def _check_serial(
     if ("device" in link) == ("devices" in link):
         report.say(
             link.mark,
-            f"link {name} has {'both device and devices' if 'device' in link else 'no device'}",
-            "write 'device: /dev/cua/a', or 'devices: {n1: /dev/cua/a, n2: /dev/cua/b}'",
+            msg(
+                "link {name} has {value}",
+                name=name,
+                value=msg("both device and devices") if "device" in link else msg("no device"),
+            ),
+            msg("write 'device: /dev/cua/a', or 'devices: {n1: /dev/cua/a, n2: /dev/cua/b}'"),
         )
         return
     for node, mark in devices.names.items():
         if ends and node not in ends:
-            report.say(mark, f"node {node} is not at an end of link {name}", f"it joins {' and '.join(ends)}")
+            report.say(
+                mark,
+                msg("node {node} is not at an end of link {name}", node=node, name=name),
+                msg("it joins {ends}", ends=join(msg(" and "), ends)),
+            )
     for node in ends:
         found = link["device"] if "device" in link else devices.get(node)
         if found is None:
-            report.say(link.mark, f"link {name} has no device on node {node}", f"add {node} to its devices")
+            report.say(
+                link.mark,
+                msg("link {name} has no device on node {node}", name=name, node=node),
+                msg("add {node} to its devices", node=node),
+            )
         else:
             _report_if_taken(lines, (node, str(found.value)), name, found.mark, report)
 
@@ -176,12 +209,16 @@ def _serial_ends(name: str, link: ParsedSection, top: ParsedSection, report: Pro
         if str(node.value) not in top.record("nodes").names:
             report.say(
                 node.mark,
-                f"link {name}: there is no node {node.value}",
-                f"name two of {', '.join(top.record('nodes').names)}",
+                msg("link {name}: there is no node {value}", name=name, value=node.value),
+                msg("name two of {names}", names=", ".join(top.record("nodes").names)),
             )
             return []
     if len(ends) != 2 or ends[0] == ends[1]:
-        report.say(mark, f"serial link {name} joins {len(set(ends))} nodes", "name the two nodes at its ends")
+        report.say(
+            mark,
+            msg("serial link {name} joins {count} nodes", name=name, count=len(set(ends))),
+            msg("name the two nodes at its ends"),
+        )
         return []
     return ends
 
@@ -192,22 +229,25 @@ def check_redundancy(top: ParsedSection, report: ProblemCollector, lans: int) ->
     holders = top.record("quorum").record("holders").names
     if len(links.names) == 1 and len(top.record("nodes").names) > 1:
         disk_note = (
-            " (the quorum disk distinguishes an isolated node from a failed one, but cannot renew a lease)"
+            msg(" (the quorum disk distinguishes an isolated node from a failed one, but cannot renew a lease)")
             if holders
             else ""
         )
         report.say(
             top["links"].key,
-            f"link {next(iter(links.names))} is the only heartbeat link: when it fails, nodes reset "
-            f"themselves{disk_note}",
-            "add a second link over other switches, or a serial line",
+            msg(
+                "link {next} is the only heartbeat link: when it fails, nodes reset themselves{disk_note}",
+                next=next(iter(links.names)),
+                disk_note=disk_note,
+            ),
+            msg("add a second link over other switches, or a serial line"),
             RISK,
         )
     elif not lans and links.names:
         report.say(
             top["links"].key,
-            "no link is a LAN: a serial line is slow, and a disk cannot renew a lease",
-            "add a link of type lan",
+            msg("no link is a LAN: a serial line is slow, and a disk cannot renew a lease"),
+            msg("add a link of type lan"),
         )
 
 

@@ -16,6 +16,7 @@ from sundog.config.schema_shapes import (
     closest_match,
 )
 from sundog.config.start_stop_timeouts import LONGEST_SHUTDOWN_S
+from sundog.messages import msg
 
 
 class Expiry(Word):
@@ -43,8 +44,8 @@ class Interrupt(Word):
 class ProbeTimeout(Duration):
     """How long a probe may fail continuously before its action is taken."""
 
-    kind = "a probe timeout"
-    example = "30s or 2m; from 5s to 1h"
+    kind = msg("a probe timeout")
+    example = msg("30s or 2m; from 5s to 1h")
     least_s = 5
     most_s = 3600
 
@@ -52,8 +53,8 @@ class ProbeTimeout(Duration):
 class ShutdownTimeout(Duration):
     """How long a node that shuts down may take to stop its groups."""
 
-    kind = "a shutdown timeout"
-    example = "5m; from 10s to 23h"
+    kind = msg("a shutdown timeout")
+    example = msg("5m; from 10s to 23h")
     least_s = 10
     most_s = LONGEST_SHUTDOWN_S
 
@@ -61,8 +62,8 @@ class ShutdownTimeout(Duration):
 class WatchdogTimeout(Duration):
     """The watchdog's timeout. IPMI 2.0 (27.6) stores it as 16 bits in units of 100 ms."""
 
-    kind = "a watchdog timeout"
-    example = "30s; from 5s to 1h"
+    kind = msg("a watchdog timeout")
+    example = msg("30s; from 5s to 1h")
     least_s = 5
     most_s = 3600
 
@@ -71,18 +72,20 @@ class MemoryReserve(Size):
     @classmethod
     def objection(cls, text: str) -> str:
         reason = super().objection(text)
-        return reason or ("" if 1 << 20 <= Size(text).bytes <= 1 << 30 else "it is not between 1M and 1G")
+        return reason or ("" if 1 << 20 <= Size(text).bytes <= 1 << 30 else msg("it is not between 1M and 1G"))
 
 
 class IpmiUser(Name):
     """An IPMI user name, which has at most 16 characters (IPMI 2.0, 22.28)."""
 
-    kind = "an IPMI user name"
-    example = "sundog, at most 16 characters"
+    kind = msg("an IPMI user name")
+    example = msg("sundog, at most 16 characters")
 
     @classmethod
     def objection(cls, text: str) -> str:
-        return strangers(text, "-_.") or ("" if 0 < len(text) <= 16 else "it is empty or longer than 16 characters")
+        return strangers(text, "-_.") or (
+            "" if 0 < len(text) <= 16 else msg("it is empty or longer than 16 characters")
+        )
 
 
 _PROBE = {"action": Key(Scalar(Action)), "within": Key(Scalar(ProbeTimeout))}
@@ -136,14 +139,14 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
         if lan and key not in watchdog.names:
             report.say(
                 where,
-                f"protection.watchdog has no {quoted(key)}, which interface lanplus needs",
-                f"add '{key}: …', or use interface bmc",
+                msg("protection.watchdog has no {quoted}, which interface lanplus needs", quoted=quoted(key)),
+                msg("add '{key}: …', or use interface bmc", key=key),
             )
         elif not lan and key in watchdog.names:
             report.say(
                 watchdog.names[key],
-                f"protection.watchdog.{key} is for interface lanplus only",
-                "remove it, or write 'interface: lanplus'",
+                msg("protection.watchdog.{key} is for interface lanplus only", key=key),
+                msg("remove it, or write 'interface: lanplus'"),
             )
     if lan:
         check_addresses(watchdog, top.record("nodes"), report)
@@ -152,9 +155,15 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
     if "timeout" in watchdog and watchdog.value("timeout").seconds <= timeout_s:
         report.say(
             watchdog["timeout"].mark,
-            f"protection.watchdog.timeout {watchdog.value('timeout')} is not longer "
-            "than timing.timeout: the controller would act before failfast",
-            f"write {default_watchdog_timeout_s(timeout_s):g}s, or remove the key",
+            msg(
+                "protection.watchdog.timeout {value} is not longer than timing.timeout: the controller would "
+                "act before failfast",
+                value=watchdog.value("timeout"),
+            ),
+            msg(
+                "write {default_watchdog_timeout_s:g}s, or remove the key",
+                default_watchdog_timeout_s=default_watchdog_timeout_s(timeout_s),
+            ),
         )
 
 
@@ -165,8 +174,9 @@ def check_addresses(watchdog: ParsedSection, nodes: ParsedSection, report: Probl
             near = closest_match(name, nodes.names)
             report.say(
                 mark,
-                f"protection.watchdog.addresses names node {quoted(name)}, which does not exist",
-                (f"did you mean '{near}'? " if near else "") + f"nodes are {', '.join(nodes.names)}",
+                msg("protection.watchdog.addresses names node {quoted}, which does not exist", quoted=quoted(name)),
+                (msg("did you mean '{near}'? ", near=near) if near else "")
+                + msg("nodes are {names}", names=", ".join(nodes.names)),
             )
     controllers: dict[str, str] = {}
     for name, found in addresses.items():
@@ -174,15 +184,20 @@ def check_addresses(watchdog: ParsedSection, nodes: ParsedSection, report: Probl
         if other != name:
             report.say(
                 found.mark,
-                f"protection.watchdog.addresses: {found.value} of {name} is already used by {other}",
-                "give every node its own controller, or one node keeps another's watchdog from expiring",
+                msg(
+                    "protection.watchdog.addresses: {value} of {name} is already used by {other}",
+                    value=found.value,
+                    name=name,
+                    other=other,
+                ),
+                msg("give every node its own controller, or one node keeps another's watchdog from expiring"),
             )
     missing = [name for name in nodes.names if name not in addresses.names]
     if "addresses" in watchdog and missing:
         report.say(
             watchdog["addresses"].key,
-            f"protection.watchdog.addresses has no address for {', '.join(missing)}",
-            f"add '{missing[0]}: …', the address of its controller",
+            msg("protection.watchdog.addresses has no address for {missing}", missing=", ".join(missing)),
+            msg("add '{missing}: …', the address of its controller", missing=missing[0]),
         )
 
 

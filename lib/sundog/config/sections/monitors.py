@@ -9,6 +9,7 @@ from sundog.config.schema_shapes import Key, ParsedSection, ProblemCollector, Sc
 from sundog.config.sections import recovery, single_mode
 from sundog.config.validation_errors import WARNING
 from sundog.kinds import MONITORS
+from sundog.messages import msg
 
 MAX_TRIES = recovery.MAX_TRIES
 
@@ -16,8 +17,8 @@ MAX_TRIES = recovery.MAX_TRIES
 class StartWait(Duration):
     """The time after a start during which bad check results are ignored."""
 
-    kind = "a start-up grace period"
-    example = "30s; up to 1h"
+    kind = msg("a start-up grace period")
+    example = msg("30s; up to 1h")
     most_s = 3600
 
 
@@ -42,8 +43,12 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
             if monitor in resources:
                 report.say(
                     mark,
-                    f"monitor {monitor} of group {name} has the same name as one of its resources",
-                    f"rename it, for example to {monitor}-check",
+                    msg(
+                        "monitor {monitor} of group {name} has the same name as one of its resources",
+                        monitor=monitor,
+                        name=name,
+                    ),
+                    msg("rename it, for example to {monitor}-check", monitor=monitor),
                 )
         for monitor, params in group.record("monitors").records():
             target = params.value("resource")
@@ -51,8 +56,14 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
                 near = closest_match(target, resources)
                 report.say(
                     params["resource"].mark,
-                    f"monitor {monitor} is for resource {quoted(target)}, which is not in group {name}",
-                    (f"did you mean '{near}'? " if near else "") + f"its resources are {', '.join(resources)}",
+                    msg(
+                        "monitor {monitor} is for resource {quoted}, which is not in group {name}",
+                        monitor=monitor,
+                        quoted=quoted(target),
+                        name=name,
+                    ),
+                    (msg("did you mean '{near}'? ", near=near) if near else "")
+                    + msg("its resources are {resources}", resources=", ".join(resources)),
                 )
 
 
@@ -66,7 +77,11 @@ def _check_types(monitors: ParsedSection, report: ProblemCollector) -> None:
             else kind.objection(_build_params(spec), spec.value("zone", ""))
         )
         if reason:
-            report.say(spec.mark, f"monitor {name}: {reason}", f"write it like {kind.EXAMPLE}")
+            report.say(
+                spec.mark,
+                msg("monitor {name}: {reason}", name=name, reason=reason),
+                msg("write it like {example}", example=kind.EXAMPLE),
+            )
         recovery.check_tries(spec, report)
         if "of" in spec:
             _check_members(name, spec, monitors, report)
@@ -75,23 +90,40 @@ def _check_types(monitors: ParsedSection, report: ProblemCollector) -> None:
 def _check_members(name: str, spec: ParsedSection, monitors: ParsedSection, report: ProblemCollector) -> None:
     members = [item.value for item in spec.value("of")]
     if len(set(members)) < max(2, len(members)):
-        report.say(spec["of"].mark, f"monitor {name} needs two or more different monitors", "list each monitor once")
+        report.say(
+            spec["of"].mark,
+            msg("monitor {name} needs two or more different monitors", name=name),
+            msg("list each monitor once"),
+        )
     for member, mark, _ in spec.value("of"):
         if member not in monitors.names:
             report.say(
                 mark,
-                f"monitor {name} combines {quoted(member)}, which is not in the same section",
-                f"there are {', '.join(item for item in monitors.names if item != name) or 'none'}",
+                msg(
+                    "monitor {name} combines {quoted}, which is not in the same section",
+                    name=name,
+                    quoted=quoted(member),
+                ),
+                msg("there are {names}", names=", ".join(item for item in monitors.names if item != name) or "none"),
             )
         elif "of" in monitors.record(member):
-            report.say(mark, f"monitor {name} combines {member}, which is a combination itself", "list its members")
+            report.say(
+                mark,
+                msg("monitor {name} combines {member}, which is a combination itself", name=name, member=member),
+                msg("list its members"),
+            )
         elif "recovery" in monitors.record(member):
             report.say(
-                mark, f"the recovery of {member} is not used: it is a member of {name}", f"move it to {name}", WARNING
+                mark,
+                msg("the recovery of {member} is not used: it is a member of {name}", member=member, name=name),
+                msg("move it to {name}", name=name),
+                WARNING,
             )
     for key in sorted(spec.keys() & {*recovery.CHECK_KEYS, "start_wait", "zone"}):
         report.say(
-            spec[key].key, f"monitor {name} runs no check itself, so it cannot have '{key}'", "set it on the members"
+            spec[key].key,
+            msg("monitor {name} runs no check itself, so it cannot have '{key}'", name=name, key=key),
+            msg("set it on the members"),
         )
 
 
@@ -102,14 +134,14 @@ def _check_host_monitors(top: ParsedSection, report: ProblemCollector) -> None:
         if has_target or steps.value("moves") or steps.value("final") == "stop-group":
             report.say(
                 spec.mark,
-                f"monitor {name} is a host monitor, so it cannot act on a resource or group",
-                "move it to groups.NAME.monitors",
+                msg("monitor {name} is a host monitor, so it cannot act on a resource or group", name=name),
+                msg("move it to groups.NAME.monitors"),
             )
         if steps.value("final") == "reset-host" and not single_mode.is_single_mode(top):
             report.say(
                 steps["final"].mark,
-                f"monitor {name} runs on every host, and could reset all of them at once",
-                "move it to groups.NAME.monitors",
+                msg("monitor {name} runs on every host, and could reset all of them at once", name=name),
+                msg("move it to groups.NAME.monitors"),
             )
 
 

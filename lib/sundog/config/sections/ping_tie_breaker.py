@@ -7,6 +7,7 @@ from sundog.config.fields import Address, Word
 from sundog.config.model import PingArbiter
 from sundog.config.schema_shapes import Integer, Key, ListOf, ParsedSection, ProblemCollector, Scalar
 from sundog.config.validation_errors import RISK, WARNING
+from sundog.messages import msg
 
 NAME = "arbiter"  # the tie-breaker's name among the voters
 _MAX_TARGETS = 16
@@ -26,15 +27,19 @@ KEYS = {
     "threshold": Key(Integer(1, _MAX_TARGETS)),
 }
 RISKS = (
-    "arbiter ping risks a split brain: if both nodes reach the targets but not each other, both continue; a group is "
-    "then started twice unless its floating IP answers the other node's probe",
-    "arbiter ping stores nothing: changes that one node makes alone are lost if it fails before the other node has "
-    "received them",
+    msg(
+        "arbiter ping risks a split brain: if both nodes reach the targets but not each other, both continue; "
+        "a group is then started twice unless its floating IP answers the other node's probe"
+    ),
+    msg(
+        "arbiter ping stores nothing: changes that one node makes alone are lost if it fails before the other "
+        "node has received them"
+    ),
 )
-FENCE_LOOP_RISK = (
-    "arbiter ping with fence devices: if both nodes reach the targets but not each other, each tries to fence the "
-    "other, and the second by name is fenced first; after it boots it fences the other in turn, which 'after: "
-    "stay-off' prevents"
+FENCE_LOOP_RISK = msg(
+    "arbiter ping with fence devices: if both nodes reach the targets but not each other, each tries to "
+    "fence the other, and the second by name is fenced first; after it boots it fences the other in turn, "
+    "which 'after: stay-off' prevents"
 )
 
 
@@ -53,13 +58,19 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
     pings = is_configured(quorum)
     for key in ("targets", "threshold"):
         if key in quorum and not pings:
-            report.say(quorum[key].key, f"quorum.{key} requires 'arbiter: ping'", "add that, or remove the key")
+            report.say(
+                quorum[key].key,
+                msg("quorum.{key} requires 'arbiter: ping'", key=key),
+                msg("add that, or remove the key"),
+            )
     if "on_double_owner" in top and not pings:
         report.say(
             top["on_double_owner"].key,
-            "on_double_owner has an effect only with 'arbiter: ping': a majority of nodes, disks or witnesses cannot "
-            "cause a split brain",
-            "remove it",
+            msg(
+                "on_double_owner has an effect only with 'arbiter: ping': a majority of nodes, disks or "
+                "witnesses cannot cause a split brain"
+            ),
+            msg("remove it"),
             WARNING,
         )
     if pings:
@@ -74,39 +85,50 @@ def _check_cluster(top: ParsedSection, quorum: ParsedSection, report: ProblemCol
     if holders.names:
         report.say(
             mark,
-            f"arbiter ping cannot be combined with {', '.join(holders.names)}: a quorum device is the better "
-            "tie-breaker",
-            "remove either the arbiter or the quorum devices",
+            msg(
+                "arbiter ping cannot be combined with {names}: a quorum device is the better tie-breaker",
+                names=", ".join(holders.names),
+            ),
+            msg("remove either the arbiter or the quorum devices"),
         )
     voting = [name for name, spec in nodes.records() if spec.value("votes", 1)]
     if len(nodes.names) != 2 or len(nodes) == 2 and len(voting) != 2:
         report.say(
             mark,
-            f"arbiter ping needs exactly two voting nodes, but there are {len(nodes.names)} nodes, {len(voting)} "
-            "with a vote",
-            "remove it: a majority of nodes is safer",
+            msg(
+                "arbiter ping needs exactly two voting nodes, but there are {count} nodes, {count2} with a vote",
+                count=len(nodes.names),
+                count2=len(voting),
+            ),
+            msg("remove it: a majority of nodes is safer"),
         )
     for section in (nodes, holders):
         if NAME in section.names:
-            report.say(section.names[NAME], f"the name {NAME} is reserved for the tie-breaker", "choose another name")
+            report.say(
+                section.names[NAME],
+                msg("the name {name} is reserved for the tie-breaker", name=NAME),
+                msg("choose another name"),
+            )
     for text in (*RISKS, *((FENCE_LOOP_RISK,) if top.record("fence").names else ())):
-        report.say(mark, text, "a quorum disk or a third node removes this risk", RISK)
+        report.say(mark, text, msg("a quorum disk or a third node removes this risk"), RISK)
 
 
 def _check_targets(top: ParsedSection, quorum: ParsedSection, report: ProblemCollector) -> None:
     if "targets" not in quorum.names:
         report.say(
             quorum["arbiter"].mark,
-            "arbiter ping has no targets",
-            "list addresses that both nodes reach over the network that clients use: targets: [10.0.0.254]",
+            msg("arbiter ping has no targets"),
+            msg("list addresses that both nodes reach over the network that clients use: targets: [10.0.0.254]"),
         )
         return
     cluster_addresses = {
-        address.value.identity: f"an address of node {node}"
+        address.value.identity: msg("an address of node {node}", node=node)
         for node, spec in top.record("nodes").records()
         for address in spec.value("addresses", ())
     }
-    cluster_addresses.update({address: f"an address of group {group}" for group, address in _floating_addresses(top)})
+    cluster_addresses.update(
+        {address: msg("an address of group {group}", group=group) for group, address in _floating_addresses(top)}
+    )
     seen = set()
     targets = quorum.value("targets", ())
     for address, mark, _ in targets:
@@ -114,24 +136,31 @@ def _check_targets(top: ParsedSection, quorum: ParsedSection, report: ProblemCol
         if owner is not None:
             report.say(
                 mark,
-                f"target {address} is {owner}, so it does not test the network",
-                "use a gateway or a switch that is on neither node",
+                msg("target {address} is {owner}, so it does not test the network", address=address, owner=owner),
+                msg("use a gateway or a switch that is on neither node"),
             )
         if address.identity in seen:
-            report.say(mark, f"target {address} is listed twice", "remove the duplicate")
+            report.say(mark, msg("target {address} is listed twice", address=address), msg("remove the duplicate"))
         seen.add(address.identity)
     threshold = quorum.value("threshold", 1)
     if threshold > len(targets) > 0:
         report.say(
             quorum["threshold"].mark,
-            f"quorum.threshold is {threshold}, but there are only {len(targets)} targets",
-            "add targets, or lower the threshold",
+            msg(
+                "quorum.threshold is {threshold}, but there are only {count} targets",
+                threshold=threshold,
+                count=len(targets),
+            ),
+            msg("add targets, or lower the threshold"),
         )
     if len(targets) == 1:
         report.say(
             quorum["targets"].mark,
-            f"{targets[0].value} is the only target: while it is down, the failure of either node stops the other",
-            "add a second target",
+            msg(
+                "{value} is the only target: while it is down, the failure of either node stops the other",
+                value=targets[0].value,
+            ),
+            msg("add a second target"),
             RISK,
         )
 

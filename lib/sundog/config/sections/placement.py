@@ -21,6 +21,7 @@ from sundog.config.schema_shapes import (
     closest_match,
 )
 from sundog.config.validation_errors import WARNING
+from sundog.messages import join, msg
 
 _NUMBER = re.compile(r"[0-9]{1,6}(\.[0-9]{1,3})?")
 _WINDOW = re.compile(r"([01]?[0-9]|2[0-3]):([0-5][0-9]) ?[-–] ?([01]?[0-9]|2[0-3]|24(?=:00)):([0-5][0-9])")
@@ -30,14 +31,14 @@ _RELATIONS = ("together", "apart", "after")
 class Amount(Field):
     """A size, or a plain number below a million."""
 
-    kind = "an amount"
-    example = "8G, 4 or 0.5"
+    kind = msg("an amount")
+    example = msg("8G, 4 or 0.5")
 
     @classmethod
     def objection(cls, text: str) -> str:
         if _NUMBER.fullmatch(text):
             return ""
-        return Size.objection(text) if text[-1:].isalpha() else "it is not a number from 0 to 999999.999"
+        return Size.objection(text) if text[-1:].isalpha() else msg("it is not a number from 0 to 999999.999")
 
     @property
     def is_size(self) -> bool:
@@ -55,27 +56,27 @@ def format_amount(amount: float) -> str:
 
 
 class Failback(Field):
-    kind = "manual, automatic or a daily time window"
-    example = "manual, automatic or 02:00-04:00"
+    kind = msg("manual, automatic or a daily time window")
+    example = msg("manual, automatic or 02:00-04:00")
 
     @classmethod
     def objection(cls, text: str) -> str:
         if text in ("manual", "automatic"):
             return ""
         if not _WINDOW.fullmatch(text):
-            return "it is not known"
+            return msg("it is not known")
         return DailyWindow.objection(text)
 
 
 class DailyWindow(Field):
-    kind = "a daily time window"
+    kind = msg("a daily time window")
     example = "02:00-04:00"
 
     @classmethod
     def objection(cls, text: str) -> str:
         if not _WINDOW.fullmatch(text):
-            return "it is not HH:MM-HH:MM"
-        return "it begins and ends at the same time" if len(set(_minutes(text))) == 1 else ""
+            return msg("it is not HH:MM-HH:MM")
+        return msg("it begins and ends at the same time") if len(set(_minutes(text))) == 1 else ""
 
     @property
     def first_minute(self) -> int:
@@ -106,17 +107,25 @@ class StartMode(Word):
 AMOUNTS = Named(Scalar(Amount))
 KEYS = {
     "nodes": Key(
-        ListOrWord(Scalar(Name), 1, "any"), True, "the nodes that may run the group, in order of preference; or any"
+        ListOrWord(Scalar(Name), 1, "any"),
+        True,
+        msg("the nodes that may run the group, in order of preference; or any"),
     ),
-    "manual_nodes": Key(ListOf(Scalar(Name)), False, "those of its nodes that take the group over only on request"),
-    "place": Key(Scalar(PlacementPolicy), False, "how the group's node is chosen", "order; spread with nodes: any"),
-    "uses": Key(AMOUNTS, False, "how much of a node's capacity the group uses", "nothing"),
-    "priority": Key(Integer(0, 1000), False, "groups with a higher priority run first when not all groups fit", "0"),
-    "together": Key(ListOf(Scalar(Name)), False, "affinity: groups that run on the same node"),
-    "apart": Key(ListOf(Scalar(Name)), False, "anti-affinity: groups that never run on the same node"),
-    "after": Key(ListOf(Scalar(Name)), False, "ordering: groups that start before this group and stop after it"),
-    "failback": Key(Scalar(Failback), False, "when the group returns to a preferred node", "manual"),
-    "start": Key(Scalar(StartMode), False, "whether the group starts automatically", "automatic"),
+    "manual_nodes": Key(
+        ListOf(Scalar(Name)), False, msg("those of its nodes that take the group over only on request")
+    ),
+    "place": Key(
+        Scalar(PlacementPolicy), False, msg("how the group's node is chosen"), msg("order; spread with nodes: any")
+    ),
+    "uses": Key(AMOUNTS, False, msg("how much of a node's capacity the group uses"), "nothing"),
+    "priority": Key(
+        Integer(0, 1000), False, msg("groups with a higher priority run first when not all groups fit"), "0"
+    ),
+    "together": Key(ListOf(Scalar(Name)), False, msg("affinity: groups that run on the same node")),
+    "apart": Key(ListOf(Scalar(Name)), False, msg("anti-affinity: groups that never run on the same node")),
+    "after": Key(ListOf(Scalar(Name)), False, msg("ordering: groups that start before this group and stop after it")),
+    "failback": Key(Scalar(Failback), False, msg("when the group returns to a preferred node"), "manual"),
+    "start": Key(Scalar(StartMode), False, msg("whether the group starts automatically"), "automatic"),
 }
 
 
@@ -139,8 +148,12 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
         if spec.value("failback", "manual") != "manual" and spec.value("place", "order") != "order":
             report.say(
                 spec["failback"].mark,
-                f"group {name} has no preferred node to fail back to with place: {spec.value('place')}",
-                "write 'place: order'; or remove failback, and use 'sundog balance'",
+                msg(
+                    "group {name} has no preferred node to fail back to with place: {value}",
+                    name=name,
+                    value=spec.value("place"),
+                ),
+                msg("write 'place: order'; or remove failback, and use 'sundog balance'"),
             )
     _check_units(top, report)
     try:
@@ -149,8 +162,8 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
         cycle = error.args[1][::-1]
         report.say(
             groups.record(cycle[0])["after"].mark,
-            f"ordering cycle, so none of these groups can start: {' after '.join(cycle)}",
-            "remove one of these rules",
+            msg("ordering cycle, so none of these groups can start: {cycle}", cycle=join(msg(" after "), cycle)),
+            msg("remove one of these rules"),
         )
     for bundle in dict.fromkeys(
         _affinity_sets({name: _related_groups(name, "together", groups) for name in groups}).values()
@@ -163,12 +176,16 @@ def _check_manual_nodes(group: str, spec: ParsedSection, report: ProblemCollecto
     manual = spec.value("manual_nodes", ()) if nodes else ()
     for node, mark, _ in manual:
         if node not in nodes:
-            report.say(mark, f"{node} is not among the nodes of group {group}", "list it under 'nodes' as well")
+            report.say(
+                mark,
+                msg("{node} is not among the nodes of group {group}", node=node, group=group),
+                msg("list it under 'nodes' as well"),
+            )
     if manual and nodes <= {item.value for item in manual}:
         report.say(
             spec["manual_nodes"].mark,
-            f"every node of group {group} is in manual_nodes",
-            "leave out the node on which it normally runs",
+            msg("every node of group {group} is in manual_nodes", group=group),
+            msg("leave out the node on which it normally runs"),
         )
 
 
@@ -183,13 +200,13 @@ def _check_names(
 ) -> None:
     for name, mark, _ in named:
         if name == group:
-            report.say(mark, f"groups.{group}.{key} names the group itself", "remove it")
+            report.say(mark, msg("groups.{group}.{key} names the group itself", group=group, key=key), msg("remove it"))
         elif name not in groups.names:
             near = closest_match(name, groups.names)
             report.say(
                 mark,
-                f"groups.{group}.{key}: there is no group {quoted(name)}",
-                f"did you mean '{near}'?" if near else "name a group of this file",
+                msg("groups.{group}.{key}: there is no group {quoted}", group=group, key=key, quoted=quoted(name)),
+                msg("did you mean '{near}'?", near=near) if near else msg("name a group of this file"),
             )
 
 
@@ -203,8 +220,13 @@ def _check_units(top: ParsedSection, report: ProblemCollector) -> None:
             if amount.number and sized.setdefault(unit, amount.is_size) != amount.is_size:
                 report.say(
                     mark,
-                    f"{unit} is {'a size' if sized[unit] else 'a plain number'}, and {quoted(amount)} is not",
-                    f"write it like {'8G' if sized[unit] else '4'}",
+                    msg(
+                        "{unit} is {value}, and {quoted} is not",
+                        unit=unit,
+                        value=msg("a size") if sized[unit] else msg("a plain number"),
+                        quoted=quoted(amount),
+                    ),
+                    msg("write it like {value}", value="8G" if sized[unit] else "4"),
                 )
     known = [unit for record in capacities.values() for unit in record.names]
     for unit, found in {unit: found for record in reversed(uses) for unit, found in record.items()}.items():
@@ -213,8 +235,10 @@ def _check_units(top: ParsedSection, report: ProblemCollector) -> None:
             near = "" if unit in known else closest_match(unit, known)
             report.say(
                 found.key,
-                f"{unit} has no limit on {', '.join(unlimited)}",
-                f"did you mean '{near}'?" if near else f"add {unit} to the capacity there; 0 for none",
+                msg("{unit} has no limit on {unlimited}", unit=unit, unlimited=", ".join(unlimited)),
+                msg("did you mean '{near}'?", near=near)
+                if near
+                else msg("add {unit} to the capacity there; 0 for none", unit=unit),
                 WARNING,
             )
 
@@ -228,7 +252,11 @@ def _check_affinity_set(bundle: Sequence[str], top: ParsedSection, report: Probl
             uses[unit] = round(uses.get(unit, 0.0) + amount, 3)
         for other, mark, _ in spec.value("apart", ()):
             if other in bundle and other != name:
-                report.say(mark, f"groups {name} and {other} are both together and apart", "remove one of the two")
+                report.say(
+                    mark,
+                    msg("groups {name} and {other} are both together and apart", name=name, other=other),
+                    msg("remove one of the two"),
+                )
     if (len(bundle) == 1 and not uses) or any("nodes" not in spec for spec in specs):
         return
     common = sorted(set.intersection(*({str(node_name.value) for node_name in spec.value("nodes")} for spec in specs)))
@@ -241,17 +269,24 @@ def _check_affinity_set(bundle: Sequence[str], top: ParsedSection, report: Probl
         )
     ]
     mark = next(spec[key].mark for key in ("together", "uses") for spec in specs if key in spec)
-    subject = f"group {' together with '.join(bundle)}"
+    subject = msg("group {bundle}", bundle=join(msg(" together with "), bundle))
     if not common:
-        report.say(mark, f"{subject}: they have no node in common", "give them the same nodes")
+        report.say(
+            mark, msg("{subject}: they have no node in common", subject=subject), msg("give them the same nodes")
+        )
     elif not fitting:
         report.say(
             mark,
-            f"{subject} needs more capacity than any of its nodes has",
-            "correct its 'uses', or the nodes' 'capacity'",
+            msg("{subject} needs more capacity than any of its nodes has", subject=subject),
+            msg("correct its 'uses', or the nodes' 'capacity'"),
         )
     elif len(fitting) == 1 and all(len(spec.value("nodes")) > 1 for spec in specs):
-        report.say(mark, f"{subject} fits on {fitting[0]} only and cannot fail over", "give it another node", WARNING)
+        report.say(
+            mark,
+            msg("{subject} fits on {fitting} only and cannot fail over", subject=subject, fitting=fitting[0]),
+            msg("give it another node"),
+            WARNING,
+        )
 
 
 def amounts(record: ParsedSection) -> dict[str, float]:

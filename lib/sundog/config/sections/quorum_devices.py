@@ -10,31 +10,32 @@ from sundog.config.sections import disk_paths, sites
 from sundog.config.sections.placement import amounts
 from sundog.config.sections.scsi_fencing import whole_disk
 from sundog.config.validation_errors import RISK, WARNING, SourcePosition
+from sundog.messages import msg
 
 ENSEMBLE = "zookeeper"
 _MIN_TIMEOUT_WITH_WITNESS_S = 1.0
 
 
 class LedgerBackend(Word):
-    kind = "a ledger backend"
+    kind = msg("a ledger backend")
     allowed = ("holders", ENSEMBLE)
 
 
 class Server(Field):
     """A server as ADDRESS:PORT. An IPv6 address is written in brackets."""
 
-    kind = "a server"
-    example = "10.0.0.5:2181 or [fd00::5]:2181"
+    kind = msg("a server")
+    example = msg("10.0.0.5:2181 or [fd00::5]:2181")
 
     @classmethod
     def objection(cls, text: str) -> str:
         host, colon, port = text.rpartition(":")
         if not colon or not port.isdecimal() or not port.isascii() or not 1 <= int(port[:6]) <= 65535:
-            return "it has no port"
+            return msg("it has no port")
         if host.startswith("[") and host.endswith("]"):
             host = host[1:-1]
         elif ":" in host:
-            return "an IPv6 address must be in brackets before the port"
+            return msg("an IPv6 address must be in brackets before the port")
         return Address.objection(host)
 
     @property
@@ -49,13 +50,13 @@ class Server(Field):
 class ZnodePath(AbsPath):
     """The path of a znode."""
 
-    kind = "a znode path"
+    kind = msg("a znode path")
     example = "/sundog"
 
     @classmethod
     def objection(cls, text: str) -> str:
         if text == "/" or text.endswith("/") or "//" in text or "/./" in text or text.startswith("/zookeeper"):
-            return "it is the root, is reserved by ZooKeeper, or has an empty or '.' component"
+            return msg("it is the root, is reserved by ZooKeeper, or has an empty or '.' component")
         return super().objection(text) or strangers(text, "/-_.")
 
 
@@ -147,8 +148,8 @@ def check_quorum_devices(top: ParsedSection, report: ProblemCollector) -> None:
         if name in holders.names or (name == ENSEMBLE and uses_zookeeper(top)):
             report.say(
                 holders.names.get(name, mark),
-                f"quorum device {name} has the same name as a node",
-                "choose another name",
+                msg("quorum device {name} has the same name as a node", name=name),
+                msg("choose another name"),
             )
     check_distinct_locations(holders, top.record("nodes").names, report)
     for name, spec in holders.records():
@@ -175,9 +176,9 @@ def check_distinct_locations(
                 seen,
                 place,
                 name,
-                f"witness {place[0]} port {place[1]}",
+                msg("witness {place} port {place2}", place=place[0], place2=place[1]),
                 spec["address"].mark,
-                "two votes on one witness fail together: remove one, or run another witness elsewhere",
+                msg("two votes on one witness fail together: remove one, or run another witness elsewhere"),
                 report,
             )
         taken = {name}
@@ -187,17 +188,22 @@ def check_distinct_locations(
                 seen,
                 (node, device),
                 name,
-                f"device {device}",
+                msg("device {device}", device=device),
                 found.mark,
-                "give every quorum device its own partition",
+                msg("give every quorum device its own partition"),
                 report,
             ):
                 break  # the other nodes would report the same error
             if other not in taken:
                 report.say(
                     found.mark,
-                    f"quorum devices {other} and {name} are both on disk {whole_disk(device)}: they fail together",
-                    "put each quorum device on its own disk",
+                    msg(
+                        "quorum devices {other} and {name} are both on disk {whole_disk}: they fail together",
+                        other=other,
+                        name=name,
+                        whole_disk=whole_disk(device),
+                    ),
+                    msg("put each quorum device on its own disk"),
                     WARNING,
                 )
             taken.add(other)
@@ -215,7 +221,17 @@ def _report_if_taken(
     """Report an error if another quorum device already uses the location. Return whether one does."""
     other, where = seen.setdefault(place, (name, mark))
     if other != name:
-        report.say(mark, f"{label} of quorum device {name} is already used by {other} on line {where.line}", remedy)
+        report.say(
+            mark,
+            msg(
+                "{label} of quorum device {name} is already used by {other} on line {line}",
+                label=label,
+                name=name,
+                other=other,
+                line=where.line,
+            ),
+            remedy,
+        )
     return other != name
 
 
@@ -225,15 +241,19 @@ def check_witness(
     if ipaddress.ip_address(address).is_loopback:
         report.say(
             mark,
-            f"witness {name} is on loopback: every node would contact a different witness",
-            "use the address at which all nodes reach the same witness",
+            msg("witness {name} is on loopback: every node would contact a different witness", name=name),
+            msg("use the address at which all nodes reach the same witness"),
         )
     for node, spec in top.record("nodes").records():
         if any(node_address.value.identity == address.identity for node_address in spec.value("addresses", ())):
             report.say(
                 mark,
-                f"witness {name} is on node {node}: it fails with that node, and its vote adds nothing",
-                "run it on a third host, preferably at a separate site",
+                msg(
+                    "witness {name} is on node {node}: it fails with that node, and its vote adds nothing",
+                    name=name,
+                    node=node,
+                ),
+                msg("run it on a third host, preferably at a separate site"),
                 WARNING,
             )
 
@@ -247,9 +267,13 @@ def check_witness_timeout(top: ParsedSection, name: str, report: ProblemCollecto
     if "timeout" in timing and timing.value("timeout").seconds < _MIN_TIMEOUT_WITH_WITNESS_S:
         report.say(
             timing["timeout"].mark,
-            f"a timeout of {timing.value('timeout')} leaves a node little time to become leader through witness {name} "
-            "after the leader fails: with round trips of 30 ms the node is reset instead",
-            "set 'timeout: 1s', or use a witness that answers within a few milliseconds",
+            msg(
+                "a timeout of {value} leaves a node little time to become leader through witness {name} after "
+                "the leader fails: with round trips of 30 ms the node is reset instead",
+                value=timing.value("timeout"),
+                name=name,
+            ),
+            msg("set 'timeout: 1s', or use a witness that answers within a few milliseconds"),
             WARNING,
         )
 
@@ -259,29 +283,29 @@ def check_ensemble(top: ParsedSection, report: ProblemCollector) -> None:
         if ENSEMBLE in top.names:
             report.say(
                 top.names[ENSEMBLE],
-                "zookeeper is configured, but does not store the ledger",
-                "add 'ledger: zookeeper', or remove the section",
+                msg("zookeeper is configured, but does not store the ledger"),
+                msg("add 'ledger: zookeeper', or remove the section"),
             )
         return
     mark = top["ledger"].mark
     if ENSEMBLE not in top.names:
         report.say(
             mark,
-            "ledger: zookeeper, but there is no section zookeeper",
-            "add 'zookeeper: {servers: [ADDRESS:PORT, …]}'",
+            msg("ledger: zookeeper, but there is no section zookeeper"),
+            msg("add 'zookeeper: {servers: [ADDRESS:PORT, …]}'"),
         )
     if top.record("quorum").record("holders").names:
         report.say(
             top.record("quorum")["holders"].key,
-            "quorum.holders cannot be combined with ledger: zookeeper",
-            "remove it: the ensemble is the only voter",
+            msg("quorum.holders cannot be combined with ledger: zookeeper"),
+            msg("remove it: the ensemble is the only voter"),
         )
     for node, spec in top.record("nodes").records():
         if spec.value("votes", 0):
             report.say(
                 spec["votes"].mark,
-                f"node {node} has a vote, which is ignored with ledger: zookeeper",
-                "remove the key",
+                msg("node {node} has a vote, which is ignored with ledger: zookeeper", node=node),
+                msg("remove the key"),
                 WARNING,
             )
     check_servers(top.record(ENSEMBLE), report)
@@ -290,35 +314,41 @@ def check_ensemble(top: ParsedSection, report: ProblemCollector) -> None:
 def check_servers(spec: ParsedSection, report: ProblemCollector) -> None:
     servers = spec.value("servers", ())
     if len({found.value for found in servers}) < len(servers):
-        report.say(spec["servers"].mark, "zookeeper.servers lists a server twice", "remove the duplicate")
+        report.say(spec["servers"].mark, msg("zookeeper.servers lists a server twice"), msg("remove the duplicate"))
     if len(servers) == 1:
         report.say(
             spec["servers"].mark,
-            "one ZooKeeper server: when it fails, every group stops",
-            "use an ensemble of 3 or 5 servers",
+            msg("one ZooKeeper server: when it fails, every group stops"),
+            msg("use an ensemble of 3 or 5 servers"),
             WARNING,
         )
     elif servers and len(servers) % 2 == 0:
         report.say(
             spec["servers"].mark,
-            f"the number of ZooKeeper servers is even ({len(servers)}): the last one adds no fault tolerance",
-            "use an ensemble of 3 or 5 servers",
+            msg(
+                "the number of ZooKeeper servers is even ({count}): the last one adds no fault tolerance",
+                count=len(servers),
+            ),
+            msg("use an ensemble of 3 or 5 servers"),
             WARNING,
         )
     if ("user" in spec.names) != ("password_file" in spec.names):
-        report.say(spec.mark, "zookeeper has only one of user and password_file", "give both, or neither")
+        report.say(spec.mark, msg("zookeeper has only one of user and password_file"), msg("give both, or neither"))
     elif "user" not in spec.names:
         report.say(
             spec.mark,
-            "zookeeper without user: anyone who can reach the ensemble can delete the ledger or restore an older one",
-            "add user and password_file",
+            msg(
+                "zookeeper without user: anyone who can reach the ensemble can delete the ledger or restore an "
+                "older one"
+            ),
+            msg("add user and password_file"),
             RISK,
         )
     elif "tls" not in spec.names:
         report.say(
             spec.mark,
-            "zookeeper without tls: its password can be read on the network",
-            "add 'tls: {certificate: FILE}', and the servers' secureClientPort to their addresses",
+            msg("zookeeper without tls: its password can be read on the network"),
+            msg("add 'tls: {certificate: FILE}', and the servers' secureClientPort to their addresses"),
             RISK,
         )
 

@@ -24,6 +24,7 @@ from sundog.config.schema_shapes import (
 )
 from sundog.config.script_files import ScriptEnvironment, ScriptFile, is_script
 from sundog.config.validation_errors import WARNING
+from sundog.messages import msg
 
 MAX_RESTARTS = 100
 MAX_FAILOVERS = 31
@@ -35,8 +36,8 @@ MAX_QUICK_TRIES = 20
 class CheckInterval(Duration):
     """The time from the start of one health check to the start of the next."""
 
-    kind = "a health check interval"
-    example = "10s; from 1s to 1h"
+    kind = msg("a health check interval")
+    example = msg("10s; from 1s to 1h")
     least_s = 1
     most_s = 3600
 
@@ -44,8 +45,8 @@ class CheckInterval(Duration):
 class CheckTimeout(Duration):
     """The timeout of one health check."""
 
-    kind = "a health check timeout"
-    example = "30s; from 1s to 10m"
+    kind = msg("a health check timeout")
+    example = msg("30s; from 1s to 10m")
     least_s = 1
     most_s = 600
 
@@ -63,21 +64,21 @@ class FinalAction(Word):
 
 
 class RecoveryStep(Word):
-    example = "restart, move or final"
+    example = msg("restart, move or final")
     allowed = Steps.script_before
 
 
 class RecoveryScript(AbsPath):
     """The path of a program or of a distributed script, which is run without arguments."""
 
-    kind = "the path of a program"
+    kind = msg("the path of a program")
     example = "/opt/ha/notify"
 
     @classmethod
     def objection(cls, text: str) -> str:
         if is_script(text):
             return ScriptFile.objection(text)
-        return super().objection(text) or ("it must not have arguments" if len(text.split()) > 1 else "")
+        return super().objection(text) or (msg("it must not have arguments") if len(text.split()) > 1 else "")
 
 
 STEPS: Mapping[str, Key] = {
@@ -133,7 +134,11 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
 
 def check_tries(record: ParsedSection, report: ProblemCollector) -> None:
     if record.value("tries", 0) > MAX_QUICK_TRIES and "retry_every" not in record.names:
-        report.say(record["tries"].mark, f"more than {MAX_QUICK_TRIES} tries need a retry interval", "set retry_every")
+        report.say(
+            record["tries"].mark,
+            msg("more than {max_quick_tries} tries need a retry interval", max_quick_tries=MAX_QUICK_TRIES),
+            msg("set retry_every"),
+        )
 
 
 def check_can_fail_over(record: ParsedSection, where: str, has_one_node: bool, report: ProblemCollector) -> None:
@@ -141,8 +146,8 @@ def check_can_fail_over(record: ParsedSection, where: str, has_one_node: bool, r
     if has_one_node and record.value("moves", 0):
         report.say(
             record["moves"].mark,
-            f"{where}: the group has one node, so it never fails over",
-            "add nodes to the group, or remove 'moves'",
+            msg("{where}: the group has one node, so it never fails over", where=where),
+            msg("add nodes to the group, or remove 'moves'"),
             WARNING,
         )
 
@@ -160,9 +165,15 @@ def check_restart_window(
     if checks.on and policy.restarts and policy.restart_window_s < least_s:
         report.say(
             record.mark,
-            f"{where}: the limit of {policy.restarts} restarts within {policy.restart_window_s:g} s is never reached "
-            f"with health checks every {checks.every_s:g} s, so the resource would be restarted forever",
-            f"make restart_window longer than {least_s:g}s",
+            msg(
+                "{where}: the limit of {restarts} restarts within {restart_window_s:g} s is never reached with "
+                "health checks every {every_s:g} s, so the resource would be restarted forever",
+                where=where,
+                restarts=policy.restarts,
+                restart_window_s=policy.restart_window_s,
+                every_s=checks.every_s,
+            ),
+            msg("make restart_window longer than {least_s:g}s", least_s=least_s),
             WARNING,
         )
 

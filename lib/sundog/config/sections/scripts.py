@@ -7,6 +7,7 @@ from sundog.config.schema_shapes import ListOf, LocatedValue, ParsedSection, Pro
 from sundog.config.script_files import ScriptCommand, ScriptFile, script_of
 from sundog.config.sections.recovery import RecoveryScript
 from sundog.config.validation_errors import WARNING
+from sundog.messages import msg
 
 SECTION = ListOf(Scalar(ScriptFile))
 
@@ -18,12 +19,16 @@ def check(top: ParsedSection, fetch: Callable[[str], str], report: ProblemCollec
     for name, found in listed.items():
         folder = next((name[:end] for end, char in enumerate(name) if char == "/" and name[:end] in listed), "")
         if folder:
-            report.say(found.mark, f"scripts: {folder} is listed as a file, and is the folder of {name}", "remove one")
+            report.say(
+                found.mark,
+                msg("scripts: {folder} is listed as a file, and is the folder of {name}", folder=folder, name=name),
+                msg("remove one"),
+            )
             continue
         try:
             texts[name] = fetch(found.value)
         except BadValue as error:
-            report.say(found.mark, f"scripts: {error.what}", error.remedy)
+            report.say(found.mark, msg("scripts: {what}", what=error.what), error.remedy)
     for section, found in _commands(top):
         name = script_of(found.value)
         if not name:
@@ -31,19 +36,27 @@ def check(top: ParsedSection, fetch: Callable[[str], str], report: ProblemCollec
         first_line = texts.get(name, "").partition("\n")[0]
         if name not in listed:
             near = closest_match(name, listed) if len(listed) < 100 else ""
-            remedy = (f"did you mean '{near}'? " if near else "") + "list it in the top-level key scripts"
-            report.say(found.mark, f"{quoted(name)} is not distributed with the configuration", remedy)
+            remedy = (msg("did you mean '{near}'? ", near=near) if near else "") + msg(
+                "list it in the top-level key scripts"
+            )
+            report.say(
+                found.mark, msg("{quoted} is not distributed with the configuration", quoted=quoted(name)), remedy
+            )
         elif "zone" in section:
             report.say(
                 found.mark,
-                f"{name} is distributed to the global zone, and cannot run in zone {section.value('zone')}",
-                "install the script in the zone, and give its absolute path there",
+                msg(
+                    "{name} is distributed to the global zone, and cannot run in zone {value}",
+                    name=name,
+                    value=section.value("zone"),
+                ),
+                msg("install the script in the zone, and give its absolute path there"),
             )
         elif first_line.endswith("\r") or first_line.startswith("\ufeff"):
             report.say(
                 found.mark,
-                f"{name} has CR LF line ends or a byte order mark, and a shell cannot run it",
-                f"convert it: dos2unix {name} {name}",
+                msg("{name} has CR LF line ends or a byte order mark, and a shell cannot run it", name=name),
+                msg("convert it: dos2unix {name} {name}", name=name),
                 WARNING,
             )
     return texts

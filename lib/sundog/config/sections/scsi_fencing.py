@@ -13,6 +13,7 @@ from sundog.config.model import Cluster, FenceLevel
 from sundog.config.schema_shapes import Key, ListOf, LocatedValue, Named, ParsedSection, ProblemCollector, Scalar
 from sundog.config.sections import disk_paths, sites
 from sundog.kinds import FENCES
+from sundog.messages import msg
 
 PREEMPT_ABORT = "preempt-abort"
 PREEMPT = "preempt"
@@ -44,10 +45,13 @@ class Scsi(NamedTuple):
 
 _DISKS = ListOf(Scalar(AbsPath), least=1)
 KEYS: Mapping[str, Key] = {
-    "disks": Key(_DISKS, False, "raw devices, with the same paths on every node", "`devices` is required"),
-    "devices": Key(Named(_DISKS, least=1), False, "the raw devices of each node", "`disks` is required"),
+    "disks": Key(_DISKS, False, msg("raw devices, with the same paths on every node"), msg("`devices` is required")),
+    "devices": Key(Named(_DISKS, least=1), False, msg("the raw devices of each node"), msg("`disks` is required")),
     "method": Key(
-        Scalar(PreemptMethod), False, "`preempt` is for disks that do not support `preempt-abort`", "`preempt-abort`"
+        Scalar(PreemptMethod),
+        False,
+        msg("`preempt` is for disks that do not support `preempt-abort`"),
+        "`preempt-abort`",
     ),
 }
 
@@ -148,8 +152,8 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
         if len({len(found.value) for found in by_node.values()}) > 1:
             report.say(
                 by_node.mark,
-                f"fence.{node} lists more disks on one node than on another",
-                "list the same disks for every node, by their paths on that node",
+                msg("fence.{node} lists more disks on one node than on another", node=node),
+                msg("list the same disks for every node, by their paths on that node"),
             )
         if "disks" in level:
             attached = sites.fence_disk_nodes(top, node, level)
@@ -169,7 +173,11 @@ def _check_disks(
     for found in disks.value:
         disk = whole_disk(str(found.value))
         if disk in seen:
-            report.say(found.mark, f"fence.{node}: disk {disk} is listed twice", "remove the duplicate")
+            report.say(
+                found.mark,
+                msg("fence.{node}: disk {disk} is listed twice", node=node, disk=disk),
+                msg("remove the duplicate"),
+            )
         seen.add(disk)
         user = next(
             (name for (at, other_disk), name in unfenceable.items() if other_disk == disk and where in ("", at)), ""
@@ -177,9 +185,14 @@ def _check_disks(
         if user:
             report.say(
                 found.mark,
-                f"fence.{node}: {found.value} is on the disk of {user}, which every node "
-                "must be able to write to before it has a key there",
-                "move that partition to a disk that no fence device of type scsi lists",
+                msg(
+                    "fence.{node}: {value} is on the disk of {user}, which every node must be able to write to "
+                    "before it has a key there",
+                    node=node,
+                    value=found.value,
+                    user=user,
+                ),
+                msg("move that partition to a disk that no fence device of type scsi lists"),
             )
 
 
@@ -203,8 +216,8 @@ def _check_keys(top: ParsedSection, report: ProblemCollector) -> None:
         if other != node:
             report.say(
                 mark,
-                f"nodes {other} and {node} would have the same reservation key",
-                f"rename one of them, for example {quoted(node)}",
+                msg("nodes {other} and {node} would have the same reservation key", other=other, node=node),
+                msg("rename one of them, for example {quoted}", quoted=quoted(node)),
             )
 
 
@@ -222,7 +235,9 @@ def _paths(disks: LocatedValue) -> tuple[str, ...]:
 
 def describe_protection(level: Scsi) -> str:
     """Describe for `sundog check` what SCSI fencing protects against, and what it does not."""
-    text = "a paused host cannot write to these disks, but can write to all others: list the disks of all its pools"
+    text = msg(
+        "a paused host cannot write to these disks, but can write to all others: list the disks of all its pools"
+    )
     if level.method == PREEMPT:
-        text += "; with method preempt, a disk may still run commands that the node had already queued"
+        text += msg("; with method preempt, a disk may still run commands that the node had already queued")
     return text

@@ -6,6 +6,7 @@ from yaml.nodes import MappingNode, Node
 
 from sundog.config.fields import Word
 from sundog.config.schema_shapes import LocatedValue, Named, ParsedSection, ProblemCollector, Section
+from sundog.messages import msg
 
 SINGLE = "single"
 CLUSTER_ONLY_KEYS = (
@@ -60,8 +61,8 @@ def add_implicit_node(top: ParsedSection, report: ProblemCollector) -> None:
         if key in record.names:
             report.say(
                 record.names.pop(key),
-                f"'{key}' has no meaning in single mode, which has one host",
-                "remove it, or remove 'mode: single'",
+                msg("'{key}' has no meaning in single mode, which has one host", key=key),
+                msg("remove it, or remove 'mode: single'"),
             )
             record.pop(key, None)
     name = top.value("cluster", SINGLE)

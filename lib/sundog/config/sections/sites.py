@@ -5,6 +5,7 @@ from ipaddress import ip_address, ip_network
 from sundog.config.fields import Name, Word
 from sundog.config.schema_shapes import ParsedSection, ProblemCollector
 from sundog.config.validation_errors import WARNING
+from sundog.messages import msg
 
 
 class SiteName(Name):
@@ -105,7 +106,11 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
         return
     without_site = [name for name, spec in nodes.records() if "site" not in spec.names]
     for name in without_site:
-        report.say(nodes.names[name], f"node {name} has no site", "in a cluster with sites, give every node a 'site'")
+        report.say(
+            nodes.names[name],
+            msg("node {name} has no site", name=name),
+            msg("in a cluster with sites, give every node a 'site'"),
+        )
     if without_site:
         return
     _check_quorum_devices(top, report)
@@ -121,8 +126,8 @@ def _check_quorum_devices(top: ParsedSection, report: ProblemCollector) -> None:
         if name not in known and len(set(node_sites(top).values())) > 1:
             report.say(
                 holders.names[name],
-                f"the site of quorum device {name} is unknown",
-                "give it a 'site', which may be one without nodes",
+                msg("the site of quorum device {name} is unknown", name=name),
+                msg("give it a 'site', which may be one without nodes"),
                 WARNING,
             )
         if spec.value("type") == "disk":
@@ -130,8 +135,8 @@ def _check_quorum_devices(top: ParsedSection, report: ProblemCollector) -> None:
             if not attached_to_all:
                 report.say(
                     holders.names[name],
-                    "no node is attached to all quorum disks, so no leader could use them all",
-                    "keep the quorum disks at one site, and use witnesses elsewhere",
+                    msg("no node is attached to all quorum disks, so no leader could use them all"),
+                    msg("keep the quorum disks at one site, and use witnesses elsewhere"),
                 )
 
 
@@ -148,15 +153,17 @@ def _check_third_place(top: ParsedSection, report: ProblemCollector) -> None:
     if len(voting) < 3 and voting <= sites:
         report.say(
             top["site_failover"].mark,
-            "automatic failover between sites needs a vote at a third place",
-            "add a witness with a 'site' of its own, or set 'site_failover: manual'",
+            msg("automatic failover between sites needs a vote at a third place"),
+            msg("add a witness with a 'site' of its own, or set 'site_failover: manual'"),
         )
         return
     for site in sorted(sites):
         if 2 * places.count(site) >= len(places):
             report.say(
                 top["site_failover"].mark,
-                f"the loss of site {site} leaves no quorum, so its groups cannot fail over automatically",
-                "give each site fewer than half of the votes",
+                msg(
+                    "the loss of site {site} leaves no quorum, so its groups cannot fail over automatically", site=site
+                ),
+                msg("give each site fewer than half of the votes"),
                 WARNING,
             )

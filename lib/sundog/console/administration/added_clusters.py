@@ -27,6 +27,7 @@ from sundog.console.coordinator_connections import (
     describe_error,
     wait_with_timeout,
 )
+from sundog.messages import msg
 
 Networks = Optional[Sequence[str]]
 
@@ -70,8 +71,8 @@ async def _connect(url: str, trust: ssl.SSLContext, networks: Networks) -> Strea
     allowed = [str(entry[4][0]) for entry in found if is_allowed_address(str(entry[4][0]), networks)]
     if not allowed:
         raise AddressNotAllowed(
-            f"the console may not contact {parts.hostname}",
-            "use another address, or ask root to add its network to cluster_networks in console.yaml",
+            msg("the console may not contact {hostname}", hostname=parts.hostname),
+            msg("use another address, or ask root to add its network to cluster_networks in console.yaml"),
         )
     failure = OSError(errno.EHOSTUNREACH, os.strerror(errno.EHOSTUNREACH))
     for address in allowed:
@@ -85,7 +86,7 @@ async def _connect(url: str, trust: ssl.SSLContext, networks: Networks) -> Strea
 
 
 class AddedEndpoint(RemoteEndpoint):
-    remedy = "check the console's service on that host; after a new token or certificate, add its console again"
+    remedy = msg("check the console's service on that host; after a new token or certificate, add its console again")
 
     def __init__(self, console: AddedConsole, networks: Networks) -> None:
         super().__init__(console.url, console.cluster, console.token, tls.pinned_context(console.certificate))
@@ -138,8 +139,8 @@ class AddedClusters:
             _, writer = await wait_with_timeout(_connect(url, unverified, self._networks), CONNECT_TIMEOUT_S)
         except (OSError, asyncio.TimeoutError) as error:
             raise EndpointUnreachable(
-                f"{url} does not respond: {describe_error(error)}",
-                "on that host, set 'listen' in console.yaml, and enable the console's service",
+                msg("{url} does not respond: {error}", url=url, error=describe_error(error)),
+                msg("on that host, set 'listen' in console.yaml, and enable the console's service"),
             ) from None
         try:
             return ssl.DER_cert_to_PEM_cert(writer.get_extra_info("ssl_object").getpeercert(binary_form=True))

@@ -18,6 +18,7 @@ from sundog.console.settings import CONSOLE, METRICS
 from sundog.control.operation_table import CONFIGURE, MANAGE, READ
 from sundog.errors import SundogError
 from sundog.json_types import Answer
+from sundog.messages import msg
 
 ACCESS_LEVELS = (METRICS, READ, MANAGE, CONFIGURE, CONSOLE)
 DAY_S = 86400
@@ -109,9 +110,13 @@ class IssuedTokens:
         """Store a new token, and return it with its secret. Raise `SundogError` if it cannot be created."""
         own = [token for token in self.all() if token.belongs_to(maker)]
         if any(token.name == name for token in own):
-            raise SundogError(f"you have a token named {name}", "choose another name, or revoke that token")
+            raise SundogError(
+                msg("you have a token named {name}", name=name), msg("choose another name, or revoke that token")
+            )
         if len(own) >= MAX_TOKENS_PER_USER:
-            raise SundogError(f"you have {len(own)} tokens, which is the limit", "revoke one of them")
+            raise SundogError(
+                msg("you have {count} tokens, which is the limit", count=len(own)), msg("revoke one of them")
+            )
         self._count_creation(maker.person or maker.user)
         secret = PREFIX + secrets.token_urlsafe(32)
         now = int(time.time())
@@ -133,7 +138,13 @@ class IssuedTokens:
         now = time.monotonic()
         self._creations = [(at, user) for at, user in self._creations if at > now - 3600]
         if sum(user == owner for _, user in self._creations) >= MAX_CREATIONS_PER_HOUR:
-            raise SundogError(f"you have created {MAX_CREATIONS_PER_HOUR} tokens within an hour", "try again later")
+            raise SundogError(
+                msg(
+                    "you have created {max_creations_per_hour} tokens within an hour",
+                    max_creations_per_hour=MAX_CREATIONS_PER_HOUR,
+                ),
+                msg("try again later"),
+            )
         self._creations.append((now, owner))
 
     def revoke(self, token: IssuedToken) -> None:
@@ -143,7 +154,8 @@ class IssuedTokens:
         except StateUnavailable as error:
             self._update(lambda other: _expired(other) if other.id == token.id else other)
             raise StateUnavailable(
-                f"{error.what}; the token is refused now, but would work again after a restart", error.remedy
+                msg("{what}; the token is refused now, but would work again after a restart", what=error.what),
+                error.remedy,
             ) from None
 
     def note_use(self, token: IssuedToken) -> None:

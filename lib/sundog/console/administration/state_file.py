@@ -7,6 +7,7 @@ from typing import Any, Callable, Generic, Iterable, Mapping, Optional, TypeVar
 from sundog.config.install import write_atomically, write_failure_hint
 from sundog.console.service_remedies import restart_command
 from sundog.errors import SundogError
+from sundog.messages import msg
 
 T = TypeVar("T")
 
@@ -28,12 +29,17 @@ class StateFile(Generic[T]):
         except FileNotFoundError:
             pass
         except (OSError, ValueError, TypeError, KeyError) as error:
-            self._damage = f"{path} cannot be read: {error}"
+            self._damage = msg("{path} cannot be read: {error}", path=path, error=error)
 
     def check(self) -> None:
         """Raise `StateUnavailable` if the file was damaged when the console started."""
         if self._damage:
-            raise StateUnavailable(self._damage, f"repair or remove the file, and run '{restart_command('console')}'")
+            raise StateUnavailable(
+                self._damage,
+                msg(
+                    "repair or remove the file, and run '{restart_command}'", restart_command=restart_command("console")
+                ),
+            )
 
     def write(self, records: Iterable[T], encode: Callable[[T], Mapping[str, Any]]) -> None:
         """Replace the records. Raise `StateUnavailable`, and change nothing, if they cannot be stored."""
@@ -44,5 +50,7 @@ class StateFile(Generic[T]):
             write_atomically(self._path, text.encode())
         except OSError as error:
             hint = write_failure_hint(os.path.dirname(self._path))
-            raise StateUnavailable(f"{self._path} cannot be written: {error.strerror}", hint) from None
+            raise StateUnavailable(
+                msg("{path} cannot be written: {error}", path=self._path, error=error.strerror), hint
+            ) from None
         self.records = records

@@ -12,6 +12,7 @@ from sundog.config.script_files import decode_script, file_bytes, is_script
 from sundog.config.size_limits import MAX_FILE_BYTES, larger_than_limit
 from sundog.config.tar_archive import is_archive, read_members
 from sundog.errors import ConfigProblem
+from sundog.messages import msg
 
 
 def pack_draft(draft: Mapping[str, str]) -> bytes:
@@ -41,12 +42,14 @@ def unpack_upload(name: str, raw: bytes) -> dict[str, str]:
 
 def decode_file(name: str, raw: bytes) -> str:
     if len(raw) > MAX_FILE_BYTES:
-        raise ConfigProblem(larger_than_limit(quoted(name)), "check that you chose the right file")
+        raise ConfigProblem(larger_than_limit(quoted(name)), msg("check that you chose the right file"))
     if is_script(name):
         return decode_script(raw)
     try:
         text = raw.decode("utf-16" if raw.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig")
     except UnicodeDecodeError as error:
         line = raw.count(b"\n", 0, error.start) + 1
-        raise ConfigProblem(f"{quoted(name)} is not UTF-8 on line {line}", "save it as UTF-8") from error
+        raise ConfigProblem(
+            msg("{quoted} is not UTF-8 on line {line}", quoted=quoted(name), line=line), msg("save it as UTF-8")
+        ) from error
     return text.replace("\r\n", "\n").replace("\r", "\n")

@@ -8,6 +8,7 @@ from sundog.config.install import FILE
 from sundog.config.load import validate
 from sundog.config.text_diff import unified_diff
 from sundog.config.validation_errors import ConfigError
+from sundog.messages import msg
 from sundog.resource import parameters
 
 #: The text of each file by name, including cluster.yaml.
@@ -24,7 +25,10 @@ def check_draft(draft: Draft, in_force: bool = False) -> dict[str, Any]:
     def fetch(name: str) -> str:
         if name not in draft:
             missing.append(name)
-            raise BadValue(f"file {quoted(name)} is not in the draft", "import it, or select it above the text editor")
+            raise BadValue(
+                msg("file {quoted} is not in the draft", quoted=quoted(name)),
+                msg("import it, or select it above the text editor"),
+            )
         return draft[name]
 
     reading = validate(draft[FILE], name=FILE, types=parameters(), fetch=fetch, in_force=in_force)

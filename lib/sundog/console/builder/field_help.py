@@ -28,6 +28,7 @@ from sundog.config.sections import recovery
 from sundog.config.sections.single_mode import CLUSTER_ONLY_KEYS
 from sundog.json_types import Plain
 from sundog.kinds import ALERTS, FENCES, MONITORS, usable
+from sundog.messages import msg
 from sundog.platforms import SOLARIS
 from sundog.resource import RESOURCES, parameters
 
@@ -104,7 +105,7 @@ def _annotate(shape: Shape, target: Plain, place: _Place) -> None:
 
 def _annotate_types(shape: Typed, target: Plain, place: _Place) -> None:
     category = _CATEGORIES[place.name]
-    type_help = {"title": "Type", "meaning": "determines the other settings", "manual": place.manual}
+    type_help = {"title": "Type", "meaning": msg("determines the other settings"), "manual": place.manual}
     target["properties"]["type"].update(type_help)
     for (kind, section), branch in zip(usable(shape.kinds).items(), target["allOf"]):
         about = {"title": kind, "manual": place.manual, **load_entries().get(f"{category}<{kind}>", {})}
@@ -171,7 +172,7 @@ def _describe_default(entry_name: str, entry: Plain, key: Key, section: _Place) 
         return str(documented)
     if isinstance(key.shape, (ListOf, Named)):
         return "none"
-    return "the default of each setting" if isinstance(key.shape, Section) else ""
+    return msg("the default of each setting") if isinstance(key.shape, Section) else ""
 
 
 def _find_type_defaults(category: str, kind: str, place: _Place) -> Plain:

@@ -6,6 +6,7 @@ from sundog.config import yaml_editor
 from sundog.config.install import FILE
 from sundog.config.membership_edits import CannotEdit, without_node, without_quorum_device
 from sundog.console.builder import drafts
+from sundog.messages import msg
 
 SECTION_PATHS = {"node": ("nodes",), "quorum": ("quorum", "holders")}
 
@@ -22,7 +23,7 @@ def change_member(draft: drafts.Draft, kind: str, name: str, value: Any) -> dict
     if value is None:
         source = (without_node if kind == "node" else without_quorum_device)(draft[FILE], name)
     elif name in present:
-        raise CannotEdit(f"{name} is already in the cluster", "choose another name")
+        raise CannotEdit(msg("{name} is already in the cluster", name=name), msg("choose another name"))
     else:
         if kind == "node" and isinstance(value, dict) and _is_standby_site(before["values"], value.get("site")):
             value = {**value, "votes": value.get("votes", "0")}
@@ -50,4 +51,4 @@ def _require_valid(draft: drafts.Draft) -> dict[str, Any]:
 
 
 def _format_problems(report: dict[str, Any]) -> list[str]:
-    return [f"{problem['text']}; {problem['remedy']}" for problem in report["problems"]]
+    return [msg("{text}; {remedy}", text=problem["text"], remedy=problem["remedy"]) for problem in report["problems"]]

@@ -19,6 +19,7 @@ from sundog.config.text_diff import LineMatcher
 from sundog.config.validation_errors import ConfigError
 from sundog.config.yaml_editor import CannotEdit, Change, Step, line_of, parse_root, path_at, value_of, with_values
 from sundog.console.builder.drafts import Draft
+from sundog.messages import msg
 
 MINE = "mine"
 THEIRS = "theirs"
@@ -213,14 +214,16 @@ def _with_new_comments(text: str, base: str, side: str) -> str:
     with suppress(ConfigError):
         if value_of(parse_root(commented)) == value_of(root):
             return commented
-    raise CannotEdit("the comments of both sides cannot be merged", "export the draft, and merge the text by hand")
+    raise CannotEdit(
+        msg("the comments of both sides cannot be merged"), msg("export the draft, and merge the text by hand")
+    )
 
 
 def _merge_text(texts: Sequence[str], decide: Decide) -> str:
     def resolve(old: list[str], my: list[str], their: list[str]) -> list[str]:
         side = decide((), "\n".join(my), "\n".join(their))
         if side is None:
-            return ["<<<<<<< your draft", *my, "=======", *their, ">>>>>>> active configuration"]
+            return [msg("<<<<<<< your draft"), *my, "=======", *their, msg(">>>>>>> active configuration")]
         return my if side == MINE else their
 
     return _merge_lines(texts, resolve)

@@ -17,6 +17,7 @@ from sundog.console.request_context import read_json_body
 from sundog.control.operation_table import TEXT, TEXT_MAPPING, BadRequest, RequestField, parse_field
 from sundog.errors import SundogError
 from sundog.json_types import Answer
+from sundog.messages import msg
 from sundog.platforms import PLATFORMS, SOLARIS
 
 RequestBody = Mapping[str, Any]
@@ -50,7 +51,10 @@ def _make_route(name: str, handler: Callable[[RequestBody], Answer]) -> Route:
             return JSONResponse(error.answer(), 400)
         except UnicodeEncodeError:
             return JSONResponse(
-                SundogError("the text contains an invalid Unicode character", "remove it", code="invalid").answer(), 400
+                SundogError(
+                    msg("the text contains an invalid Unicode character"), msg("remove it"), code="invalid"
+                ).answer(),
+                400,
             )
 
     return Route(f"/api/v1/builder/{name}", endpoint, methods=["POST"])
@@ -73,7 +77,7 @@ def _edit_draft(fields: RequestBody) -> Answer:
     path = fields.get("path")
     value = _parse_value(fields)
     if not isinstance(path, list) or len(path) > MAX_DEPTH or any(type(step) not in (str, int) for step in path):
-        raise BadRequest("path is not a list of keys and indexes")
+        raise BadRequest(msg("path is not a list of keys and indexes"))
     if "name" in fields:
         source = references.with_object_renamed(source, path, parse_field("name", TEXT, fields))
         path = [*path[:-1], fields["name"]]
@@ -92,7 +96,7 @@ def _change_member(fields: RequestBody) -> Answer:
 def _merge_drafts(fields: RequestBody) -> Answer:
     choices = fields.get("choices", [])
     if not isinstance(choices, list) or not all(map(merging.is_choice, choices)):
-        raise BadRequest("choices is not a list of conflicts, each with 'keep': 'mine' or 'theirs'")
+        raise BadRequest(msg("choices is not a list of conflicts, each with 'keep': 'mine' or 'theirs'"))
     merged = merging.merge(_parse_draft(fields, "base"), _parse_draft(fields), _parse_draft(fields, "theirs"), choices)
     return {"draft": merged.draft, "conflicts": len(merged.undecided), "undecided": merged.undecided}
 
@@ -121,7 +125,7 @@ def _parse_content(fields: RequestBody) -> bytes:
     try:
         return base64.b64decode(parse_field("content", TEXT, fields), validate=True)
     except ValueError as error:
-        raise BadRequest("content is not base64") from error
+        raise BadRequest(msg("content is not base64")) from error
 
 
 def _export_draft(fields: RequestBody) -> Answer:
@@ -131,7 +135,7 @@ def _export_draft(fields: RequestBody) -> Answer:
 def _parse_draft(fields: RequestBody, key: str = "draft") -> drafts.Draft:
     draft: drafts.Draft = parse_field(key, TEXT_MAPPING, fields)
     if FILE not in draft:
-        raise BadRequest(f"{key} has no {FILE}")
+        raise BadRequest(msg("{key} has no {file}", key=key, file=FILE))
     return draft
 
 
@@ -142,7 +146,7 @@ def _parse_platform(fields: RequestBody) -> str:
 
 def _parse_value(fields: RequestBody) -> Any:
     if fields.get("value") is not None and not _is_yaml_value(fields["value"], MAX_DEPTH):
-        raise BadRequest("value must consist of strings, lists and mappings")
+        raise BadRequest(msg("value must consist of strings, lists and mappings"))
     return fields.get("value")
 
 

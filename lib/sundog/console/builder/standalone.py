@@ -35,6 +35,7 @@ from sundog.console.builder import routes as builder
 from sundog.console.middleware import SECURITY_HEADERS
 from sundog.console.request_context import HttpRefusal, json_response, secrets_match
 from sundog.errors import SundogError
+from sundog.messages import msg
 
 ADDRESS = "127.0.0.1"
 #: Any port is accepted, because an ssh tunnel may have another one.
@@ -54,7 +55,10 @@ def read_draft(path: Path) -> drafts.Draft:
         except FileNotFoundError:
             continue  # The page reports it, and lets the user write it.
         except OSError as error:
-            raise BadValue(f"cannot read {error.filename}: {error.strerror}", "check its permissions") from error
+            raise BadValue(
+                msg("cannot read {filename}: {error}", filename=error.filename, error=error.strerror),
+                msg("check its permissions"),
+            ) from error
     if not drafts.check_draft(draft)["usable"]:
         # An error can hide the names from the check, and the page needs the files once the user has repaired it.
         for zone_file, other in _FILE_NAME.findall(draft[FILE]):
@@ -74,7 +78,9 @@ def listen(port: int) -> socket.socket:
         listener = socket.create_server((ADDRESS, port))
     except OSError as error:
         reason = os.strerror(error.errno or errno.EINVAL)
-        raise SundogError(f"cannot listen on port {port}: {reason}", "choose another with --port") from None
+        raise SundogError(
+            msg("cannot listen on port {port}: {reason}", port=port, reason=reason), msg("choose another with --port")
+        ) from None
     listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     return listener
 
@@ -142,16 +148,18 @@ class _Guard:
             return
 
     def _check(self, request: Request) -> None:
-        remedy = "open the address that 'sundog builder' has printed"
+        remedy = msg("open the address that 'sundog builder' has printed")
         # A page whose DNS name has been pointed at 127.0.0.1 still sends that name.
         if not _LOCAL_HOST.fullmatch(request.headers.get("host", "")):
-            raise HttpRefusal(403, "the builder answers only as localhost", remedy)
+            raise HttpRefusal(403, msg("the builder answers only as localhost"), remedy)
         if not secrets_match(request.scope["path"][1:].partition("/")[0], self._token):
-            raise HttpRefusal(403, "the address lacks the token of this run of the builder", remedy)
+            raise HttpRefusal(403, msg("the address lacks the token of this run of the builder"), remedy)
         is_own_page = request.headers.get("sec-fetch-site", "none") in ("same-origin", "none")
         if request.method not in ("GET", "HEAD") and not is_own_page:
-            raise HttpRefusal(403, "the request comes from a page on another site")
+            raise HttpRefusal(403, msg("the request comes from a page on another site"))
         if "transfer-encoding" in request.headers:
-            raise HttpRefusal(411, "the request has no Content-Length")
+            raise HttpRefusal(411, msg("the request has no Content-Length"))
         if int(request.headers.get("content-length", 0)) > MAX_MESSAGE_BYTES:
-            raise HttpRefusal(413, f"the request is larger than {MAX_MESSAGE_BYTES} bytes")
+            raise HttpRefusal(
+                413, msg("the request is larger than {max_message_bytes} bytes", max_message_bytes=MAX_MESSAGE_BYTES)
+            )

@@ -16,6 +16,7 @@ from sundog.console.login import oidc_account_mapping
 from sundog.console.login.oidc_account_mapping import MappedLogin
 from sundog.console.settings import OidcProvider
 from sundog.errors import SundogError
+from sundog.messages import join, msg
 from sundog.text import clean
 
 CALLBACK_PATH = "/login/oidc/callback"
@@ -34,12 +35,12 @@ def derive_state(seed: str) -> str:
 
     State, nonce and verifier derive from a random seed, kept only in the browser's cookie.
     """
-    return _digest(f"state {seed}")
+    return _digest(msg("state {seed}", seed=seed))
 
 
 def error_text(answer: Mapping[str, Any]) -> str:
     """Return the error code and description in a response of the provider, or "" if it has neither."""
-    return ": ".join(clean(str(answer[key]), 300) for key in ("error", "error_description") if key in answer)
+    return join(": ", (clean(str(answer[key]), 300) for key in ("error", "error_description") if key in answer))
 
 
 class OidcClient:
@@ -63,8 +64,8 @@ class OidcClient:
                     "scope": " ".join(scopes),
                     "redirect_uri": self._provider.console_url + CALLBACK_PATH,
                     "state": derive_state(seed),
-                    "nonce": _digest(f"nonce {seed}"),
-                    "code_challenge": _digest(_digest(f"verifier {seed}")),
+                    "nonce": _digest(msg("nonce {seed}", seed=seed)),
+                    "code_challenge": _digest(_digest(msg("verifier {seed}", seed=seed))),
                     "code_challenge_method": "S256",
                 }
             )
@@ -86,9 +87,12 @@ class OidcClient:
         return oidc_account_mapping.choose_account(provider, claims)
 
     def _userinfo(self, tokens: Mapping[str, Any], claims: Mapping[str, Any]) -> dict[str, Any]:
-        userinfo = self._fetch(self._endpoint("userinfo"), {"Authorization": f"Bearer {tokens.get('access_token')}"})
+        userinfo = self._fetch(
+            self._endpoint("userinfo"),
+            {"Authorization": msg("Bearer {access_token}", access_token=tokens.get("access_token"))},
+        )
         if userinfo.get("sub") != claims["sub"]:
-            raise SundogError("the provider's userinfo is about another user than its ID token")
+            raise SundogError(msg("the provider's userinfo is about another user than its ID token"))
         return userinfo
 
     def _redeem(self, seed: str, code: str) -> dict[str, Any]:
@@ -98,13 +102,13 @@ class OidcClient:
             "grant_type": "authorization_code",
             "code": code,
             "redirect_uri": provider.console_url + CALLBACK_PATH,
-            "code_verifier": _digest(f"verifier {seed}"),
+            "code_verifier": _digest(msg("verifier {seed}", seed=seed)),
         }
         headers = {"Content-Type": "application/x-www-form-urlencoded"}
         methods = self._discovered.get("token_endpoint_auth_methods_supported")
         if not methods or "client_secret_basic" in methods:
             pair = f"{quote_plus(provider.client_id)}:{quote_plus(provider.secret)}"
-            headers["Authorization"] = "Basic " + base64.b64encode(pair.encode()).decode()
+            headers["Authorization"] = msg("Basic ") + base64.b64encode(pair.encode()).decode()
         else:
             form.update(client_id=provider.client_id, client_secret=provider.secret)
         return self._fetch(url, headers, urlencode(form))
@@ -126,10 +130,10 @@ class OidcClient:
                 "has no subject": not claims["sub"],
             }
         except (ValueError, KeyError, TypeError):
-            raise SundogError("the provider's ID token is missing, encrypted or incomplete") from None
+            raise SundogError(msg("the provider's ID token is missing, encrypted or incomplete")) from None
         for fault, applies in faults.items():
             if applies:
-                raise SundogError(f"the provider's ID token {fault}")
+                raise SundogError(msg("the provider's ID token {fault}", fault=fault))
         return claims
 
     def _endpoint(self, name: str) -> str:
@@ -138,13 +142,14 @@ class OidcClient:
             metadata = self._fetch(issuer + "/.well-known/openid-configuration", {})
             if str(metadata.get("issuer")).rstrip("/") != issuer:
                 raise SundogError(
-                    f"the provider's issuer is {metadata.get('issuer')}", "set oidc.issuer in console.yaml"
+                    msg("the provider's issuer is {issuer}", issuer=metadata.get("issuer")),
+                    msg("set oidc.issuer in console.yaml"),
                 )
             self._discovered = metadata
             self._discovered_at = time.monotonic()
         url = str(self._discovered.get(f"{name}_endpoint"))
         if not url.startswith("https://"):
-            raise SundogError(f"{issuer} names no {name} endpoint with HTTPS")
+            raise SundogError(msg("{issuer} names no {name} endpoint with HTTPS", issuer=issuer, name=name))
         return url
 
     def _fetch(self, url: str, headers: Mapping[str, str], form: Optional[str] = None) -> dict[str, Any]:
@@ -167,14 +172,21 @@ class OidcClient:
             finally:
                 connection.close()
         except (OSError, ValueError, http.client.HTTPException) as error:
-            raise SundogError(f"{url} does not respond: {error}", "check oidc.issuer and oidc.ca_file") from None
+            raise SundogError(
+                msg("{url} does not respond: {error}", url=url, error=error), msg("check oidc.issuer and oidc.ca_file")
+            ) from None
         try:
             answer = dict(json.loads(text))
         except (ValueError, TypeError):
-            answer = {"error": "not a JSON object"}
+            answer = {"error": msg("not a JSON object")}
         if response.status != 200 or "error" in answer:
             raise SundogError(
-                f"{url} returned {response.status}: {error_text(answer) or response.reason}",
-                "check oidc in console.yaml",
+                msg(
+                    "{url} returned {status}: {error_text}",
+                    url=url,
+                    status=response.status,
+                    error_text=error_text(answer) or response.reason,
+                ),
+                msg("check oidc in console.yaml"),
             )
         return answer

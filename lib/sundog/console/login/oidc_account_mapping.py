@@ -5,6 +5,7 @@ from typing import Any, Iterable, Mapping, NamedTuple, Optional
 from sundog.console.settings import OidcProvider
 from sundog.control.rights import CONSOLE_USER, LEVELS, Rights
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.text import clean
 
 Claims = Mapping[str, Any]
@@ -38,7 +39,7 @@ def choose_account(provider: OidcProvider, claims: Claims) -> MappedLogin:
     takes precedence over `rights`.
     """
     name = _trusted_name(provider, claims)
-    person = clean(name or f"subject {claims['sub']}", _MAX_PERSON_LENGTH)
+    person = clean(name or msg("subject {sub}", sub=claims["sub"]), _MAX_PERSON_LENGTH)
     memberships = _memberships(provider, claims) or []
     account = _own_account(provider, name)
     if account is None:
@@ -111,22 +112,33 @@ def _explain_refusal(provider: OidcProvider, claims: Claims) -> SundogError:
         referenced = claims.get("_claim_names")
         if isinstance(referenced, dict) and provider.groups_claim in referenced:
             return SundogError(
-                f"{name or claims['sub']} is in too many groups for the provider to list them",
-                "have the provider send only the groups that are assigned to this application",
+                msg("{name} is in too many groups for the provider to list them", name=name or claims["sub"]),
+                msg("have the provider send only the groups that are assigned to this application"),
             )
         return SundogError(
-            f"the provider sends no claim '{provider.groups_claim}' for {name or claims['sub']}",
-            "have the provider send the groups, and check oidc.groups_claim and oidc.scopes",
+            msg(
+                "the provider sends no claim '{groups_claim}' for {name}",
+                groups_claim=provider.groups_claim,
+                name=name or claims["sub"],
+            ),
+            msg("have the provider send the groups, and check oidc.groups_claim and oidc.scopes"),
         )
     if uses_groups:
         return SundogError(
-            f"{name or claims['sub']} has no account here, and is in none of oidc.groups and oidc.rights",
-            "join such a group at the provider, or have root add an entry to console.yaml",
+            msg(
+                "{name} has no account here, and is in none of oidc.groups and oidc.rights", name=name or claims["sub"]
+            ),
+            msg("join such a group at the provider, or have root add an entry to console.yaml"),
         )
     if not isinstance(name, str):
-        return SundogError(f"the provider sends no claim '{provider.claim}'", "set oidc.claim in console.yaml")
+        return SundogError(
+            msg("the provider sends no claim '{claim}'", claim=provider.claim), msg("set oidc.claim in console.yaml")
+        )
     if not _trusted_name(provider, claims):
         return SundogError(
-            f"the provider has not verified {name}", "verify it there, or use 'claim: sub'; with Entra ID, 'claim: oid'"
+            msg("the provider has not verified {name}", name=name),
+            msg("verify it there, or use 'claim: sub'; with Entra ID, 'claim: oid'"),
         )
-    return SundogError(f"{name} has no account here", "ask root to add it to oidc.users in console.yaml")
+    return SundogError(
+        msg("{name} has no account here", name=name), msg("ask root to add it to oidc.users in console.yaml")
+    )

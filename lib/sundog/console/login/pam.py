@@ -5,6 +5,8 @@ import sys
 from ctypes import POINTER, byref, c_char_p, c_int, c_size_t, c_void_p
 from typing import Any
 
+from sundog.messages import msg
+
 SERVICE = b"sundog"
 _TTY = 3
 _RHOST = 4
@@ -63,7 +65,7 @@ def check_password(user: str, password: str, address: str) -> str:
     handle = c_void_p()
     conversation = _Conversation(_Converse(converse), None)
     if pam.pam_start(SERVICE, user.encode(), byref(conversation), byref(handle)) != _SUCCESS:
-        return "PAM cannot be started"
+        return msg("PAM cannot be started")
     status = (
         pam.pam_set_item(handle, _RHOST, address.encode())
         or pam.pam_set_item(handle, _TTY, SERVICE)

@@ -16,6 +16,7 @@ from sundog.console.login import pam
 from sundog.console.service_remedies import restart_command
 from sundog.directories import make_directory
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.solaris.rbac import peer_uid
 from sundog.system.async_wait import wait_for
 from sundog.system.log import log
@@ -63,7 +64,13 @@ class PasswordChecker:
         Raise `SundogError` if PAM cannot be reached.
         """
         if self._busy >= MAX_CONCURRENT_CHECKS:
-            raise SundogError(f"{MAX_CONCURRENT_CHECKS} passwords are already being checked", "try again in a moment")
+            raise SundogError(
+                msg(
+                    "{max_concurrent_checks} passwords are already being checked",
+                    max_concurrent_checks=MAX_CONCURRENT_CHECKS,
+                ),
+                msg("try again in a moment"),
+            )
         self._busy += 1
         try:
             reader, writer = await asyncio.open_unix_connection(self._path)
@@ -72,8 +79,11 @@ class PasswordChecker:
                 return str(json.loads(await wait_for(reader.readline(), CHECK_TIMEOUT_S)))
         except (OSError, ValueError, asyncio.TimeoutError):
             raise SundogError(
-                "PAM did not respond",
-                f"check the host's name service and the console's log, then: {restart_command('console')}",
+                msg("PAM did not respond"),
+                msg(
+                    "check the host's name service and the console's log, then: {restart_command}",
+                    restart_command=restart_command("console"),
+                ),
             ) from None
         finally:
             self._busy -= 1
@@ -92,6 +102,6 @@ def _serve(listener: socket.socket, ended: int, uid: int) -> None:
                     user, password, address = json.loads(client.makefile("rb").readline(_MAX_REQUEST_BYTES))
                     client.sendall(json.dumps(pam.check_password(user, password, address)).encode() + b"\n")
                 except (OSError, AttributeError, MemoryError) as error:
-                    log(f"sundog-console: cannot call PAM: {type(error).__name__}: {error}")
+                    log(msg("sundog-console: cannot call PAM: {name}: {error}", name=type(error).__name__, error=error))
                 finally:
                     os._exit(0)

@@ -4,6 +4,7 @@ from typing import Mapping
 
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause, Causes
+from sundog.messages import join, msg
 
 #: Code -> template. {finding} is "RESOURCE: monitor MONITOR: DETAIL" without the empty parts, and {note} is ": DETAIL"
 #: or nothing. {check} is "monitor MONITOR of resource RESOURCE: DETAIL" if the cause has both names, else {finding}.
@@ -12,74 +13,82 @@ TEMPLATES: Mapping[str, str] = {
     codes.NONE: "",
     codes.OTHER: "{detail}",
     # Placement.
-    codes.FIRST_START: "first start",
-    codes.NODE_AVAILABLE: "{node} can run it now",
-    codes.NO_NODE: "no node can run it: {detail}",
-    codes.SUSPENDED: "no node can run it: it is suspended: {detail}",
-    codes.FAILBACK: "failback to its preferred node {node}",
-    codes.DISPLACED: "displaced by {group}, which has a higher priority",
-    codes.FOLLOWS_PARTNER: "it moves together with {group}",
-    codes.DEPENDENCY_OFFLINE: "stopped with {group}, which it depends on",
-    codes.CANNOT_START: "it cannot start on {node}: {detail}",
-    codes.MANUAL_START: "manual start only; run 'sundog group online'",
-    codes.REMOVED: "it is not in the configuration",
-    codes.NODE_REMOVED: "{node} is no longer among its nodes",
-    codes.FINAL_ROUND_FAILED: "switchover aborted: its last writes could not be sent to {node}",
-    codes.SOURCE_UNKNOWN: "quorum was forced, so another node may have newer data",
+    codes.FIRST_START: msg("first start"),
+    codes.NODE_AVAILABLE: msg("{node} can run it now"),
+    codes.NO_NODE: msg("no node can run it: {detail}"),
+    codes.SUSPENDED: msg("no node can run it: it is suspended: {detail}"),
+    codes.FAILBACK: msg("failback to its preferred node {node}"),
+    codes.DISPLACED: msg("displaced by {group}, which has a higher priority"),
+    codes.FOLLOWS_PARTNER: msg("it moves together with {group}"),
+    codes.DEPENDENCY_OFFLINE: msg("stopped with {group}, which it depends on"),
+    codes.CANNOT_START: msg("it cannot start on {node}: {detail}"),
+    codes.MANUAL_START: msg("manual start only; run 'sundog group online'"),
+    codes.REMOVED: msg("it is not in the configuration"),
+    codes.NODE_REMOVED: msg("{node} is no longer among its nodes"),
+    codes.FINAL_ROUND_FAILED: msg("switchover aborted: its last writes could not be sent to {node}"),
+    codes.SOURCE_UNKNOWN: msg("quorum was forced, so another node may have newer data"),
     # Requests of operators.
-    codes.ONLINE_REQUESTED: "started by an operator",
-    codes.NODE_REQUESTED: "started on {node} by an operator",
-    codes.OFFLINE_REQUESTED: "an operator took it offline",
-    codes.RESTART_REQUESTED: "restart by an operator",
-    codes.MOVE_REQUESTED: "switchover to {node} by an operator",
-    codes.MOVED: "switchover from {node} by an operator",
-    codes.STOP_RETRIED: "an operator retried the stop",
-    codes.CLUSTER_STOPPED: "the cluster was stopped; 'sundog cluster start' starts it",
-    codes.CLUSTER_STARTED: "an operator started the cluster",
+    codes.ONLINE_REQUESTED: msg("started by an operator"),
+    codes.NODE_REQUESTED: msg("started on {node} by an operator"),
+    codes.OFFLINE_REQUESTED: msg("an operator took it offline"),
+    codes.RESTART_REQUESTED: msg("restart by an operator"),
+    codes.MOVE_REQUESTED: msg("switchover to {node} by an operator"),
+    codes.MOVED: msg("switchover from {node} by an operator"),
+    codes.STOP_RETRIED: msg("an operator retried the stop"),
+    codes.CLUSTER_STOPPED: msg("the cluster was stopped; 'sundog cluster start' starts it"),
+    codes.CLUSTER_STARTED: msg("an operator started the cluster"),
     # Support bundles find the operator's text by this wording (support/anonymous/name_finder.py).
-    codes.DRAINED: "an operator drained {node}: {detail}",
-    codes.SHUTDOWN: "coordinator shutdown on {node}",
-    codes.SHUTDOWN_NO_NODE: "coordinator shutdown on {node}, and no other node can run it",
+    codes.DRAINED: msg("an operator drained {node}: {detail}"),
+    codes.SHUTDOWN: msg("coordinator shutdown on {node}"),
+    codes.SHUTDOWN_NO_NODE: msg("coordinator shutdown on {node}, and no other node can run it"),
     # Failures, recovery and stops.
-    codes.UNHEALTHY: "health check failed on {node}: {check}",
-    codes.FAILOVER: "health check failed on {node}: {check}",
-    codes.FINAL_STOP: "health check failed on {node}: {check}; final action: stop the group",
-    codes.FINAL_RESET: "health check failed on {node}: {check}; final action: reset the host",
-    codes.FAILED: "failed on {node}: {check}",
-    codes.NO_FAILOVER: "no failover: {detail}",
-    codes.RECOVERED: "recovered after a failed health check",
-    codes.RETRIED: "retried after it failed on all its nodes",
-    codes.STOP_ABORTED: "stop aborted: {detail}",
-    codes.STOP_FAILED: "stop failed on {node}: {detail}",
-    codes.STOP_FAILED_RESET: "stop failed on {node}, which resets itself: {detail}",
-    codes.STOPPED_LATE: "stopped on {node} after a failed stop",
+    codes.UNHEALTHY: msg("health check failed on {node}: {check}"),
+    codes.FAILOVER: msg("health check failed on {node}: {check}"),
+    codes.FINAL_STOP: msg("health check failed on {node}: {check}; final action: stop the group"),
+    codes.FINAL_RESET: msg("health check failed on {node}: {check}; final action: reset the host"),
+    codes.FAILED: msg("failed on {node}: {check}"),
+    codes.NO_FAILOVER: msg("no failover: {detail}"),
+    codes.RECOVERED: msg("recovered after a failed health check"),
+    codes.RETRIED: msg("retried after it failed on all its nodes"),
+    codes.STOP_ABORTED: msg("stop aborted: {detail}"),
+    codes.STOP_FAILED: msg("stop failed on {node}: {detail}"),
+    codes.STOP_FAILED_RESET: msg("stop failed on {node}, which resets itself: {detail}"),
+    codes.STOPPED_LATE: msg("stopped on {node} after a failed stop"),
     # Loss of the owner.
-    codes.WAITS_FOR_FENCE: "waits for fencing of {node}{note}",
-    codes.NODE_RETURNED: "{node} came back before it was fenced",
-    codes.NODE_SILENT: "no heartbeat from {node} for {detail}: its lease has expired",
-    codes.NODE_OFF: "{node} is off: {detail}",
-    codes.NODE_BARRED: "{node} is fenced from its disks: {detail}",
-    codes.NODE_RESET: "{node} announced that it resets itself",
-    codes.NODE_REBOOTED: "{node} has rebooted",
-    codes.SPLIT_BRAIN: "split brain: it was active on two nodes; check its data, then run 'sundog group online "
-    "{group}'",
+    codes.WAITS_FOR_FENCE: msg("waits for fencing of {node}{note}"),
+    codes.NODE_RETURNED: msg("{node} came back before it was fenced"),
+    codes.NODE_SILENT: msg("no heartbeat from {node} for {detail}: its lease has expired"),
+    codes.NODE_OFF: msg("{node} is off: {detail}"),
+    codes.NODE_BARRED: msg("{node} is fenced from its disks: {detail}"),
+    codes.NODE_RESET: msg("{node} announced that it resets itself"),
+    codes.NODE_REBOOTED: msg("{node} has rebooted"),
+    codes.SPLIT_BRAIN: msg(
+        "split brain: it was active on two nodes; check its data, then run 'sundog group online {group}'"
+    ),
     # Reports of an owner.
     codes.RESOURCE_FAILED: "{finding}",
-    codes.ADOPTED: "found in this state when the coordinator started",
+    codes.ADOPTED: msg("found in this state when the coordinator started"),
 }
 #: These replace the template if the cause names a node.
-_WITH_NODE: Mapping[str, str] = {codes.RESTART_REQUESTED: "an operator changes the configuration"}
+_WITH_NODE: Mapping[str, str] = {codes.RESTART_REQUESTED: msg("an operator changes the configuration")}
 
 
 def render_cause(cause: Cause) -> str:
     """Render one cause. An unknown code, which a later version may send, is shown as it is, with its detail."""
-    note = f": {cause.detail}" if cause.detail else ""
+    note = msg(": {detail}", detail=cause.detail) if cause.detail else ""
     template = (_WITH_NODE.get(cause.code) if cause.node else None) or TEMPLATES.get(cause.code)
     if template is None:
         return f"{cause.code}{note}"
     finding = f"{cause.resource}: {render_check_result(cause)}" if cause.resource else render_check_result(cause)
     check = (
-        f"monitor '{cause.monitor}' of resource {cause.resource}{note}" if cause.monitor and cause.resource else finding
+        msg(
+            "monitor '{monitor}' of resource {resource}{note}",
+            monitor=cause.monitor,
+            resource=cause.resource,
+            note=note,
+        )
+        if cause.monitor and cause.resource
+        else finding
     )
     return template.format(
         node=cause.node, group=cause.group, detail=cause.detail, note=note, finding=finding, check=check
@@ -88,9 +97,13 @@ def render_cause(cause: Cause) -> str:
 
 def render_reason(causes: Causes) -> str:
     """Render all causes of a group's state as one line."""
-    return "; ".join(render_cause(cause) for cause in causes)
+    return join("; ", (render_cause(cause) for cause in causes))
 
 
 def render_check_result(cause: Cause) -> str:
     """Render the monitor and the detail of a cause, for a sentence that already names the resource."""
-    return f"monitor {cause.monitor}: {cause.detail}" if cause.monitor else cause.detail
+    return (
+        msg("monitor {monitor}: {detail}", monitor=cause.monitor, detail=cause.detail)
+        if cause.monitor
+        else cause.detail
+    )

@@ -12,6 +12,7 @@ from sundog.config.model import Group
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, Ledger
 from sundog.core.placement.constraints import is_owner_lost
+from sundog.messages import msg
 
 
 class DependencyState(IntEnum):
@@ -37,12 +38,17 @@ class AwaitedGroup(NamedTuple):
 
     def describe(self) -> str:
         if self.suspended:
-            return f"it waits for group {self.name}, because {self.suspended} is suspended"
+            return msg(
+                "it waits for group {name}, because {suspended} is suspended", name=self.name, suspended=self.suspended
+            )
         if self.state is DependencyState.IN_MAINTENANCE:
-            return f"it waits for group {self.name}, whose new configuration is being verified"
+            return msg("it waits for group {name}, whose new configuration is being verified", name=self.name)
         if self.state is DependencyState.INTERRUPTED:
-            return f"it waits for group {self.name}, whose resources are stopping, starting or being checked again"
-        return f"it depends on group {self.name}, which is not serving"
+            return msg(
+                "it waits for group {name}, whose resources are stopping, starting or being checked again",
+                name=self.name,
+            )
+        return msg("it depends on group {name}, which is not serving", name=self.name)
 
 
 def find_awaited(

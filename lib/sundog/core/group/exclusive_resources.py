@@ -17,10 +17,11 @@ from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Ledger
 from sundog.core.member.membership import LastHeartbeat
 from sundog.core.placement import state_transitions
+from sundog.messages import msg
 
-_CONFIGURATION_DIFFERS = (
-    "its resources differ between the active configuration and the leader's: either a rollout is in progress, "
-    "or cluster.yaml was edited by hand and must be applied"
+_CONFIGURATION_DIFFERS = msg(
+    "its resources differ between the active configuration and the leader's: either a rollout is in "
+    "progress, or cluster.yaml was edited by hand and must be applied"
 )
 
 
@@ -112,7 +113,7 @@ def _configured_resources(cluster: Cluster) -> set[str]:
 
 def _start_records(entry: GroupEntry) -> dict[str, str]:
     """Return what the start commands of 0.1.0 have left (resource/parts/exec_legacy.py). The next owner needs that."""
-    prefixes = ("program server ", "program oneshot ")
+    prefixes = (msg("program server "), msg("program oneshot "))
     return {key: value for key, value in entry.identities.items() if key.startswith(prefixes)}
 
 

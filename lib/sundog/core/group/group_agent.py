@@ -47,6 +47,7 @@ from sundog.core.messages.frames import GroupReport, ReportedState
 from sundog.core.placement import state_transitions
 from sundog.core.recovery.local import LocalRecovery
 from sundog.kinds import RESET
+from sundog.messages import msg
 from sundog.records import dataclass
 
 #: The group was adopted, not started by this coordinator, and only part of it is running.
@@ -56,9 +57,10 @@ STOP_ABORTED: Final = "kept"
 LocalState = Union[ReportedState, Literal["partial"]]
 _RUNNING_STATES = ("starting", "online", PARTIAL, STOP_ABORTED)
 _ADOPTED_STATES = ("online", PARTIAL, "stop-failed")
-_FOUND_AT_STARTUP = Cause(codes.ADOPTED, detail="found in this state when the coordinator started")
+_FOUND_AT_STARTUP = Cause(codes.ADOPTED, detail=msg("found in this state when the coordinator started"))
 _CONFIGURATION_DIFFERS = Cause(
-    codes.RESOURCE_FAILED, detail="this node's configuration lists different pools, zones, addresses or services for it"
+    codes.RESOURCE_FAILED,
+    detail=msg("this node's configuration lists different pools, zones, addresses or services for it"),
 )
 
 
@@ -248,7 +250,7 @@ class GroupAgent:
             return []
         if event.ok:
             self._set_record(event.group, replace(record, state="online"))
-            text = f"group {event.group} is online on {self.name}"
+            text = msg("group {group} is online on {name}", group=event.group, name=self.name)
             return [JournalMessage("GROUP-ONLINE", "notice", text, event.group, self.name)]
         return self._fail_group(event.group, record, legacy.start_failure_of(event.resource, event.reason))
 
@@ -285,9 +287,14 @@ class GroupAgent:
             JournalMessage(
                 "POOL-REGUID",
                 "notice",
-                f"{key} of group {event.group} has a new GUID, {guid} instead of {record.identities[key]} (zpool "
-                "reguid); "
-                "the new GUID now identifies it",
+                msg(
+                    "{key} of group {group} has a new GUID, {guid} instead of {identities} (zpool reguid); the "
+                    "new GUID now identifies it",
+                    key=key,
+                    group=event.group,
+                    guid=guid,
+                    identities=record.identities[key],
+                ),
                 event.group,
                 self.name,
             )
@@ -309,8 +316,12 @@ class GroupAgent:
         )
 
     def _log_unhealthy(self, group: str, finding: Cause) -> JournalMessage:
-        text = (
-            f"{finding.resource} of group {group} is unhealthy on {self.name}: {sentences.render_check_result(finding)}"
+        text = msg(
+            "{resource} of group {group} is unhealthy on {name}: {check_result}",
+            resource=finding.resource,
+            group=group,
+            name=self.name,
+            check_result=sentences.render_check_result(finding),
         )
         return JournalMessage("RESOURCE-ILL", "warning", text, group, self.name, finding)
 
@@ -326,7 +337,12 @@ class GroupAgent:
         """Record a good health check, and log it if the resource was unhealthy before."""
         if not self._recovery.record_healthy(event):
             return []
-        text = f"{event.resource} of group {event.group} is healthy again on {self.name}"
+        text = msg(
+            "{resource} of group {group} is healthy again on {name}",
+            resource=event.resource,
+            group=event.group,
+            name=self.name,
+        )
         cause = Cause(codes.RECOVERED, resource=event.resource)
         return [JournalMessage("RESOURCE-WELL", "notice", text, event.group, self.name, cause)]
 
@@ -339,7 +355,13 @@ class GroupAgent:
             JournalMessage(
                 "RESTART-FAILED",
                 "error",
-                f"{event.resource} of group {event.group} could not be restarted on {self.name}: {event.reason}",
+                msg(
+                    "{resource} of group {group} could not be restarted on {name}: {reason}",
+                    resource=event.resource,
+                    group=event.group,
+                    name=self.name,
+                    reason=event.reason,
+                ),
                 event.group,
                 self.name,
                 finding,
@@ -431,9 +453,15 @@ class GroupAgent:
         if not decision.restart:
             return []
         reason = sentences.render_check_result(decision.restart_cause)
-        text = f"{decision.restart} of group {group} is restarted on {self.name}: {reason}"
+        text = msg(
+            "{restart} of group {group} is restarted on {name}: {reason}",
+            restart=decision.restart,
+            group=group,
+            name=self.name,
+            reason=reason,
+        )
         if decision.group_resources:
-            text = f"group {group} is restarted on {self.name}: {reason}"
+            text = msg("group {group} is restarted on {name}: {reason}", group=group, name=self.name, reason=reason)
         return [
             JournalMessage("RESTARTING", "notice", text, group, self.name, decision.restart_cause),
             Restart(
@@ -471,12 +499,12 @@ class GroupAgent:
             JournalMessage(
                 "GROUP-FAILED",
                 "error",
-                f"group {group} failed on {self.name}: {reason}",
+                msg("group {group} failed on {name}: {reason}", group=group, name=self.name, reason=reason),
                 group,
                 self.name,
                 finding.with_code(codes.FAILED, self.name),
             ),
-            Deactivate(group, record.epoch, f"it failed: {reason}"),
+            Deactivate(group, record.epoch, msg("it failed: {reason}", reason=reason)),
         ]
 
     def handle_deactivated(self, event: Deactivated) -> list[Effect]:
@@ -493,7 +521,12 @@ class GroupAgent:
                 JournalMessage(
                     "GROUP-KEPT",
                     "warning",
-                    f"stop of group {event.group} aborted on {self.name}: {event.reason}",
+                    msg(
+                        "stop of group {group} aborted on {name}: {reason}",
+                        group=event.group,
+                        name=self.name,
+                        reason=event.reason,
+                    ),
                     event.group,
                     self.name,
                     finding.with_code(codes.STOP_ABORTED),
@@ -503,7 +536,11 @@ class GroupAgent:
             self._set_record(event.group, replace(record, state="stopped", graceful=False))
             return [
                 JournalMessage(
-                    "GROUP-STOPPED", "notice", f"group {event.group} has stopped on {self.name}", event.group, self.name
+                    "GROUP-STOPPED",
+                    "notice",
+                    msg("group {group} has stopped on {name}", group=event.group, name=self.name),
+                    event.group,
+                    self.name,
                 )
             ]
         self._set_record(event.group, LocalGroup(record.epoch, "stop-failed", finding))
@@ -511,7 +548,12 @@ class GroupAgent:
             JournalMessage(
                 "STOP-FAILED",
                 "error",
-                f"group {event.group} failed to stop on {self.name}: {event.reason}",
+                msg(
+                    "group {group} failed to stop on {name}: {reason}",
+                    group=event.group,
+                    name=self.name,
+                    reason=event.reason,
+                ),
                 event.group,
                 self.name,
                 finding.with_code(codes.STOP_FAILED, self.name),
@@ -530,7 +572,7 @@ class GroupAgent:
         """Abort a graceful stop that has not begun. The leader learns of it as of a stop that was blocked."""
         finding = Cause(codes.OTHER, target, detail=reason)
         self._set_record(group, replace(self.local[group], state=STOP_ABORTED, finding=finding))
-        text = f"stop of group {group} aborted on {self.name}: {reason}"
+        text = msg("stop of group {group} aborted on {name}: {reason}", group=group, name=self.name, reason=reason)
         return [
             JournalMessage(
                 "GROUP-KEPT", "warning", text, group, self.name, finding.with_code(codes.STOP_ABORTED, target)
@@ -545,7 +587,15 @@ class GroupAgent:
         if self.fenced or not self.active:
             return []
         self.fenced = True
-        return [JournalMessage("SELF-FENCING", "error", f"{self.name} resets itself: {reason}", "", self.name)]
+        return [
+            JournalMessage(
+                "SELF-FENCING",
+                "error",
+                msg("{name} resets itself: {reason}", name=self.name, reason=reason),
+                "",
+                self.name,
+            )
+        ]
 
     def stop_all(self, reason: str, may_have_paused: bool) -> list[Effect]:
         """Stop all groups, because the cluster does not admit this node.
@@ -555,7 +605,7 @@ class GroupAgent:
         if self.fenced:
             return []
         if may_have_paused and self.active:
-            return self.self_fence(f"it was paused, and the cluster does not admit it: {reason}")
+            return self.self_fence(msg("it was paused, and the cluster does not admit it: {reason}", reason=reason))
         return [
             effect
             for group, record in list(self.local.items())
@@ -632,7 +682,9 @@ class GroupAgent:
         elif may_start and (
             record.state in _RUNNING_STATES or (record.state == "stop-failed" and record.finding == _FOUND_AT_STARTUP)
         ):
-            return self._stop_group(group, record.epoch, f"the cluster has not assigned it to {self.name}")
+            return self._stop_group(
+                group, record.epoch, msg("the cluster has not assigned it to {name}", name=self.name)
+            )
         elif record.state == "stop-failed" and record.finding != _FOUND_AT_STARTUP and not self.fenced:
             return self._fence_after_failed_stop(group)
         return []
@@ -641,7 +693,7 @@ class GroupAgent:
         """Handle a group that the ledger has as starting or online on this node."""
         if record is not None and record.epoch == entry.epoch and record.state == "stop-failed":
             self._set_record(group, LocalGroup(entry.epoch, "failed", record.finding))
-            return [Deactivate(group, entry.epoch, "it was found in a failed state")]
+            return [Deactivate(group, entry.epoch, msg("it was found in a failed state"))]
         if record is not None and record.state == STOP_ABORTED:
             self._set_record(group, replace(record, state="online", finding=NO_CAUSE))
             return []
@@ -658,12 +710,18 @@ class GroupAgent:
                 else []
             )
         self._set_record(group, LocalGroup(entry.epoch, "starting", identities=entry.identities))
-        force = " by force" if entry.force else ""
+        force = msg(" by force") if entry.force else ""
         return [
             JournalMessage(
                 "GROUP-STARTING",
                 "notice",
-                f"group {group} starts{force} on {self.name}: {entry.reason}",
+                msg(
+                    "group {group} starts{force} on {name}: {reason}",
+                    group=group,
+                    force=force,
+                    name=self.name,
+                    reason=entry.reason,
+                ),
                 group,
                 self.name,
                 entry.cause,
@@ -676,7 +734,7 @@ class GroupAgent:
     ) -> list[Effect]:
         identities = self.local[group].identities if gentle else {}
         self._set_record(group, LocalGroup(epoch, "stopping", graceful=gentle, identities=identities))
-        text = f"group {group} stops on {self.name}: {reason}"
+        text = msg("group {group} stops on {name}: {reason}", group=group, name=self.name, reason=reason)
         return [
             JournalMessage("GROUP-STOPPING", "notice", text, group, self.name, cause),
             Deactivate(group, epoch, reason, gentle, cause),
@@ -696,6 +754,10 @@ class GroupAgent:
         self.fenced = True
         return [
             JournalMessage(
-                "SELF-FENCING", "error", f"group {group} failed to stop: {self.name} resets itself", group, self.name
+                "SELF-FENCING",
+                "error",
+                msg("group {group} failed to stop: {name} resets itself", group=group, name=self.name),
+                group,
+                self.name,
             )
         ]

@@ -8,6 +8,7 @@ from sundog.core.ledger.ledger import ONLINE, STARTING, STOPPING, GroupEntry, Le
 from sundog.core.messages.effects import AnswerPermit, Effect, JournalMessage, Permit
 from sundog.core.messages.events import PermitRequested
 from sundog.core.messages.replicas import ReplicaPermit
+from sundog.messages import msg
 
 
 def permit_refusal(
@@ -20,14 +21,16 @@ def permit_refusal(
         or entry.state not in (STARTING, ONLINE)
         and not (entry.state == STOPPING and entry.graceful)
     ):
-        where = f"it is {entry.state}" + (f" on {entry.owner}" if entry.owner and entry.state != "offline" else "")
-        return f"the cluster has not assigned it to {node}: {where}"
+        where = msg("it is {state}", state=entry.state) + (
+            msg(" on {owner}", owner=entry.owner) if entry.owner and entry.state != "offline" else ""
+        )
+        return msg("the cluster has not assigned it to {node}: {where}", node=node, where=where)
     if entry.boot_id != boot_id:
-        return f"it was assigned to an earlier boot of {node}"
+        return msg("it was assigned to an earlier boot of {node}", node=node)
     if stopping:
-        return f"it is being stopped on {node}"
+        return msg("it is being stopped on {node}", node=node)
     if lease_until is None or now >= lease_until:
-        return f"{node} has no lease: it has no contact with the leader"
+        return msg("{node} has no lease: it has no contact with the leader", node=node)
     return None
 
 
@@ -89,7 +92,13 @@ class PermitQueue:
             ):
                 self._pending.append((deadline, event))
             else:
-                text = f"{event.group}.{event.resource} may not start on {self._node}: {refusal}"
+                text = msg(
+                    "{group}.{resource} may not start on {node}: {refusal}",
+                    group=event.group,
+                    resource=event.resource,
+                    node=self._node,
+                    refusal=refusal,
+                )
                 effects += [
                     AnswerPermit(event.request_id, None, refusal),
                     JournalMessage("PERMIT-REFUSED", "warning", text, event.group, self._node),

@@ -15,6 +15,7 @@ from sundog.core.lead.operator_requests import RequestOutcome
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger, WantedState
 from sundog.core.messages.requests import StartCluster, StopCluster
 from sundog.core.placement import state_transitions
+from sundog.messages import msg
 
 STOPPED: Final = "stopped"
 
@@ -60,8 +61,10 @@ def _stop(cluster: Cluster, ledger: Ledger, gentle: bool) -> RequestOutcome:
         due = entry.wanted == ONLINE or entry.restarter or (entry.graceful and not gentle)
         if due and (name in cluster.groups or entry.state != OFFLINE):
             ledger = ledger.with_group(name, _mark_stopped(entry, gentle))
-            stopping += [] if entry.state == OFFLINE else [f"{name} on {entry.owner}"]
-    return RequestOutcome(ledger, True, f"stops {', '.join(stopping)}" if stopping else "no group runs")
+            stopping += [] if entry.state == OFFLINE else [msg("{name} on {owner}", name=name, owner=entry.owner)]
+    return RequestOutcome(
+        ledger, True, msg("stops {stopping}", stopping=", ".join(stopping)) if stopping else msg("no group runs")
+    )
 
 
 def _start(ledger: Ledger) -> RequestOutcome:
@@ -69,4 +72,6 @@ def _start(ledger: Ledger) -> RequestOutcome:
     for name in names:
         started = replace(ledger.groups[name], wanted=ONLINE).with_causes(Cause(codes.CLUSTER_STARTED))
         ledger = ledger.with_group(name, started)
-    return RequestOutcome(ledger, True, f"starts {', '.join(names)}" if names else "the cluster was not stopped")
+    return RequestOutcome(
+        ledger, True, msg("starts {names}", names=", ".join(names)) if names else msg("the cluster was not stopped")
+    )

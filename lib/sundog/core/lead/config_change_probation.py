@@ -12,9 +12,10 @@ from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Ledger
 from sundog.core.messages.requests import BeginProbation, EndProbation
 from sundog.core.placement import pending_restart_marks
+from sundog.messages import msg
 
 #: The reason why an unhealthy group does not fail over.
-REASON = "a change of the configuration is being verified"
+REASON = msg("a change of the configuration is being verified")
 
 
 def make_mark(node: str, base_version: int) -> str:

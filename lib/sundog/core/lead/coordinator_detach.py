@@ -14,6 +14,7 @@ from sundog.core.ledger.maintenance import find_failover_block
 from sundog.core.member import join
 from sundog.core.messages import request_codec
 from sundog.core.messages.requests import AttachNode, DetachNode
+from sundog.messages import msg
 
 
 def may_detach(node: str, boot_id: str, ledger: Ledger) -> bool:
@@ -30,17 +31,25 @@ def detach_or_attach(request: Union[DetachNode, AttachNode], ledger: Ledger) -> 
     incarnation = request.incarnation
     if incarnation is None or not join.is_member(request.node, request.boot_id, ledger):
         return RequestOutcome(
-            ledger, False, f"only the coordinator of a member can {request_codec.name_of(request)} its host"
+            ledger,
+            False,
+            msg("only the coordinator of a member can {name_of} its host", name_of=request_codec.name_of(request)),
         )
     if ledger.is_detached(request.node, request.boot_id) and incarnation <= ledger.detached[request.node].incarnation:
-        return RequestOutcome(ledger, True, f"{request.node} is detached")  # a later request has overtaken this one
+        return RequestOutcome(
+            ledger, True, msg("{node} is detached", node=request.node)
+        )  # a later request has overtaken this one
     others = {node: record for node, record in ledger.detached.items() if node != request.node}
     if isinstance(request, AttachNode):
-        return RequestOutcome(replace(ledger, detached=others), True, f"{request.node} is attached")
+        return RequestOutcome(replace(ledger, detached=others), True, msg("{node} is attached", node=request.node))
     if not may_detach(request.node, request.boot_id, ledger):
-        return RequestOutcome(ledger, False, f"{request.node} has groups that are not online and suspended")
+        return RequestOutcome(
+            ledger, False, msg("{node} has groups that are not online and suspended", node=request.node)
+        )
     new = Detached(request.boot_id, incarnation, ledger.version + 1)
-    return RequestOutcome(replace(ledger, detached={**others, request.node: new}), True, f"{request.node} is detached")
+    return RequestOutcome(
+        replace(ledger, detached={**others, request.node: new}), True, msg("{node} is detached", node=request.node)
+    )
 
 
 def prune_detached(ledger: Ledger) -> Ledger:

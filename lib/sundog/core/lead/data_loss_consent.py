@@ -15,6 +15,7 @@ from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, Ledger
 from sundog.core.messages.requests import AcceptDataLoss
 from sundog.core.placement import group_placement, manual_standbys
 from sundog.core.recovery import failure_records
+from sundog.messages import msg
 
 
 def accept_data_loss(
@@ -22,14 +23,19 @@ def accept_data_loss(
 ) -> RequestOutcome:
     """Record the consent and start the group on the requested node, or refuse."""
     if group is None:
-        return RequestOutcome(ledger, False, f"there is no group {request.group}", "sundog status lists the groups")
+        return RequestOutcome(
+            ledger, False, msg("there is no group {group}", group=request.group), msg("sundog status lists the groups")
+        )
     entry = ledger.groups.get(request.group, NEW_ENTRY)
     if entry.state != OFFLINE or request.epoch != entry.epoch or not request.device_tags.keys() <= entry.devices.keys():
         return RequestOutcome(
             ledger,
             False,
-            f"group {request.group} was started again while its devices were checked, so no loss was accepted",
-            f"see 'sundog explain {request.group}', and repeat the command if necessary",
+            msg(
+                "group {group} was started again while its devices were checked, so no loss was accepted",
+                group=request.group,
+            ),
+            msg("see 'sundog explain {group}', and repeat the command if necessary", group=request.group),
         )
     records = {
         resource: replace(record, accepted=request.device_tags.get(resource, ()))
@@ -45,10 +51,15 @@ def accept_data_loss(
         return RequestOutcome(
             ledger,
             False,
-            f"group {request.group} cannot start on {request.node}, so no loss was accepted: {objection}",
+            msg(
+                "group {group} cannot start on {node}, so no loss was accepted: {objection}",
+                group=request.group,
+                node=request.node,
+                objection=objection,
+            ),
             f"sundog explain {request.group}",
         )
-    return RequestOutcome(accepted, True, f"group {request.group} starts on {request.node}")
+    return RequestOutcome(accepted, True, msg("group {group} starts on {node}", group=request.group, node=request.node))
 
 
 def without_preflight(nodes: group_placement.NodeConditions, ledger: Ledger) -> group_placement.NodeConditions:

@@ -28,6 +28,7 @@ from sundog.core.messages.replicas import COMPLETE
 from sundog.core.placement import constraints, group_placement, manual_standbys, state_transitions
 from sundog.core.recovery import failure_records
 from sundog.kinds import MOVE, RESET, RecoveryAction
+from sundog.messages import join, msg
 
 
 def recover_group(view: LeaderView, draft: PlanDraft, group: Group, nodes: group_placement.NodeConditions) -> None:
@@ -53,18 +54,18 @@ def plan_consented_failover(
     report = _owner_report(view, group.name, entry)
     assert entry.replica is not None
     if node == owner or report is None or report.epoch != entry.epoch or not report.finding.resource:
-        return None, f"it is online on {owner}"
+        return None, msg("it is online on {owner}", owner=owner)
     if find_suspension(ledger.maintenance, group.name) is not None:
-        return None, "it is suspended"
+        return None, msg("it is suspended")
     if ledger.is_detached(owner, entry.boot_id):
-        return None, f"{owner} is detached"
+        return None, msg("{owner} is detached", owner=owner)
     consented = replace(entry, replica=replace(entry.replica, accepted=node), target=node)
     consented = manual_standbys.with_request(group, consented, node)
     nodes = constraints.assume_request(group, node, nodes, ledger)
     reason = group_placement.objection(group, node, nodes, ledger.with_group(group.name, consented))
     copy = replica_records.reported_copies(view, ledger, group.name).get(node)
     if not reason and (copy is None or copy.state != COMPLETE):
-        reason = f"it has no complete replica of {entry.replica.dataset}"
+        reason = msg("it has no complete replica of {dataset}", dataset=entry.replica.dataset)
     if not reason and report.action == RESET:
         reason = _check_host_reset(view, draft, group, consented, nodes)
     return (None, reason) if reason else (_begin_failover(consented, report, node), "")
@@ -111,7 +112,7 @@ def _decide_recovery(
         and view.failover_backoff.is_waiting(view.now, backoff_key(group.name, host_fault))
     ):
         target = None
-        reason = "it was unhealthy on every node that it moved to, so each failover waits longer"
+        reason = msg("it was unhealthy on every node that it moved to, so each failover waits longer")
     if target is not None and action == RESET:
         reason = _check_host_reset(view, draft, group, entry, nodes)
         target = None if reason else target
@@ -119,7 +120,7 @@ def _decide_recovery(
         draft.failed_over.add(backoff_key(group.name, host_fault))
         return _begin_failover(entry, report, target)
     if entry.replica is not None and _lacks_only_consent(view, draft, group, nodes, action):
-        reason = f"no replica is within max_loss; run 'sundog group online {group.name} --accept-loss'"
+        reason = msg("no replica is within max_loss; run 'sundog group online {group} --accept-loss'", group=group.name)
     final = steps.final if action == MOVE and not host_fault else "nothing"
     if final == "stop-group":
         return replace(
@@ -172,7 +173,7 @@ def _choose_failover_target(
     """Return the target node, or None and the reason why the group stays."""
     others = group_placement.other_nodes(group, nodes, draft.ledger)
     if not others:
-        return None, "it has no other node"
+        return None, msg("it has no other node")
     # A host fault that no preflight has confirmed may affect every node. Only a start there would show it.
     similar = (
         [failure for failure in entry.failures if failure.cause == failure_causes.HOST_FAULT]
@@ -182,14 +183,19 @@ def _choose_failover_target(
     similar = [failure for failure in similar if not manual_standbys.is_manual_standby(group, entry, failure.node)]
     also_failed = [failure.node for failure in similar if failure.node in others and failure.resource == resource]
     if resource and also_failed:
-        return None, f"{resource} has failed on {also_failed[-1]} as well, so a failover would not help"
+        return None, msg(
+            "{resource} has failed on {also_failed} as well, so a failover would not help",
+            resource=resource,
+            also_failed=also_failed[-1],
+        )
     moved = 0 if host_fault else sum(failure.failovers for failure in failure_records.counted_failures(entry))
     if moved >= steps.moves:
-        return None, f"it has reached its failover limit of {steps.moves} (recovery.moves)"
+        return None, msg("it has reached its failover limit of {moves} (recovery.moves)", moves=steps.moves)
     objections_by_node = [(node, group_placement.objection(group, node, nodes, draft.ledger)) for node in others]
     target = next((node for node, reason in objections_by_node if reason is None), None)
-    return target, "; ".join(
-        group_placement.describe_verdict([node], reason) for node, reason in objections_by_node if reason is not None
+    return target, join(
+        "; ",
+        (group_placement.describe_verdict([node], reason) for node, reason in objections_by_node if reason is not None),
     )
 
 
@@ -201,14 +207,16 @@ def _check_host_reset(
     Its other groups must have somewhere to go too.
     """
     if not state_transitions.should_self_fence(view.cluster.recovery.on_stop_failed):
-        return f"only a reset of {entry.owner} would help, and recovery.on_stop_failed is block"
+        return msg("only a reset of {owner} would help, and recovery.on_stop_failed is block", owner=entry.owner)
     if fence_requests.would_lose_quorum(view, draft.ledger, entry.owner or ""):
-        return f"only a reset of {entry.owner} would help, and the cluster would have no quorum without it"
+        return msg(
+            "only a reset of {owner} would help, and the cluster would have no quorum without it", owner=entry.owner
+        )
     is_loss_bounded = entry.replica is not None and not entry.replica.accepted
     if is_loss_bounded and all(
         node == entry.owner or constraints.takeover_objection(group, node, nodes, draft.ledger) for node in group.nodes
     ):
-        return f"only a reset of {entry.owner} would help, and no replica is within max_loss"
+        return msg("only a reset of {owner} would help, and no replica is within max_loss", owner=entry.owner)
     for name, other in draft.ledger.groups_assigned_to(entry.owner or "", entry.boot_id).items():
         report = _owner_report(view, name, other)
         configured = view.cluster.groups.get(name)
@@ -218,5 +226,9 @@ def _check_host_reset(
             node == entry.owner or constraints.takeover_objection(configured, node, nodes, draft.ledger)
             for node in configured.nodes
         ):
-            return f"only a reset of {entry.owner} would help, and group {name} there has no other node to go to"
+            return msg(
+                "only a reset of {owner} would help, and group {name} there has no other node to go to",
+                owner=entry.owner,
+                name=name,
+            )
     return ""

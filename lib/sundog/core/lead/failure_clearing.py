@@ -24,6 +24,7 @@ from sundog.core.ledger.failure_causes import Recheck
 from sundog.core.ledger.ledger import Failure, GroupEntry, Ledger
 from sundog.core.messages.effects import JournalMessage
 from sundog.core.recovery import failure_records
+from sundog.messages import msg
 
 _SECOND_REPAIR_S = 30.0
 _GROWTH = 4
@@ -64,15 +65,19 @@ def find_evidence(
     """Return the evidence that the cause of the failure is gone, as text for the journal, or None if there is none."""
     if failure.cause == failure_causes.DEPENDENCY:
         failing = dependencies.first_failing(group, ledger, groups)
-        return None if failing else "the groups that it depends on are serving again"
+        return None if failing else msg("the groups that it depends on are serving again")
     if recheck is None or not recheck.passed:
         return None
     if failure.cause in (failure_causes.HOST_FAULT, failure_causes.PREFLIGHT):
-        return "its preflight passes there again"
+        return msg("its preflight passes there again")
     if failure.cause == failure_causes.REBOOTED:
-        return "the node has booted since, and its preflight passes"
+        return msg("the node has booted since, and its preflight passes")
     good = [name for name in failure.bad_monitors if name not in recheck.bad_monitors]
-    return f"host monitor {good[0]} is healthy again" if failure.cause == failure_causes.HOST_MONITOR and good else None
+    return (
+        msg("host monitor {good} is healthy again", good=good[0])
+        if failure.cause == failure_causes.HOST_MONITOR and good
+        else None
+    )
 
 
 def definition_checksum(cluster: Cluster, group: Group, resource: str) -> int:
@@ -105,7 +110,7 @@ def _update_failure(view: LeaderView, draft: PlanDraft, chosen: Ledger, group: G
     if view.cluster.digest == draft.ledger.config_digest and failure.config_version != draft.ledger.config_version:
         present = definition_checksum(view.cluster, group, failure.resource)
         if failure.config_version and present != failure.definition:
-            _clear_failure(view, draft, group.name, failure, "its configuration has changed", repairs=0)
+            _clear_failure(view, draft, group.name, failure, msg("its configuration has changed"), repairs=0)
             return
         failure = replace(failure, config_version=draft.ledger.config_version, definition=present)
     entry = draft.entry(group.name)
@@ -177,7 +182,7 @@ def _clear_failure(view: LeaderView, draft: PlanDraft, group: str, failure: Fail
         JournalMessage(
             "FAILURE-CLEARED",
             "notice",
-            f"group {group} may run on {failure.node} again: {reason}",
+            msg("group {group} may run on {node} again: {reason}", group=group, node=failure.node, reason=reason),
             group,
             failure.node,
         )

@@ -9,17 +9,20 @@ from sundog.core.ledger.ledger import Ledger, Member
 from sundog.core.member.membership import NEVER
 from sundog.core.messages.requests import ConfirmFence, FenceNode
 from sundog.core.vote import voters
+from sundog.messages import msg
 
 
 def fence_or_confirm(request: Union[FenceNode, ConfirmFence], view: LeaderView, draft: PlanDraft) -> RequestOutcome:
     """Record the request in the draft, or refuse it. A later step of the plan changes the ledger."""
     if request.node not in view.cluster.nodes:
-        return _refuse(draft, f"there is no node {request.node}", "sundog node list")
+        return _refuse(draft, msg("there is no node {node}", node=request.node), "sundog node list")
     if request.node not in draft.ledger.members:
-        return _refuse(draft, f"{request.node} has never been in the cluster", "sundog node list")
+        return _refuse(draft, msg("{node} has never been in the cluster", node=request.node), "sundog node list")
     if request.boot_id != draft.ledger.members[request.node].boot_id:
         return _refuse(
-            draft, f"{request.node} has rebooted since the request was made", "check its state with 'sundog status'"
+            draft,
+            msg("{node} has rebooted since the request was made", node=request.node),
+            msg("check its state with 'sundog status'"),
         )
     return _confirm(request, view, draft) if isinstance(request, ConfirmFence) else _fence(request, view, draft)
 
@@ -34,12 +37,16 @@ def _confirm(request: ConfirmFence, view: LeaderView, draft: PlanDraft) -> Reque
     member = draft.ledger.members[request.node]
     reason = check_confirmation(view, draft.ledger, node, member)
     if reason is not None:
-        return _refuse(draft, reason, "switch it off first; then confirm it again")
+        return _refuse(draft, reason, msg("switch it off first; then confirm it again"))
     waiting = sorted(draft.ledger.groups_assigned_to(node, member.boot_id))
     if not waiting:
-        return _refuse(draft, f"no group is waiting for {node} to be fenced", "sundog status")
-    draft.confirmed[fence_status.boot_key(node, member.boot_id)] = "an operator confirmed it"
-    return RequestOutcome(draft.ledger, True, f"{node} is confirmed off; released groups: {', '.join(waiting)}")
+        return _refuse(draft, msg("no group is waiting for {node} to be fenced", node=node), "sundog status")
+    draft.confirmed[fence_status.boot_key(node, member.boot_id)] = msg("an operator confirmed it")
+    return RequestOutcome(
+        draft.ledger,
+        True,
+        msg("{node} is confirmed off; released groups: {waiting}", node=node, waiting=", ".join(waiting)),
+    )
 
 
 def _fence(request: FenceNode, view: LeaderView, draft: PlanDraft) -> RequestOutcome:
@@ -47,21 +54,25 @@ def _fence(request: FenceNode, view: LeaderView, draft: PlanDraft) -> RequestOut
     node = request.node
     member = draft.ledger.members[request.node]
     if node not in view.cluster.fence:
-        return _refuse(draft, f"{node} has no fence device", f"configure one under fence.{node} of the configuration")
+        return _refuse(
+            draft,
+            msg("{node} has no fence device", node=node),
+            msg("configure one under fence.{node} of the configuration", node=node),
+        )
     if node == view.me:
         return _refuse(
             draft,
-            f"{node} is the leader and cannot fence itself",
-            "run 'svcadm disable sundog/coordinator' on it, so that another node becomes the leader",
+            msg("{node} is the leader and cannot fence itself", node=node),
+            msg("run 'svcadm disable sundog/coordinator' on it, so that another node becomes the leader"),
         )
     if not request.force and would_lose_quorum(view, draft.ledger, node):
         return _refuse(
             draft,
-            f"without {node} the cluster would have no quorum: every other node would lose its groups",
-            f"to fence it regardless, run 'sundog fence {node} --yes --force'",
+            msg("without {node} the cluster would have no quorum: every other node would lose its groups", node=node),
+            msg("to fence it regardless, run 'sundog fence {node} --yes --force'", node=node),
         )
     draft.ordered.add(fence_status.boot_key(node, member.boot_id))
-    return RequestOutcome(draft.ledger, True, f"{node} is being fenced")
+    return RequestOutcome(draft.ledger, True, msg("{node} is being fenced", node=node))
 
 
 def check_confirmation(view: LeaderView, ledger: Ledger, node: str, member: Member) -> Optional[str]:
@@ -69,10 +80,10 @@ def check_confirmation(view: LeaderView, ledger: Ledger, node: str, member: Memb
     it (rule 5).
     """
     if fencing.is_own_boot(view, node, member) or (node != view.me and is_heard(view, node)):
-        return f"{node} is still sending heartbeats: it is not off"
+        return msg("{node} is still sending heartbeats: it is not off", node=node)
     # No group is freed before the leases expire, and an earlier confirmation would be lost if this leader failed.
     early = member.joined or not view.have_earlier_leases_expired(ledger)
-    return f"{node} may still hold a lease for a few seconds" if early else None
+    return msg("{node} may still hold a lease for a few seconds", node=node) if early else None
 
 
 def is_heard(view: LeaderView, node: str) -> bool:

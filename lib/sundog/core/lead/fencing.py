@@ -31,14 +31,17 @@ from sundog.core.messages.effects import Fence, JournalMessage
 from sundog.core.messages.events import FenceDone
 from sundog.core.messages.frames import Refused
 from sundog.core.placement import state_transitions
+from sundog.messages import msg
 
-_FORCED_QUORUM_PROOF = "an operator confirmed it by forcing quorum"
+_FORCED_QUORUM_PROOF = msg("an operator confirmed it by forcing quorum")
 
 
 def journal_entry(event: FenceDone) -> JournalMessage:
     """Return the journal entry for the result of a fence operation."""
     outcome = (
-        f"{_describe_outcome(event.barred)}: {event.reason}" if event.ok else f"could not be fenced: {event.reason}"
+        msg("{outcome}: {reason}", outcome=_describe_outcome(event.barred), reason=event.reason)
+        if event.ok
+        else msg("could not be fenced: {reason}", reason=event.reason)
     )
     return JournalMessage(
         "FENCED" if event.ok else "FENCE-FAILED", "warning", f"{event.node} {outcome}", "", event.node
@@ -46,7 +49,7 @@ def journal_entry(event: FenceDone) -> JournalMessage:
 
 
 def _describe_outcome(barred: bool) -> str:
-    return "is fenced from its disks" if barred else "is off"
+    return msg("is fenced from its disks") if barred else msg("is off")
 
 
 def is_fence_wanted(proofs: FenceTracker, node: str, boot_id: str, ledger: Ledger, cluster: Cluster) -> bool:
@@ -107,15 +110,19 @@ def decide_join(view: LeaderView, ledger: Ledger, node: str, beat: LastHeartbeat
     """
     if view.proofs.is_fenced(node, beat.boot_id):
         return Refused(
-            f"this boot of {node} counts as fenced: {view.proofs.status_of(node, beat.boot_id).reason}",
-            "reboot it: it joins with its next boot",
+            msg(
+                "this boot of {node} counts as fenced: {reason}",
+                node=node,
+                reason=view.proofs.status_of(node, beat.boot_id).reason,
+            ),
+            msg("reboot it: it joins with its next boot"),
             False,
             beat.boot_id,
         )
     if view.proofs.end_of(node, beat.boot_id) is not None:
         return Refused(
-            f"this boot of {node} has announced its reset",
-            "reboot it: it joins with its next boot",
+            msg("this boot of {node} has announced its reset", node=node),
+            msg("reboot it: it joins with its next boot"),
             False,
             beat.boot_id,
         )
@@ -175,9 +182,9 @@ def _plan_for_member(view: LeaderView, draft: PlanDraft, node: str, member: Memb
         if entry.cause.code == codes.WAITS_FOR_FENCE:
             draft.put(group, entry.with_causes(Cause(codes.NODE_RETURNED, node)))
     if needs_fence_for_failed_stop(node, draft.ledger, view.cluster):
-        _request_fence(view, draft, node, member, f"a group failed to stop on {node}")
+        _request_fence(view, draft, node, member, msg("a group failed to stop on {node}", node=node))
     elif fence_status.boot_key(node, member.boot_id) in view.proofs.ordered:
-        _request_fence(view, draft, node, member, "an operator asked for it")
+        _request_fence(view, draft, node, member, msg("an operator asked for it"))
 
 
 def refute_wrong_device(view: LeaderView, draft: PlanDraft, node: str, member: Member) -> None:
@@ -187,7 +194,11 @@ def refute_wrong_device(view: LeaderView, draft: PlanDraft, node: str, member: M
     status = view.proofs.status_of(node, member.boot_id)
     heard_at = view.peers.last_frame_at(node, member.boot_id)
     if status.is_fenced and not status.barred and heard_at > status.at + view.cluster.timing.timeout_s / 2:
-        text = f"{status.reason}, but {node} is still sending heartbeats: check that this is {node}'s fence device"
+        text = msg(
+            "{reason}, but {node} is still sending heartbeats: check that this is {node}'s fence device",
+            reason=status.reason,
+            node=node,
+        )
         draft.refuted[fence_status.boot_key(node, member.boot_id)] = text
         draft.effects.append(JournalMessage("FENCE-WRONG", "error", text, "", node))
 
@@ -245,7 +256,7 @@ def _judge_boot_end(
     waits = None if confirmation is not None else check_fenced(node, member.boot_id, view.cluster, view.proofs)
     ended = codes.NODE_BARRED if status.barred else codes.NODE_OFF
     if waits is not None and beat is not None and _is_same_or_later_boot(node, member, beat, ledger):
-        return None, Cause(ended, node, detail="it has booted again")
+        return None, Cause(ended, node, detail=msg("it has booted again"))
     proof = confirmation or (status.reason if status.is_fenced else "")
     return waits, Cause(ended, node, detail=proof) if proof else _loss_cause(view, ledger, node)
 

@@ -22,12 +22,13 @@ from sundog.core.ledger.ledger import (
 )
 from sundog.core.ledger.maintenance import describe_state, describe_subject, find_failover_block
 from sundog.core.messages.effects import JournalMessage
+from sundog.messages import msg
 
 _STATE_ENTRIES: Mapping[str, tuple[str, str, str]] = {
-    STARTING: ("ASSIGNED", "notice", "goes to {owner}"),
-    STOPPING: ("STOPPING", "notice", "is stopping on {owner}"),
-    OFFLINE: ("OFFLINE", "notice", "is offline"),
-    STOP_FAILED: ("BLOCKED", "error", "is blocked on {owner}"),
+    STARTING: ("ASSIGNED", "notice", msg("goes to {owner}")),
+    STOPPING: ("STOPPING", "notice", msg("is stopping on {owner}")),
+    OFFLINE: ("OFFLINE", "notice", msg("is offline")),
+    STOP_FAILED: ("BLOCKED", "error", msg("is blocked on {owner}")),
 }
 
 
@@ -55,14 +56,23 @@ def describe_changes(old: Ledger, new: Ledger) -> list[JournalMessage]:
         + _detach_entries(old, new)
     )
     if new.config_version != old.config_version:
-        entries.append(JournalMessage("CONFIG-VERSION", "notice", f"configuration {new.config_version} is active"))
+        entries.append(
+            JournalMessage(
+                "CONFIG-VERSION",
+                "notice",
+                msg("configuration {config_version} is active", config_version=new.config_version),
+            )
+        )
     if new.format != old.format:
         entries.append(
             JournalMessage(
                 "FORMAT",
                 "notice",
-                f"all nodes support ledger format {new.format}, which is used from now on: earlier versions of Sundog "
-                "can no longer join",
+                msg(
+                    "all nodes support ledger format {format}, which is used from now on: earlier versions of "
+                    "Sundog can no longer join",
+                    format=new.format,
+                ),
             )
         )
     return entries
@@ -73,27 +83,59 @@ def _health_entries(name: str, before: GroupEntry, entry: GroupEntry) -> list[Jo
     recovered.
     """
     if entry.state == ONLINE and before.state == STOPPING:
-        return [_group_entry("STAYS", "warning", f"group {name} stays on {entry.owner}: {entry.reason}", name, entry)]
+        return [
+            _group_entry(
+                "STAYS",
+                "warning",
+                msg("group {name} stays on {owner}: {reason}", name=name, owner=entry.owner, reason=entry.reason),
+                name,
+                entry,
+            )
+        ]
     if entry.is_unhealthy and entry.cause != before.cause:
-        return [_group_entry("GROUP-ILL", "error", f"group {name} is unhealthy: {entry.reason}", name, entry)]
+        return [
+            _group_entry(
+                "GROUP-ILL",
+                "error",
+                msg("group {name} is unhealthy: {reason}", name=name, reason=entry.reason),
+                name,
+                entry,
+            )
+        ]
     if (
         entry.state == ONLINE
         and before.is_unhealthy
         and not entry.is_unhealthy
         and entry.cause.code != codes.WAITS_FOR_FENCE
     ):
-        return [_group_entry("GROUP-WELL", "notice", f"group {name} is healthy again on {entry.owner}", name, entry)]
+        return [
+            _group_entry(
+                "GROUP-WELL",
+                "notice",
+                msg("group {name} is healthy again on {owner}", name=name, owner=entry.owner),
+                name,
+                entry,
+            )
+        ]
     return []
 
 
 def _displacement_and_wait_entries(name: str, before: GroupEntry, entry: GroupEntry) -> list[JournalMessage]:
     entries = []
     if entry.state == STOPPING != before.state and entry.cause.code == codes.DISPLACED:
-        text = f"group {name} is displaced from {entry.owner}: {entry.reason}"
+        text = msg(
+            "group {name} is displaced from {owner}: {reason}", name=name, owner=entry.owner, reason=entry.reason
+        )
         entries.append(_group_entry("DISPLACED", "warning", text, name, entry))
     if entry.waits_for and (entry.state != before.state or not before.waits_for):
         step = "start" if entry.state == OFFLINE else "stop"
-        text = f"the {step} of group {name} waits for {', '.join(entry.waits_for)}: {entry.reason}"
+        text = msg(
+            "the {step} of group {name} waits for {waits_for}: {reason}",
+            step=step,
+            name=name,
+            waits_for=", ".join(entry.waits_for),
+            reason=entry.reason,
+        )
         entries.append(_group_entry("GROUP-WAITS", "notice", text, name, entry))
     return entries
 
@@ -105,14 +147,24 @@ def _replica_entries(name: str, before: GroupEntry, entry: GroupEntry) -> list[J
         return []
     entries = []
     if new.paused and not old.paused:
-        entries.append(_group_entry("REPLICA-PAUSED", "warning", f"replication of group {name} is paused", name, entry))
+        entries.append(
+            _group_entry(
+                "REPLICA-PAUSED", "warning", msg("replication of group {name} is paused", name=name), name, entry
+            )
+        )
     if old.paused and not new.paused:
-        entries.append(_group_entry("REPLICA-RESUMED", "notice", f"replication of group {name} goes on", name, entry))
+        entries.append(
+            _group_entry(
+                "REPLICA-RESUMED", "notice", msg("replication of group {name} goes on", name=name), name, entry
+            )
+        )
     if entry.epoch != before.epoch and new.basis in (replicas.ON_IN_STEP, replicas.ON_CONSENT):
-        loss = f"at most its last {new.max_loss_of(new.source):g} s of writes are lost"
+        loss = msg("at most its last {max_loss_of:g} s of writes are lost", max_loss_of=new.max_loss_of(new.source))
         if new.basis == replicas.ON_CONSENT:
-            loss = "an operator has accepted the loss of its newer writes"
-        text = f"group {name} starts on the replica on {new.source}, and {loss}"
+            loss = msg("an operator has accepted the loss of its newer writes")
+        text = msg(
+            "group {name} starts on the replica on {source}, and {loss}", name=name, source=new.source, loss=loss
+        )
         entries.append(_group_entry("REPLICA-TAKEOVER", "warning", text, name, entry))
     return entries
 
@@ -133,7 +185,7 @@ def _voter_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
         JournalMessage(
             "NODE-REPLACED",
             "notice",
-            f"{name} is being replaced: its vote is revoked until the reinstalled host has joined",
+            msg("{name} is being replaced: its vote is revoked until the reinstalled host has joined", name=name),
             "",
             name,
         )
@@ -141,8 +193,11 @@ def _voter_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
         else JournalMessage(
             "VOTE-DISTRUSTED",
             "error",
-            f"{name} does not vote: its store has lost acknowledged writes; remove /var/sundog/ledger there and "
-            "restart its coordinator, or re-initialise the quorum disk",
+            msg(
+                "{name} does not vote: its store has lost acknowledged writes; remove /var/sundog/ledger there "
+                "and restart its coordinator, or re-initialise the quorum disk",
+                name=name,
+            ),
             "",
             name,
         )
@@ -154,11 +209,17 @@ def _voter_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
             JournalMessage(
                 "VOTERS-CHANGE",
                 "notice",
-                f"the voters change from {_format_voters(old.voters)} to {_format_voters(new.next_voters)}",
+                msg(
+                    "the voters change from {voters} to {voters2}",
+                    voters=_format_voters(old.voters),
+                    voters2=_format_voters(new.next_voters),
+                ),
             )
         )
     elif new.voters != old.voters:
-        entries.append(JournalMessage("VOTERS", "notice", f"the voters are {_format_voters(new.voters)}"))
+        entries.append(
+            JournalMessage("VOTERS", "notice", msg("the voters are {voters}", voters=_format_voters(new.voters)))
+        )
     return entries
 
 
@@ -168,12 +229,23 @@ def _maintenance_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
     owners = new.active_owners()
     return [
         JournalMessage(
-            "MAINTENANCE", "warning", f"{describe_subject(name)} is {describe_state(name, owners)}: {record}"
+            "MAINTENANCE",
+            "warning",
+            msg(
+                "{subject} is {state}: {record}",
+                subject=describe_subject(name),
+                state=describe_state(name, owners),
+                record=record,
+            ),
         )
         for name, record in new.maintenance.items()
         if old.maintenance.get(name) != record
     ] + [
-        JournalMessage("MAINTENANCE-OVER", "notice", f"{describe_subject(name)} is in service again, after: {record}")
+        JournalMessage(
+            "MAINTENANCE-OVER",
+            "notice",
+            msg("{subject} is in service again, after: {record}", subject=describe_subject(name), record=record),
+        )
         for name, record in old.maintenance.items()
         if name not in new.maintenance
     ]
@@ -184,8 +256,13 @@ def _timeout_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
         JournalMessage(
             "STRETCHED",
             "warning",
-            f"{timeouts.describe_subject(name)} is multiplied by {multiplier.factor:g}: {multiplier.reason} "
-            f"({multiplier.by})",
+            msg(
+                "{subject} is multiplied by {factor:g}: {reason} ({by})",
+                subject=timeouts.describe_subject(name),
+                factor=multiplier.factor,
+                reason=multiplier.reason,
+                by=multiplier.by,
+            ),
             name,
         )
         for name, multiplier in new.stretches.items()
@@ -193,7 +270,10 @@ def _timeout_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
     ]
     entries += [
         JournalMessage(
-            "STRETCH-OVER", "notice", f"the multiplier for {timeouts.describe_subject(name)} has ended", name
+            "STRETCH-OVER",
+            "notice",
+            msg("the multiplier for {subject} has ended", subject=timeouts.describe_subject(name)),
+            name,
         )
         for name in old.stretches
         if name not in new.stretches
@@ -203,8 +283,11 @@ def _timeout_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
             JournalMessage(
                 "TIMEOUT-CHANGED",
                 "notice",
-                f"the groups of a silent node now fail over after {new.timeouts.wait_s:g} s; it was "
-                f"{old.timeouts.wait_s:g} s",
+                msg(
+                    "the groups of a silent node now fail over after {wait_s:g} s; it was {wait_s2:g} s",
+                    wait_s=new.timeouts.wait_s,
+                    wait_s2=old.timeouts.wait_s,
+                ),
             )
         )
     return entries
@@ -212,7 +295,13 @@ def _timeout_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
 
 def _detach_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
     entries = [
-        JournalMessage("DETACHED-OVER", "notice", f"no group runs without a coordinator on {node} any more", "", node)
+        JournalMessage(
+            "DETACHED-OVER",
+            "notice",
+            msg("no group runs without a coordinator on {node} any more", node=node),
+            "",
+            node,
+        )
         for node in old.detached
         if node not in new.detached
     ]
@@ -223,8 +312,11 @@ def _detach_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
                 JournalMessage(
                     "DETACHED",
                     "warning",
-                    f"the coordinator of {node} may now exit; these groups keep running there without it: "
-                    f"{', '.join(groups)}",
+                    msg(
+                        "the coordinator of {node} may now exit; these groups keep running there without it: {groups}",
+                        node=node,
+                        groups=", ".join(groups),
+                    ),
                     "",
                     node,
                 )
@@ -233,8 +325,12 @@ def _detach_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
             JournalMessage(
                 "STILL-DETACHED",
                 "error",
-                f"group {name} is no longer suspended, but the coordinator of {node} is still stopped: the group has "
-                "no health checks and no failover",
+                msg(
+                    "group {name} is no longer suspended, but the coordinator of {node} is still stopped: the "
+                    "group has no health checks and no failover",
+                    name=name,
+                    node=node,
+                ),
                 name,
                 node,
             )
@@ -246,23 +342,38 @@ def _detach_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
 
 def _format_voters(voters: Mapping[str, str]) -> str:
     return ", ".join(
-        f"{name} ({store_id})" if store_id else f"{name} (no contact yet)" for name, store_id in sorted(voters.items())
+        f"{name} ({store_id})" if store_id else msg("{name} (no contact yet)", name=name)
+        for name, store_id in sorted(voters.items())
     )
 
 
 def _join_entry(name: str, ledger: Ledger) -> JournalMessage:
     member = ledger.members[name]
-    return JournalMessage("JOINED", "notice", f"{name} joined the cluster (boot ID {member.boot_id[:8]})", "", name)
+    return JournalMessage(
+        "JOINED",
+        "notice",
+        msg("{name} joined the cluster (boot ID {boot_id})", name=name, boot_id=member.boot_id[:8]),
+        "",
+        name,
+    )
 
 
 def _state_entry(name: str, entry: GroupEntry) -> JournalMessage:
     if entry.cause.code == codes.WAITS_FOR_FENCE:
         return _group_entry(
-            "WAITS-FOR-FENCE", "warning", f"group {name} cannot fail over yet: {entry.reason}", name, entry
+            "WAITS-FOR-FENCE",
+            "warning",
+            msg("group {name} cannot fail over yet: {reason}", name=name, reason=entry.reason),
+            name,
+            entry,
         )
     if entry.state == OFFLINE and entry.cause.code == codes.SUSPENDED:
         return _group_entry(
-            "SUSPENDED-DOWN", "error", f"group {name} is down and stays down: {entry.reason}", name, entry
+            "SUSPENDED-DOWN",
+            "error",
+            msg("group {name} is down and stays down: {reason}", name=name, reason=entry.reason),
+            name,
+            entry,
         )
     code, severity, text = _STATE_ENTRIES[entry.state]
     if entry.state == STARTING and entry.force:
@@ -270,6 +381,8 @@ def _state_entry(name: str, entry: GroupEntry) -> JournalMessage:
         severity = "warning"
     if entry.state == STOPPING and entry.target:
         code = "MOVE"
-        text = "moves from {owner} to {target}"
+        text = msg("moves from {owner} to {target}")
     said = text.format(owner=entry.owner, target=entry.target)
-    return _group_entry(code, severity, f"group {name} {said}: {entry.reason}", name, entry)
+    return _group_entry(
+        code, severity, msg("group {name} {said}: {reason}", name=name, said=said, reason=entry.reason), name, entry
+    )

@@ -29,6 +29,7 @@ from sundog.core.placement.manual_start import ColdStart
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.recovery import failure_records
 from sundog.core.vote.voter_changes import VoterPresence
+from sundog.messages import msg
 
 #: Arrival time, node, boot ID and the heartbeat itself.
 PendingHeartbeat = tuple[float, str, str, Heartbeat]
@@ -232,7 +233,13 @@ class Leadership:
     def _log_voter_wait(self, reason: str) -> None:
         if reason and reason != self.waits:
             self._out.append(
-                JournalMessage("VOTERS-WAIT", "warning", f"the change of the voters has to wait: {reason}", "", self.me)
+                JournalMessage(
+                    "VOTERS-WAIT",
+                    "warning",
+                    msg("the change of the voters has to wait: {reason}", reason=reason),
+                    "",
+                    self.me,
+                )
             )
         self.waits = reason
 
@@ -242,8 +249,12 @@ class Leadership:
                 JournalMessage(
                     "FORMAT-WAITS",
                     "notice",
-                    f"{nodes}: no heartbeat received yet, or running an earlier version of Sundog. Until all nodes "
-                    "run this version, the cluster does not use the features and settings that earlier versions lack",
+                    msg(
+                        "{nodes}: no heartbeat received yet, or running an earlier version of Sundog. Until "
+                        "all nodes run this version, the cluster does not use the features and settings that "
+                        "earlier versions lack",
+                        nodes=nodes,
+                    ),
                     "",
                     self.me,
                 )

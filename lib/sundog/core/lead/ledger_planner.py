@@ -58,6 +58,7 @@ from sundog.core.placement import (
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.recovery import failure_records
 from sundog.core.vote import ping_tie_breaker, voter_changes, voters
+from sundog.messages import msg
 
 #: A node that has been silent for this fraction of the timeout gets no group. A new leader waits _SETTLE_BEATS
 #: heartbeat intervals before it places any group.
@@ -227,18 +228,18 @@ def node_availability(view: LeaderView, ledger: Ledger) -> group_placement.NodeC
     for node, peer in view.peers.peers.items():
         member = ledger.members.get(node)
         if member is None or not member.joined:
-            down[node] = "it is not in the cluster now"
+            down[node] = msg("it is not in the cluster now")
         elif view.proofs.barred_at(node, member.boot_id) is not None:
-            down[node] = "it is fenced from its disks until it reboots"
+            down[node] = msg("it is fenced from its disks until it reboots")
         elif node != view.me and (
             peer.beat is None or view.peers.heard_at(node, member.boot_id) < view.now - _QUIET_FRACTION * timeout_s
         ):
-            down[node] = "the leader receives no heartbeats from it"
+            down[node] = msg("the leader receives no heartbeats from it")
         elif (
             node != view.me
             and view.now >= view.peers.unresponsive_at(node, member.boot_id) - (1 - _QUIET_FRACTION) * timeout_s
         ):
-            down[node] = "it receives no heartbeats from the leader"
+            down[node] = msg("it receives no heartbeats from the leader")
         elif peer.beat is not None and peer.beat.unfit:
             unfit[node] = peer.beat.unfit
     waits = {
@@ -283,7 +284,9 @@ def _groups_active_elsewhere(view: LeaderView, ledger: Ledger) -> dict[str, str]
     for node, peer in view.peers.peers.items():
         beat = peer.beat
         if node != view.me and join.is_report_pending(view.now, node, ledger, view.peers, view.cluster.timing):
-            waits.update(dict.fromkeys(view.cluster.groups, f"{node} has not reported its active groups yet"))
+            waits.update(
+                dict.fromkeys(view.cluster.groups, msg("{node} has not reported its active groups yet", node=node))
+            )
         if (
             beat is not None
             and not view.proofs.is_fenced(node, beat.boot_id)
@@ -292,7 +295,7 @@ def _groups_active_elsewhere(view: LeaderView, ledger: Ledger) -> dict[str, str]
         ):
             waits.update(
                 {
-                    name: f"{node} reports it as {report.state}"
+                    name: msg("{node} reports it as {state}", node=node, state=report.state)
                     for name, report in beat.groups.items()
                     if report.state != "stopped" and ledger.groups.get(name, NEW_ENTRY).state == OFFLINE
                 }
@@ -408,28 +411,36 @@ def _evict_silent_nodes(view: LeaderView, draft: PlanDraft) -> None:
             heard_at = min(heard_at, deaf_at, float("inf") if barred_at is None else barred_at)
         end = view.proofs.end_of(node, member.boot_id)
         if end is not None and view.now >= end.at:
-            proof = f"is off ({end.reason})" if end.is_off else "announced that it resets itself"
-            reason = f"{node} {proof}, so the cluster does not wait for its lease"
+            proof = (
+                msg("is off ({reason})", reason=end.reason) if end.is_off else msg("announced that it resets itself")
+            )
+            reason = msg("{node} {proof}, so the cluster does not wait for its lease", node=node, proof=proof)
         elif lease_expiry.check_leases_expired(view.now, heard_at, view.led_at, timeout_s) is not None:
             expires_at = lease_expiry.leases_expire_at(heard_at, view.led_at, timeout_s)
             draft.wake_at = min(draft.wake_at, expires_at, expires_at if end is None else end.at)
             continue
         elif barred_at is not None:
-            reason = f"{node} is fenced from its disks, and its lease has expired"
+            reason = msg("{node} is fenced from its disks, and its lease has expired", node=node)
         elif view.peers.has_announced_shutdown(node, member) and node not in draft.ledger.active_owners():
-            reason = f"{node} has shut down, or its coordinator was disabled"
+            reason = msg("{node} has shut down, or its coordinator was disabled", node=node)
         elif view.peers.heard_at(node, member.boot_id) > deaf_at:
-            reason = f"{node} no longer receives the leader's heartbeats, and its lease has expired"
+            reason = msg("{node} no longer receives the leader's heartbeats, and its lease has expired", node=node)
         else:
-            reason = f"no heartbeat from {node} on any link for {timeout_s:g} s, so its lease has expired"
+            reason = msg(
+                "no heartbeat from {node} on any link for {timeout_s:g} s, so its lease has expired",
+                node=node,
+                timeout_s=timeout_s,
+            )
         # Incident reports of all versions parse "last heard N s ago" (core/cause/legacy.py).
         since = (
-            f"last heard {view.now - heard_at:.3f} s ago"
+            msg("last heard {now:.3f} s ago", now=view.now - heard_at)
             if heard_at > view.elected_at - timeout_s
-            else "no heartbeat received since this leader was elected"
+            else msg("no heartbeat received since this leader was elected")
         )
         if not draft.ledger.is_detached(node, member.boot_id):
-            draft.effects.append(JournalMessage("NODE-DOWN", "warning", f"{reason}; {since}", "", node))
+            draft.effects.append(
+                JournalMessage("NODE-DOWN", "warning", msg("{reason}; {since}", reason=reason, since=since), "", node)
+            )
         draft.ledger = draft.ledger.with_member(node, replace(member, joined=False))
 
 

@@ -13,6 +13,7 @@ from sundog.core.lead.planning_types import LeaderView
 from sundog.core.member.membership import NEVER, Membership
 from sundog.core.messages.effects import JournalMessage
 from sundog.core.messages.query_replies import Findings
+from sundog.messages import msg
 
 LinkKey = tuple[str, str]  # peer, link
 _MISSED_GREETINGS = 3  # before a link counts as lost
@@ -102,15 +103,25 @@ class LinkMonitor:
         if at > now - self.patience_s:
             if self.lost.pop(peer_link, None) is not None:
                 yield JournalMessage(
-                    "LINK-BACK", "notice", f"{self.me} receives heartbeats from {peer} on link {link} again", "", peer
+                    "LINK-BACK",
+                    "notice",
+                    msg("{me} receives heartbeats from {peer} on link {link} again", me=self.me, peer=peer, link=link),
+                    "",
+                    peer,
                 )
         elif alive and peer_link not in self.lost and now - (self._began_at or now) > self.patience_s:
             self.lost[peer_link] = at
-            since = f"for {now - at:.1f} s" if at > NEVER else "since this daemon started"
+            since = msg("for {now:.1f} s", now=now - at) if at > NEVER else msg("since this daemon started")
             yield JournalMessage(
                 "LINK-LOST",
                 "warning",
-                f"{self.me} has received no heartbeat from {peer} on link {link} {since}; another link still works",
+                msg(
+                    "{me} has received no heartbeat from {peer} on link {link} {since}; another link still works",
+                    me=self.me,
+                    peer=peer,
+                    link=link,
+                    since=since,
+                ),
                 "",
                 peer,
             )

@@ -34,10 +34,11 @@ from sundog.core.ledger.maintenance import (
 )
 from sundog.core.messages.requests import BeginMaintenance, EndMaintenance
 from sundog.core.placement import group_placement, pool_ties, state_transitions
+from sundog.messages import msg
 
 VERSION_REFUSAL = (
-    "not every node is known to run a version of Sundog that supports maintenance",
-    "upgrade the nodes that 'sundog log' names under FORMAT-WAITS; just after a start, wait a few seconds",
+    msg("not every node is known to run a version of Sundog that supports maintenance"),
+    msg("upgrade the nodes that 'sundog log' names under FORMAT-WAITS; just after a start, wait a few seconds"),
 )
 _VACATE_PAUSE_S = 30.0
 
@@ -55,7 +56,9 @@ def begin_or_end(
         request.group and not is_part and request.group not in cluster.groups
     )
     if unknown and name not in ledger.maintenance:
-        return RequestOutcome(ledger, False, f"there is no {name}", "sundog status lists groups and nodes")
+        return RequestOutcome(
+            ledger, False, msg("there is no {name}", name=name), msg("sundog status lists groups and nodes")
+        )
     if isinstance(request, EndMaintenance):
         return _resume(request, name, ledger)
     if ledger.format < formats.SECOND:
@@ -65,18 +68,26 @@ def begin_or_end(
         return RequestOutcome(
             ledger,
             False,
-            f"{', '.join(busy)}: starting or moving, and would stay down",
-            "try again when it is online, or run 'sundog group offline' first",
+            msg("{busy}: starting or moving, and would stay down", busy=", ".join(busy)),
+            msg("try again when it is online, or run 'sundog group offline' first"),
         )
     new = request.record
     if new is None:
-        return RequestOutcome(ledger, False, "the request has no valid maintenance record", "sundog suspend --help")
+        return RequestOutcome(
+            ledger, False, msg("the request has no valid maintenance record"), "sundog suspend --help"
+        )
     old = ledger.maintenance.get(name)
-    replaced = f"; this replaces: {old}" if old is not None and str(old) != str(new) else ""
+    replaced = msg("; this replaces: {old}", old=old) if old is not None and str(old) != str(new) else ""
     return RequestOutcome(
         replace(ledger, maintenance={**ledger.maintenance, name: new}),
         True,
-        f"{describe_subject(name)} is {describe_state(name, ledger.active_owners())}: {new}{replaced}",
+        msg(
+            "{subject} is {state}: {new}{replaced}",
+            subject=describe_subject(name),
+            state=describe_state(name, ledger.active_owners()),
+            new=new,
+            replaced=replaced,
+        ),
     )
 
 
@@ -105,11 +116,15 @@ def _resume(request: EndMaintenance, name: str, ledger: Ledger) -> RequestOutcom
     others = [
         describe_subject(subject_key) for subject_key in sorted(remaining) if name == CLUSTER or subject_key in around
     ]
-    still = truncate_reason(f"; still in maintenance: {', '.join(others)}") if others else ""
+    still = truncate_reason(msg("; still in maintenance: {others}", others=", ".join(others))) if others else ""
     if old is None or request.expired_at not in (None, old.until):
-        return RequestOutcome(ledger, True, f"{describe_subject(name)} is not in maintenance{still}")
+        return RequestOutcome(
+            ledger, True, msg("{subject} is not in maintenance{still}", subject=describe_subject(name), still=still)
+        )
     return RequestOutcome(
-        replace(ledger, maintenance=remaining), True, f"{describe_subject(name)} is in service again{still}"
+        replace(ledger, maintenance=remaining),
+        True,
+        msg("{subject} is in service again{still}", subject=describe_subject(name), still=still),
     )
 
 
@@ -157,7 +172,9 @@ def unavailable_nodes(ledger: Ledger, nodes: Mapping[str, object]) -> dict[str, 
     Commands of earlier versions search refusals for "it is drained", so that phrase must not change.
     """
     records = {name: find_drain(ledger.maintenance, name) for name in nodes} if ledger.maintenance else {}
-    return {name: f"it is drained: {record}" for name, record in records.items() if record is not None}
+    return {
+        name: msg("it is drained: {record}", record=record) for name, record in records.items() if record is not None
+    }
 
 
 def drain_nodes(view: LeaderView, draft: PlanDraft, nodes: group_placement.NodeConditions) -> None:

@@ -20,11 +20,12 @@ from sundog.core.ledger.maintenance import find_suspension
 from sundog.core.messages.requests import ApplyConfiguration, PrepareRemoval
 from sundog.core.placement import group_placement
 from sundog.core.vote import voter_changes, voters
+from sundog.messages import msg
 
 #: Stands for the configuration without the nodes, whose digest is not known before it is applied.
 _PENDING_DIGEST = "pending"
 _EXPIRES_AFTER_S = 15.0
-_REMOVAL_REASON = "it is being removed from the cluster"
+_REMOVAL_REASON = msg("it is being removed from the cluster")
 
 
 def current_departures(view: LeaderView, ledger: Ledger) -> dict[str, Departure]:
@@ -105,7 +106,17 @@ def prepare_removal(
         draft.vacated.update(going)
         maintenance.shorten_removal_backoff(view, draft)
         entry = ledger.groups[moving[0]]
-        return RequestOutcome(ledger, True, f"group {moving[0]} is {entry.state} on {entry.owner}: {entry.reason}")
+        return RequestOutcome(
+            ledger,
+            True,
+            msg(
+                "group {moving} is {state} on {owner}: {reason}",
+                moving=moving[0],
+                state=entry.state,
+                owner=entry.owner,
+                reason=entry.reason,
+            ),
+        )
     voting = [node for node in going if node in ledger.voters or node in ledger.next_voters]
     waits = f": {present.waits}" if present.waits else ""
     return RequestOutcome(ledger, True, f"{', '.join(voting)} votes{waits}" if voting else "")
@@ -126,16 +137,19 @@ def refuse_if_unfenced(going: Sequence[str], ledger: Ledger) -> Optional[Request
             return RequestOutcome(
                 ledger,
                 False,
-                f"group {names} may still run on {node}, whose coordinator is stopped",
-                f"start that coordinator; or switch {node} off and run 'sundog fence confirm {node}'",
+                msg("group {names} may still run on {node}, whose coordinator is stopped", names=names, node=node),
+                msg("start that coordinator; or switch {node} off and run 'sundog fence confirm {node}'", node=node),
             )
         if not member.joined and any(ledger.groups[name].cause.code == codes.WAITS_FOR_FENCE for name in groups):
             return RequestOutcome(
                 ledger,
                 False,
-                f"{node} is down but not fenced, and group {names} waits for that",
-                f"let its fence device finish, or switch {node} off and run 'sundog fence confirm {node}'; "
-                "then repeat this command",
+                msg("{node} is down but not fenced, and group {names} waits for that", node=node, names=names),
+                msg(
+                    "let its fence device finish, or switch {node} off and run 'sundog fence confirm {node}'; "
+                    "then repeat this command",
+                    node=node,
+                ),
             )
     return None
 
@@ -155,8 +169,8 @@ def _check_votes(
         return RequestOutcome(
             ledger,
             False,
-            f"without {', '.join(going)} the cluster would have no quorum: {reason}",
-            "see 'sundog quorum status'; bring the silent voters back, or add others first",
+            msg("without {going} the cluster would have no quorum: {reason}", going=", ".join(going), reason=reason),
+            msg("see 'sundog quorum status'; bring the silent voters back, or add others first"),
         )
     emptied = replace(ledger, groups={}, voters=voter_changes.without_voters(ledger.voters, going), next_voters={})
     apply = ApplyConfiguration(_PENDING_DIGEST, nodes=request.remaining, voters=request.voters, changes_members=True)
@@ -172,9 +186,13 @@ def _check_replicas(going: Sequence[str], moving: Sequence[str], ledger: Ledger)
                 return RequestOutcome(
                     ledger,
                     False,
-                    f"only {node} has the last writes of group {name}",
-                    f"let {node} replicate them; if it will not return, first start the group on another node with "
-                    f"'sundog group online {name} --node NODE --accept-loss'",
+                    msg("only {node} has the last writes of group {name}", node=node, name=name),
+                    msg(
+                        "let {node} replicate them; if it will not return, first start the group on another "
+                        "node with 'sundog group online {name} --node NODE --accept-loss'",
+                        node=node,
+                        name=name,
+                    ),
                 )
     return None
 
@@ -190,15 +208,15 @@ def _check_groups(
             return RequestOutcome(
                 ledger,
                 False,
-                f"group {name} is blocked on {entry.owner}: {entry.reason}",
-                f"remove the cause, and run 'sundog group clear {name}'",
+                msg("group {name} is blocked on {owner}: {reason}", name=name, owner=entry.owner, reason=entry.reason),
+                msg("remove the cause, and run 'sundog group clear {name}'", name=name),
             )
         if find_suspension(ledger.maintenance, name) is not None:
             return RequestOutcome(
                 ledger,
                 False,
-                f"group {name} is suspended on {entry.owner}, and cannot move",
-                f"resume it, or run 'sundog group offline {name}'",
+                msg("group {name} is suspended on {owner}, and cannot move", name=name, owner=entry.owner),
+                msg("resume it, or run 'sundog group offline {name}'", name=name),
             )
         if group is None or entry.wanted != ONLINE or entry.state != OFFLINE and entry.owner not in staying.down:
             continue
@@ -207,7 +225,9 @@ def _check_groups(
             return RequestOutcome(
                 ledger,
                 False,
-                truncate_reason(f"no other node can run group {name}: {placed.reasons}"),
-                f"see 'sundog explain {name}', or run 'sundog group offline {name}'",
+                truncate_reason(
+                    msg("no other node can run group {name}: {reasons}", name=name, reasons=placed.reasons)
+                ),
+                msg("see 'sundog explain {name}', or run 'sundog group offline {name}'", name=name),
             )
     return None

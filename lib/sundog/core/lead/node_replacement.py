@@ -15,6 +15,7 @@ from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.requests import ReplaceNode
 from sundog.core.recovery import failure_records
 from sundog.core.vote import voter_changes, voters
+from sundog.messages import msg
 
 
 def replace_node(request: ReplaceNode, base_digest: str, view: LeaderView, ledger: Ledger) -> RequestOutcome:
@@ -25,13 +26,13 @@ def replace_node(request: ReplaceNode, base_digest: str, view: LeaderView, ledge
     node = request.node
     refused = _check_replacement(node, view, ledger)
     if refused is not None or request.dry_run:
-        return refused or RequestOutcome(ledger, True, f"{node} can be replaced")
+        return refused or RequestOutcome(ledger, True, msg("{node} can be replaced", node=node))
     if (base_digest, request.config_version) != (ledger.config_digest, ledger.config_version):
         return RequestOutcome(
             ledger,
             False,
-            f"this node does not have configuration {ledger.config_version} yet",
-            "repeat the command in a moment",
+            msg("this node does not have configuration {config_version} yet", config_version=ledger.config_version),
+            msg("repeat the command in a moment"),
         )
     if voters.ARBITER not in ledger.voters:
         # The ping tie-breaker needs both nodes among the voters. With it, the old store ID is revoked when the new host
@@ -41,7 +42,9 @@ def replace_node(request: ReplaceNode, base_digest: str, view: LeaderView, ledge
     ledger = ledger.with_groups(
         {name: failure_records.clear_failures(entry, node) for name, entry in ledger.groups.items() if entry.failures}
     )
-    return RequestOutcome(replace(ledger, config_version=ledger.config_version + 1), True, f"node {node} is replaced")
+    return RequestOutcome(
+        replace(ledger, config_version=ledger.config_version + 1), True, msg("node {node} is replaced", node=node)
+    )
 
 
 def _check_replacement(node: str, view: LeaderView, ledger: Ledger) -> Optional[RequestOutcome]:
@@ -49,19 +52,22 @@ def _check_replacement(node: str, view: LeaderView, ledger: Ledger) -> Optional[
         return RequestOutcome(
             ledger,
             False,
-            f"there is no node {node}",
-            "'sundog node list' shows the nodes; 'sundog invite' adds a new one",
+            msg("there is no node {node}", node=node),
+            msg("'sundog node list' shows the nodes; 'sundog invite' adds a new one"),
         )
     member = ledger.members.get(node)
     if node == view.me or fence_requests.is_heard(view, node) or (member is not None and member.joined):
         return RequestOutcome(
             ledger,
             False,
-            f"{node} is up, or was until a few seconds ago",
-            "only a node that is down can be replaced; see 'sundog node list'",
+            msg("{node} is up, or was until a few seconds ago", node=node),
+            msg("only a node that is down can be replaced; see 'sundog node list'"),
         )
     if member is None or not ledger.groups_assigned_to(node, member.boot_id):
         return None
     return node_removal.refuse_if_unfenced((node,), ledger) or RequestOutcome(
-        ledger, False, f"the groups of {node} have not failed over yet", "repeat this command in a few seconds"
+        ledger,
+        False,
+        msg("the groups of {node} have not failed over yet", node=node),
+        msg("repeat this command in a few seconds"),
     )

@@ -45,6 +45,7 @@ from sundog.core.placement import (
 from sundog.core.placement.constraints import only_awaits_reports
 from sundog.core.recovery import failure_records
 from sundog.core.vote import voter_changes, voters
+from sundog.messages import join, msg
 from sundog.records import dataclass
 
 
@@ -79,7 +80,11 @@ def handle_group_request(
     if isinstance(request, OfflineGroup) and request.group in ledger.groups:
         return _take_offline(request, ledger, None, entry, nodes)  # it was removed from the configuration while it ran
     return RequestOutcome(
-        ledger, False, f"there is no group {request.group}", "sundog status lists the groups", code=codes.UNKNOWN_GROUP
+        ledger,
+        False,
+        msg("there is no group {group}", group=request.group),
+        msg("sundog status lists the groups"),
+        code=codes.UNKNOWN_GROUP,
     )
 
 
@@ -115,17 +120,24 @@ def apply_configuration(
 ) -> RequestOutcome:
     """Activate a configuration, or refuse it. The sender has compared it with the one of `base_digest`."""
     if request.digest == ledger.config_digest:
-        return RequestOutcome(ledger, True, f"configuration {ledger.config_version} is already active")
+        return RequestOutcome(
+            ledger, True, msg("configuration {config_version} is already active", config_version=ledger.config_version)
+        )
     if base_digest not in (ledger.config_digest, request.digest):
         # Continue only if the change was computed from the active configuration, or is the node's own file, edited by
         # hand.
         return RequestOutcome(
             ledger,
             False,
-            f"configuration {ledger.config_version} has become active, and the node where this one was applied does "
-            "not have it yet",
-            "merge the changes made in the meantime, and apply again in a moment; if cluster.yaml was edited by hand "
-            "on that node, apply that file first",
+            msg(
+                "configuration {config_version} has become active, and the node where this one was applied "
+                "does not have it yet",
+                config_version=ledger.config_version,
+            ),
+            msg(
+                "merge the changes made in the meantime, and apply again in a moment; if cluster.yaml was "
+                "edited by hand on that node, apply that file first"
+            ),
         )
     changed = [name for name in request.changed_groups if name]
     extends = exclusive_resources.changeable_online(request.live_groups, ledger)
@@ -139,23 +151,25 @@ def apply_configuration(
         return RequestOutcome(
             ledger,
             False,
-            f"with these voters the cluster would have no quorum: {reason}",
-            "see 'sundog quorum status'; bring the silent voters back, or add others first",
+            msg("with these voters the cluster would have no quorum: {reason}", reason=reason),
+            msg("see 'sundog quorum status'; bring the silent voters back, or add others first"),
         )
     if request.changes_members and voters.ARBITER in {*ledger.voters, *ledger.next_voters, *request.voters}:
         return RequestOutcome(
             ledger,
             False,
-            "nodes cannot be added or removed while ping targets vote: this tie-breaker works only for a fixed pair "
-            "of nodes",
-            "first apply only 'arbiter: none'; 'sundog quorum status' shows when that is done",
+            msg(
+                "nodes cannot be added or removed while ping targets vote: this tie-breaker works only for a "
+                "fixed pair of nodes"
+            ),
+            msg("first apply only 'arbiter: none'; 'sundog quorum status' shows when that is done"),
         )
     if could_start_second_cluster(request, ledger, present):
         return RequestOutcome(
             ledger,
             False,
-            "none of its voters has a vote now, so a new node could start a second cluster with them",
-            "change the voters after every node has joined once; see 'sundog node list'",
+            msg("none of its voters has a vote now, so a new node could start a second cluster with them"),
+            msg("change the voters after every node has joined once; see 'sundog node list'"),
         )
     version = ledger.config_version + 1
     ledger = exclusive_resources.reserve_added(extends, ledger)
@@ -166,7 +180,7 @@ def apply_configuration(
             config_digest=request.digest,
         ),
         True,
-        f"configuration {version} is accepted",
+        msg("configuration {version} is accepted", version=version),
     )
 
 
@@ -205,11 +219,16 @@ def removal_obstacle(node: str, ledger: Ledger) -> str:
     """Return what keeps a node from being removed, as a sentence, or "" if nothing does."""
     owned = [name for name, entry in ledger.groups.items() if entry.owner == node and entry.state != OFFLINE]
     if owned:
-        return f"{node} has group {', '.join(owned)}: {ledger.groups[owned[0]].reason}"
+        return msg(
+            "{node} has group {owned}: {reason}",
+            node=node,
+            owned=", ".join(owned),
+            reason=ledger.groups[owned[0]].reason,
+        )
     sole = forgotten_copies.sole_source_groups(node, ledger)
     if sole:
-        return f"only {node} has the last writes of group {', '.join(sole)}"
-    return f"{node} votes" if node in ledger.voters or node in ledger.next_voters else ""
+        return msg("only {node} has the last writes of group {sole}", node=node, sole=", ".join(sole))
+    return msg("{node} votes", node=node) if node in ledger.voters or node in ledger.next_voters else ""
 
 
 def _refuse_removal(nodes: Iterable[str], ledger: Ledger) -> Optional[RequestOutcome]:
@@ -222,8 +241,8 @@ def _refuse_removal(nodes: Iterable[str], ledger: Ledger) -> Optional[RequestOut
         RequestOutcome(
             ledger,
             False,
-            f"a node cannot leave the cluster yet: {reason}",
-            "run 'sundog node remove NAME', which first moves its groups and removes its vote",
+            msg("a node cannot leave the cluster yet: {reason}", reason=reason),
+            msg("run 'sundog node remove NAME', which first moves its groups and removes its vote"),
         )
         if reason
         else None
@@ -237,9 +256,12 @@ def refuse_if_active(groups: Iterable[str], ledger: Ledger) -> Optional[RequestO
         RequestOutcome(
             ledger,
             False,
-            f"group {', '.join(active)}: its resources cannot change while it is not offline",
-            f"run 'sundog group offline {active[0]}' first and bring it online afterwards; 'sundog apply --yes' "
-            "does both",
+            msg("group {active}: its resources cannot change while it is not offline", active=", ".join(active)),
+            msg(
+                "run 'sundog group offline {active}' first and bring it online afterwards; 'sundog apply "
+                "--yes' does both",
+                active=active[0],
+            ),
         )
         if active
         else None
@@ -269,8 +291,12 @@ def _take_offline(
     elif entry.restarter:
         causes = [requested if cause.code == codes.RESTART_REQUESTED else cause for cause in new.causes]
         new = replace(new, restarter="").with_causes(*causes)
-    where = "is offline" if entry.state == OFFLINE else f"is stopping on {entry.owner}"
-    return RequestOutcome(_with_entry(ledger, request.group, entry, new), True, f"group {request.group} {where}")
+    where = msg("is offline") if entry.state == OFFLINE else msg("is stopping on {owner}", owner=entry.owner)
+    return RequestOutcome(
+        _with_entry(ledger, request.group, entry, new),
+        True,
+        msg("group {group} {where}", group=request.group, where=where),
+    )
 
 
 def _restart(
@@ -281,14 +307,14 @@ def _restart(
         return RequestOutcome(
             ledger,
             False,
-            "not every node is known to run a version of Sundog that can restart a group",
+            msg("not every node is known to run a version of Sundog that can restart a group"),
             f"sundog group offline {name}, then online",
         )
     if entry.state != ONLINE:
         return RequestOutcome(
             ledger,
             False,
-            f"group {name} is {entry.state}: {entry.reason}",
+            msg("group {name} is {state}: {reason}", name=name, state=entry.state, reason=entry.reason),
             f"sundog group online {name}",
             code=_maintenance_or(codes.WRONG_STATE, name, "", ledger),
         )
@@ -299,7 +325,7 @@ def _restart(
         return RequestOutcome(
             ledger,
             False,
-            f"group {name} would not start again: {later.reasons}",
+            msg("group {name} would not start again: {reasons}", name=name, reasons=later.reasons),
             f"sundog explain {name}",
             code=_maintenance_or(codes.CANNOT_PLACE, name, "", ledger),
         )
@@ -307,13 +333,17 @@ def _restart(
         return RequestOutcome(
             ledger,
             False,
-            f"group {name} would not start again on {entry.owner}, and its partners would have to move",
+            msg(
+                "group {name} would not start again on {owner}, and its partners would have to move",
+                name=name,
+                owner=entry.owner,
+            ),
             f"sundog group move {name}",
         )
     return RequestOutcome(
         ledger.with_group(name, pending_restart_marks.begin_restart(entry, pending_restart_marks.LEADER)),
         True,
-        f"group {name} restarts on {later.node}",
+        msg("group {name} restarts on {node}", name=name, node=later.node),
     )
 
 
@@ -322,7 +352,11 @@ def _bring_online(
 ) -> RequestOutcome:
     if request.restarter and ledger.format >= formats.SECOND and not entry.restarter:
         # a later request has replaced the restart
-        return RequestOutcome(ledger, True, f"group {request.group} is {entry.state}: {entry.reason}")
+        return RequestOutcome(
+            ledger,
+            True,
+            msg("group {group} is {state}: {reason}", group=request.group, state=entry.state, reason=entry.reason),
+        )
     if request.node and entry.state in (STARTING, ONLINE) and request.node != entry.owner:
         return _switch_over(MoveGroup(request.group, request.node), ledger, group, entry, nodes)
     if request.node and request.node != entry.owner or entry.state == OFFLINE and request.node:
@@ -342,21 +376,30 @@ def _bring_online(
         return RequestOutcome(
             _with_entry(ledger, request.group, entry, replace(new, target=None)),
             True,
-            f"group {request.group} will start when its stop on {entry.owner} is over: {entry.reason}",
+            msg(
+                "group {group} will start when its stop on {owner} is over: {reason}",
+                group=request.group,
+                owner=entry.owner,
+                reason=entry.reason,
+            ),
         )
     if entry.state in (STARTING, ONLINE):
         new = replace(new, target=None)
     if entry.state in (STARTING, ONLINE):
-        where = f"is {entry.state} on {entry.owner}"
+        where = msg("is {state} on {owner}", state=entry.state, owner=entry.owner)
     elif request.node:
-        where = f"starts on {request.node}"
+        where = msg("starts on {node}", node=request.node)
     else:
         where = "starts"
     if entry.cause.code == codes.WAITS_FOR_FENCE:
-        where = f"starts when {entry.owner} is fenced"
+        where = msg("starts when {owner} is fenced", owner=entry.owner)
     if constraints.is_owner_lost(entry, ledger):
-        where = f"is not serving: its owner {entry.owner} is down, and the failover has to wait"
-    return RequestOutcome(_with_entry(ledger, request.group, entry, new), True, f"group {request.group} {where}")
+        where = msg("is not serving: its owner {owner} is down, and the failover has to wait", owner=entry.owner)
+    return RequestOutcome(
+        _with_entry(ledger, request.group, entry, new),
+        True,
+        msg("group {group} {where}", group=request.group, where=where),
+    )
 
 
 def _switch_over(
@@ -374,34 +417,38 @@ def _switch_over(
         and entry.target
         and request.node in ("", entry.target)
     ):
-        return RequestOutcome(ledger, True, f"group {request.group} is on its way to {entry.target}")
+        return RequestOutcome(
+            ledger, True, msg("group {group} is on its way to {target}", group=request.group, target=entry.target)
+        )
     if entry.state not in (STARTING, ONLINE) and (graceful or not entry.graceful):
         return RequestOutcome(
             ledger,
             False,
-            f"group {request.group} is {entry.state}: {entry.reason}",
+            msg("group {group} is {state}: {reason}", group=request.group, state=entry.state, reason=entry.reason),
             f"sundog group online {request.group}",
             code=_maintenance_or(codes.WRONG_STATE, request.group, "", ledger),
         )
     if request.node == entry.owner:
-        return RequestOutcome(ledger, True, f"group {request.group} is on {entry.owner} already")
+        return RequestOutcome(
+            ledger, True, msg("group {group} is on {owner} already", group=request.group, owner=entry.owner)
+        )
     others = [request.node] if request.node else group_placement.other_nodes(group, nodes, ledger)
     reasons = [(node, group_placement.objection(group, node, nodes, ledger)) for node in others]
     target = next((node for node, reason in reasons if reason is None), None)
     if target is None:
         if request.node:
             return _refuse_placement(request, ledger, reasons[0][1] or "")
-        verdicts = "; ".join(group_placement.describe_verdict([node], reason or "") for node, reason in reasons)
-        return _refuse_placement(request, ledger, verdicts or "its 'nodes' list has no other node")
+        verdicts = join("; ", (group_placement.describe_verdict([node], reason or "") for node, reason in reasons))
+        return _refuse_placement(request, ledger, verdicts or msg("its 'nodes' list has no other node"))
     is_shutdown = isinstance(request, HandOverGroup)
     cause = Cause(codes.SHUTDOWN, entry.owner or "") if is_shutdown else Cause(codes.MOVE_REQUESTED, target)
     new = replace(state_transitions.begin_stop(entry, cause, target, graceful), wanted=ONLINE)
     new = replace(new, requested_node=nodes.named or entry.requested_node)
     if not graceful:
         new = replace(new, graceful=False)
-    text = f"group {request.group} moves from {entry.owner} to {target}"
+    text = msg("group {group} moves from {owner} to {target}", group=request.group, owner=entry.owner, target=target)
     partners = [name for name in group.rules.together if ledger.groups.get(name, GroupEntry()).state != OFFLINE]
-    text += f", together with {', '.join(partners)}" if partners else ""
+    text += msg(", together with {partners}", partners=", ".join(partners)) if partners else ""
     return RequestOutcome(_with_entry(ledger, request.group, entry, new), True, text)
 
 
@@ -415,11 +462,11 @@ def _hand_over(
     """
     moved = _switch_over(request, ledger, group, entry, nodes)
     if not moved.ok and entry.state == STOPPING and entry.cause.code in codes.SHUTDOWNS:
-        return RequestOutcome(ledger, True, f"group {request.group} is stopping with another group")
+        return RequestOutcome(ledger, True, msg("group {group} is stopping with another group", group=request.group))
     if moved.ok or entry.state not in (STARTING, ONLINE):
         return moved
     new = state_transitions.begin_stop(entry, Cause(codes.SHUTDOWN_NO_NODE, entry.owner or ""), None, not request.force)
-    text = f"group {request.group} stops on {entry.owner}: {moved.text}"
+    text = msg("group {group} stops on {owner}: {text}", group=request.group, owner=entry.owner, text=moved.text)
     return RequestOutcome(_with_entry(ledger, request.group, entry, new), True, text)
 
 
@@ -432,7 +479,9 @@ def _clear_failures(
     elif entry.state in (STARTING, ONLINE) and state_change_causes.is_cause_cleared(new, entry.owner or ""):
         new = new.with_causes(Cause(codes.NODE_AVAILABLE, entry.owner or ""))
     return RequestOutcome(
-        _with_entry(ledger, request.group, entry, new), True, f"failures of group {request.group} are cleared"
+        _with_entry(ledger, request.group, entry, new),
+        True,
+        msg("failures of group {group} are cleared", group=request.group),
     )
 
 
@@ -443,13 +492,19 @@ def _accept_identity(
 
     The identities on the current owner are recorded instead, or those found at the next start.
     """
-    resources = (
-        ", ".join(resource for resource in entry.identities if resource in entry.exclusive_resources) or "its pools"
+    resources = ", ".join(resource for resource in entry.identities if resource in entry.exclusive_resources) or msg(
+        "its pools"
     )
     text = (
-        f"group {request.group} now accepts the resource identities found on {entry.owner}"
+        msg(
+            "group {group} now accepts the resource identities found on {owner}", group=request.group, owner=entry.owner
+        )
         if entry.state == ONLINE
-        else f"group {request.group} will accept a new identity for {resources} at its next start"
+        else msg(
+            "group {group} will accept a new identity for {resources} at its next start",
+            group=request.group,
+            resources=resources,
+        )
     )
     return RequestOutcome(_with_entry(ledger, request.group, entry, replace(entry, identities={})), True, text)
 
@@ -466,8 +521,8 @@ def _refuse_unknown(
     return RequestOutcome(
         ledger,
         False,
-        f"{request.name} is no request",
-        "online, offline, move, restart, clear, accept, explain, quorum or apply",
+        msg("{request} is no request", request=request.name),
+        msg("online, offline, move, restart, clear, accept, explain, quorum or apply"),
         code=codes.UNKNOWN_REQUEST,
     )
 
@@ -475,12 +530,12 @@ def _refuse_unknown(
 def _refuse_placement(
     request: Union[OnlineGroup, MoveGroup, HandOverGroup], ledger: Ledger, reason: str
 ) -> RequestOutcome:
-    target = request.node or "any other node"
+    target = request.node or msg("any other node")
     return RequestOutcome(
         ledger,
         False,
-        f"group {request.group} cannot run on {target}: {reason}",
-        f"see 'sundog explain {request.group}'; standby nodes are checked again every 30 s",
+        msg("group {group} cannot run on {target}: {reason}", group=request.group, target=target, reason=reason),
+        msg("see 'sundog explain {group}'; standby nodes are checked again every 30 s", group=request.group),
         code=_maintenance_or(codes.CANNOT_PLACE, request.group, request.node, ledger),
     )
 

@@ -17,6 +17,7 @@ from sundog.core.ledger.replicas import RemovedReplica, ReplicaRecord
 from sundog.core.messages.effects import JournalMessage
 from sundog.core.messages.replicas import FOREIGN, INCOMPLETE, MISSING, LocalCopy, ReplicaBeat
 from sundog.core.replica import data_placement, final_round, shared_copy
+from sundog.messages import msg
 
 #: This bounds the ledger's size. Beyond it, a rollback finds the source by a comparison of the copies.
 _MAX_REMOVED_REPLICAS = 16
@@ -202,7 +203,12 @@ def _choose_source(view: LeaderView, draft: PlanDraft, name: str) -> None:
     if source is not None:
         copy = copies[source]
         put_record(draft, name, replace(record, source=source, base=copy.round, is_original=not copy.round))
-        text = f"{source} has the newest data of {record.dataset}, and is the source of group {name}"
+        text = msg(
+            "{source} has the newest data of {dataset}, and is the source of group {name}",
+            source=source,
+            dataset=record.dataset,
+            name=name,
+        )
         draft.effects.append(JournalMessage("REPLICA-SOURCE", "notice", text, name, source))
 
 
@@ -240,7 +246,12 @@ def _record_final_round(view: LeaderView, draft: PlanDraft, name: str) -> None:
     for node in sorted(record.final.keys() & beat.outdated):
         record = record.with_outdated_standby(node)
         if record.is_final_over:
-            text = f"group {name} cannot fail over to {node}: {record.dataset} has changed since the final round"
+            text = msg(
+                "group {name} cannot fail over to {node}: {dataset} has changed since the final round",
+                name=name,
+                node=node,
+                dataset=record.dataset,
+            )
             draft.effects.append(JournalMessage("REPLICA-BEHIND", "warning", text, name, node))
     if beat.is_unused:
         record = record.after_unused_start()
@@ -262,9 +273,12 @@ def _end_final_round(view: LeaderView, draft: PlanDraft, name: str, record: Repl
     awaited = [entry.target] if entry.target else [node for node in record.following if node not in later]
     missed = [node for node in awaited if not record.has_every_write(node)]
     if missed and entry.epoch:
-        text = (
-            f"the final round of group {name} did not reach {', '.join(missed)} ({fault or 'unreachable'}); "
-            f"only {', '.join([record.source, *record.final])} has every write"
+        text = msg(
+            "the final round of group {name} did not reach {missed} ({fault}); only {value} has every write",
+            name=name,
+            missed=", ".join(missed),
+            fault=fault or "unreachable",
+            value=", ".join([record.source, *record.final]),
         )
         draft.effects.append(JournalMessage("REPLICA-FINAL-FAILED", "warning", text, name, record.source))
     record = replace(record, is_final_over=True)

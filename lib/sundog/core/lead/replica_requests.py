@@ -15,6 +15,7 @@ from sundog.core.messages.requests import AcceptDataLoss, PauseReplica
 from sundog.core.placement import group_placement, manual_standbys
 from sundog.core.recovery import failure_records
 from sundog.core.replica import data_placement
+from sundog.messages import msg
 
 
 def pause_or_resume(request: PauseReplica, ledger: Ledger, group: Optional[Group]) -> RequestOutcome:
@@ -25,7 +26,11 @@ def pause_or_resume(request: PauseReplica, ledger: Ledger, group: Optional[Group
         return _refuse_unreplicated(name, ledger, group)
     if entry.replica.paused != request.paused:
         ledger = ledger.with_group(name, replace(entry, replica=replace(entry.replica, paused=request.paused)))
-    return RequestOutcome(ledger, True, f"replication of group {name} is {'paused' if request.paused else 'resumed'}")
+    return RequestOutcome(
+        ledger,
+        True,
+        msg("replication of group {name} is {value}", name=name, value="paused" if request.paused else "resumed"),
+    )
 
 
 def accept_replica_loss(
@@ -42,8 +47,8 @@ def accept_replica_loss(
         return RequestOutcome(
             ledger,
             False,
-            f"group {name} has been started in the meantime, so no loss was accepted",
-            f"see 'sundog explain {name}', and repeat the command if necessary",
+            msg("group {name} has been started in the meantime, so no loss was accepted", name=name),
+            msg("see 'sundog explain {name}', and repeat the command if necessary", name=name),
             code=codes.WRONG_STATE,
         )
     copy = nodes.copies.get(name, {}).get(node)
@@ -54,12 +59,12 @@ def accept_replica_loss(
     accepted = ledger.with_group(name, wanted.with_causes(Cause(codes.ONLINE_REQUESTED)))
     objection = group_placement.objection(group, node, nodes, accepted)
     if objection is None and copy is not None and copy.state in (MISSING, INCOMPLETE):
-        objection = f"it has no complete replica of {record.dataset}"
+        objection = msg("it has no complete replica of {dataset}", dataset=record.dataset)
     if objection is not None:
         return _refuse_node(name, node, ledger, objection)
     is_lossless = record.has_every_write(node) and not data_placement.has_lost_data(record, copy)
-    loss = "nothing is lost" if is_lossless else data_placement.describe_loss(copy)
-    return RequestOutcome(accepted, True, f"group {name} starts on {node}: {loss}")
+    loss = msg("nothing is lost") if is_lossless else data_placement.describe_loss(copy)
+    return RequestOutcome(accepted, True, msg("group {name} starts on {node}: {loss}", name=name, node=node, loss=loss))
 
 
 def accept_loss_or_fail_over(
@@ -77,14 +82,23 @@ def accept_loss_or_fail_over(
     if stopping is None:
         return _refuse_node(name, node, ledger, objection)
     loss = data_placement.describe_loss(replica_records.reported_copies(view, ledger, name).get(node))
-    return RequestOutcome(ledger.with_group(name, stopping), True, f"group {name} starts on {node}: {loss}")
+    return RequestOutcome(
+        ledger.with_group(name, stopping),
+        True,
+        msg("group {name} starts on {node}: {loss}", name=name, node=node, loss=loss),
+    )
 
 
 def _refuse_node(name: str, node: str, ledger: Ledger, objection: str) -> RequestOutcome:
     return RequestOutcome(
         ledger,
         False,
-        f"group {name} cannot start on {node}, so no loss was accepted: {objection}",
+        msg(
+            "group {name} cannot start on {node}, so no loss was accepted: {objection}",
+            name=name,
+            node=node,
+            objection=objection,
+        ),
         f"sundog explain {name}",
         code=codes.CANNOT_PLACE,
     )
@@ -93,12 +107,16 @@ def _refuse_node(name: str, node: str, ledger: Ledger, objection: str) -> Reques
 def _refuse_unreplicated(name: str, ledger: Ledger, group: Optional[Group]) -> RequestOutcome:
     if group is None:
         return RequestOutcome(
-            ledger, False, f"there is no group {name}", "sundog status lists the groups", code=codes.UNKNOWN_GROUP
+            ledger,
+            False,
+            msg("there is no group {name}", name=name),
+            msg("sundog status lists the groups"),
+            code=codes.UNKNOWN_GROUP,
         )
     return RequestOutcome(
         ledger,
         False,
-        f"group {name} has no replica",
-        "'sundog replica list' shows the replicas",
+        msg("group {name} has no replica", name=name),
+        msg("'sundog replica list' shows the replicas"),
         code=codes.WRONG_STATE,
     )

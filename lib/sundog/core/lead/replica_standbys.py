@@ -15,6 +15,7 @@ from sundog.core.member.membership import LastHeartbeat
 from sundog.core.messages.effects import JournalMessage
 from sundog.core.messages.replicas import COMPLETE, StandbyLag
 from sundog.core.replica import data_placement, lag_bound
+from sundog.messages import msg
 
 #: A standby follows while its lag is within `max_loss`, or within two rounds and this many timeouts.
 _FOLLOWING_TIMEOUTS = 5
@@ -115,28 +116,37 @@ def _describe_changes(
     copies = replica_records.reported_copies(view, ledger, name)
     for node in sorted(set(old.in_step).intersection(group.nodes) - set(new.in_step)):
         if new.max_loss_of(node) < old.max_loss_of(node):
-            reason = f"max_loss was lowered to {new.max_loss_of(node):g} s"
+            reason = msg("max_loss was lowered to {max_loss_of:g} s", max_loss_of=new.max_loss_of(node))
         elif ledger.is_detached(new.source, entry.boot_id):
-            reason = f"{new.source} is detached"
+            reason = msg("{source} is detached", source=new.source)
         elif data_placement.has_lost_data(new, copies.get(node)):
-            reason = f"it has no complete replica of {new.dataset}"
+            reason = msg("it has no complete replica of {dataset}", dataset=new.dataset)
         else:
             reason = _describe_lag(new, node, lags.get(node))
-        text = f"group {name} cannot fail over to {node}: {reason}"
+        text = msg("group {name} cannot fail over to {node}: {reason}", name=name, node=node, reason=reason)
         messages.append(JournalMessage("REPLICA-BEHIND", "warning", text, name, node))
     for node in sorted(set(new.in_step) - set(old.in_step)):
         bound_s = new.max_loss_of(node)
-        text = f"the replica of group {name} on {node} is in step: a failover loses at most {bound_s:g} s"
+        text = msg(
+            "the replica of group {name} on {node} is in step: a failover loses at most {bound_s:g} s",
+            name=name,
+            node=node,
+            bound_s=bound_s,
+        )
         messages.append(JournalMessage("REPLICA-IN-STEP", "notice", text, name, node))
     return messages
 
 
 def _describe_lag(record: ReplicaRecord, node: str, lag: Optional[StandbyLag]) -> str:
     if record.paused:
-        return "replication is paused"
+        return msg("replication is paused")
     if lag is not None and lag.fault:
-        return f"replication fails ({lag.fault})"
+        return msg("replication fails ({fault})", fault=lag.fault)
     if lag is None or lag.lag_s is None:
-        return "the lag of its replica is not known"
+        return msg("the lag of its replica is not known")
     bound_s = record.max_loss_of(node)
-    return f"its replica is {lag.lag_s:.1f} s behind, and could lack more than {bound_s:g} s when the lease ends"
+    return msg(
+        "its replica is {lag_s:.1f} s behind, and could lack more than {bound_s:g} s when the lease ends",
+        lag_s=lag.lag_s,
+        bound_s=bound_s,
+    )

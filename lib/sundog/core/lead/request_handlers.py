@@ -71,6 +71,7 @@ from sundog.core.messages.requests import (
 )
 from sundog.core.placement import group_placement
 from sundog.core.vote import voter_changes
+from sundog.messages import msg
 from sundog.records import dataclass
 
 
@@ -99,7 +100,7 @@ def handle_request(
     """Run the handler of a request, unless the ledger shows that the request was carried out before."""
     if envelope.id in draft.ledger.recent_requests:
         # A request is repeated if its reply is lost and the leader dies. It must not undo later requests.
-        return RequestOutcome(draft.ledger, True, "it was carried out already")
+        return RequestOutcome(draft.ledger, True, msg("it was carried out already"))
     context = RequestContext(view, draft, nodes, present, envelope.base_digest)
     return _HANDLERS[type(envelope.request)](envelope.request, context)
 
@@ -190,8 +191,8 @@ def _check_node_versions(view: LeaderView, ledger: Ledger, nodes: tuple[str, ...
     return RequestOutcome(
         ledger,
         False,
-        f"{', '.join(old)}: no heartbeat received yet, or running an earlier version",
-        "wait for the entry FORMAT in 'sundog log'; remove a node that will not return first",
+        msg("{old}: no heartbeat received yet, or running an earlier version", old=", ".join(old)),
+        msg("wait for the entry FORMAT in 'sundog log'; remove a node that will not return first"),
     )
 
 
@@ -212,15 +213,15 @@ def _check_removed_nodes_clean(view: LeaderView, ledger: Ledger, nodes: tuple[st
         unassigned = [] if beat is None or silent else join.unassigned_groups(node, beat, ledger)
         if unassigned or join.is_report_pending(view.now, node, ledger, view.peers, timing):
             reason = (
-                f"it has active groups that are not assigned to it: {', '.join(unassigned)}"
+                msg("it has active groups that are not assigned to it: {unassigned}", unassigned=", ".join(unassigned))
                 if unassigned
-                else "it has not reported its active groups yet"
+                else msg("it has not reported its active groups yet")
             )
             return RequestOutcome(
                 ledger,
                 False,
-                f"{node} cannot leave the cluster yet: {reason}",
-                "repeat the command when they have stopped or the host is off; see 'sundog log'",
+                msg("{node} cannot leave the cluster yet: {reason}", node=node, reason=reason),
+                msg("repeat the command when they have stopped or the host is off; see 'sundog log'"),
             )
     return None
 

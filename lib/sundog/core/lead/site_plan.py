@@ -18,6 +18,7 @@ from sundog.core.placement import constraints, dependent_stops, ranking
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.replica import copy_order, data_placement
+from sundog.messages import join, msg
 from sundog.records import dataclass
 
 # The values of `SiteStep.action`.
@@ -114,17 +115,27 @@ class _SitePlanner:
         if not self._candidates(group):
             return self._without_node(group)
         if constraints.is_owner_lost(entry, self._initial):
-            return SiteStep(name, BLOCKED, reason=f"its owner {entry.owner} is down")
+            return SiteStep(name, BLOCKED, reason=msg("its owner {owner} is down", owner=entry.owner))
         destination = entry.owner if entry.state in (STARTING, ONLINE) else entry.target
         if destination in self._members and entry.state != STOP_FAILED and entry.cause.code not in codes.WITHOUT_NODE:
             return SiteStep(name, RUNS, destination)
         if is_restarting or entry.state in (STOPPING, STOP_FAILED):
-            return SiteStep(name, BLOCKED, reason=f"group {name} is {entry.state}: {entry.reason}")
+            return SiteStep(
+                name,
+                BLOCKED,
+                reason=msg("group {name} is {state}: {reason}", name=name, state=entry.state, reason=entry.reason),
+            )
         refusals = []
         for node in self._candidates(group):
             if entry.state == OFFLINE and self._lacks_writes(group, node):
-                refusals.append(f"the copy on {node} may lack writes")
-                refusals.append(f"to start it there, run 'sundog group online {name} --node {node} --accept-loss'")
+                refusals.append(msg("the copy on {node} may lack writes", node=node))
+                refusals.append(
+                    msg(
+                        "to start it there, run 'sundog group online {name} --node {node} --accept-loss'",
+                        name=name,
+                        node=node,
+                    )
+                )
                 continue
             refusal = self._request_online(group, node)
             if not refusal:
@@ -139,13 +150,17 @@ class _SitePlanner:
             return SiteStep(name, LEFT_OFFLINE)
         last_node = self._cluster.nodes.get(entry.owner or group.nodes[0])
         if last_node is not None and last_node.site in answering_sites:
-            return SiteStep(name, STAYS, reason=f"site {last_node.site} still answers")
+            return SiteStep(name, STAYS, reason=msg("site {site} still answers", site=last_node.site))
         if not self._candidates(group):
             return self._without_node(group)
         if entry.state in (STARTING, ONLINE):
             return SiteStep(name, RUNS, entry.owner)
         if entry.state != OFFLINE:
-            return SiteStep(name, BLOCKED, reason=f"group {name} is {entry.state}: {entry.reason}")
+            return SiteStep(
+                name,
+                BLOCKED,
+                reason=msg("group {name} is {state}: {reason}", name=name, state=entry.state, reason=entry.reason),
+            )
         refusals = []
         for node in sorted(self._candidates(group), key=lambda node: self._takeover_cost(group, node)):
             is_lossy = self._lacks_writes(group, node)
@@ -165,7 +180,7 @@ class _SitePlanner:
         return sorted(ranked, key=lambda node: node != self._entry(group.name).target)
 
     def _without_node(self, group: Group) -> SiteStep:
-        return SiteStep(group.name, STAYS, reason=f"it has no node at site {self._site}")
+        return SiteStep(group.name, STAYS, reason=msg("it has no node at site {site}", site=self._site))
 
     def _lacks_writes(self, group: Group, node: str) -> bool:
         entry = self._entry(group.name)
@@ -200,11 +215,14 @@ class _SitePlanner:
         name = group.name
         if node not in self._nodes.down and not self._has_copy(name, node):
             if node in group.pool_nodes and self._initial.groups.get(group.pool_group, NEW_ENTRY).state != ONLINE:
-                return f"its copy cannot be read until {group.pool_group} is online, so it needs a second takeover"
-            return f"{node} reports no complete copy"
+                return msg(
+                    "its copy cannot be read until {pool_group} is online, so it needs a second takeover",
+                    pool_group=group.pool_group,
+                )
+            return msg("{node} reports no complete copy", node=node)
         copies = {other: copy for other, copy in self._nodes.copies.get(name, {}).items() if other in self._members}
         if copy_order.unordered_nodes(copies):
-            return f"its copies cannot be ordered; see 'sundog replica list {name}'"
+            return msg("its copies cannot be ordered; see 'sundog replica list {name}'", name=name)
         request = AcceptDataLoss(name, node, self._entry(name).epoch, {}, replica=True)
         outcome = replica_requests.accept_replica_loss(request, self._ledger, group, self._nodes)
         return "" if outcome.ok else outcome.text
@@ -214,9 +232,9 @@ class _SitePlanner:
         newer = copy_order.newer_nodes(node, copies)
         # A copy that took over from this one may have done so at an earlier round than this one's last.
         created = min(copies[other].created for other in (node, *newer))
-        reason = f"its copy is older than that of {', '.join(newer)}" if newer else ""
+        reason = msg("its copy is older than that of {newer}", newer=", ".join(newer)) if newer else ""
         return SiteStep(name, START, node, reason, created)
 
 
 def _blocked(name: str, refusals: Iterable[str]) -> SiteStep:
-    return SiteStep(name, BLOCKED, reason="; ".join(dict.fromkeys(refusals)))
+    return SiteStep(name, BLOCKED, reason=join("; ", dict.fromkeys(refusals)))

@@ -22,6 +22,7 @@ from sundog.core.messages.events import FrameReceived
 from sundog.core.messages.frames import GroupReport, Heartbeat
 from sundog.core.placement import state_transitions
 from sundog.core.vote.ping_tie_breaker import ALONE, DIVERGED, GAVE_WAY, LED_ALONE
+from sundog.messages import msg
 from sundog.records import dataclass
 
 STOP_BOTH = "stop-both"
@@ -112,8 +113,13 @@ class SplitBrainResolver:
                 JournalMessage(
                     "DOUBLE-OWNER",
                     "error",
-                    f"group {group} is active on {self._me} and on {other}: both nodes stop it; check its data, then "
-                    f"run: sundog group online {group}",
+                    msg(
+                        "group {group} is active on {me} and on {other}: both nodes stop it; check its data, "
+                        "then run: sundog group online {group}",
+                        group=group,
+                        me=self._me,
+                        other=other,
+                    ),
                     group,
                     self._me,
                 )
@@ -121,18 +127,29 @@ class SplitBrainResolver:
         self.doubled |= both
         self.found = tuple(sorted({*self.found, *both, *beat.split_brain_groups}))
         if must_yield(self._me, self._order, led, beat.vote):
-            self.yield_reason = f"split brain: {other} and {self._me} have each continued alone, and {other} wins"
+            self.yield_reason = msg(
+                "split brain: {other} and {me} have each continued alone, and {other} wins", other=other, me=self._me
+            )
         if not self._told:
             self._told = True
             for group in sorted(doubly_owned_groups(STOP_BOTH, here, beat.groups) - self.doubled):
-                text = f"group {group} is active on {self._me} and on {other}: the node that yields stops it"
+                text = msg(
+                    "group {group} is active on {me} and on {other}: the node that yields stops it",
+                    group=group,
+                    me=self._me,
+                    other=other,
+                )
                 entries.append(JournalMessage("DOUBLE-OWNER", "error", text, group, self._me))
             entries.append(
                 JournalMessage(
                     "FORK",
                     "error",
                     self.yield_reason
-                    or f"split brain: {other} and {self._me} have each continued alone, and {other} yields",
+                    or msg(
+                        "split brain: {other} and {me} have each continued alone, and {other} yields",
+                        other=other,
+                        me=self._me,
+                    ),
                     "",
                     self._me,
                 )
@@ -155,7 +172,7 @@ class SplitBrainResolver:
             JournalMessage(
                 "FORK",
                 "warning",
-                f"split brain: {other} has given up its own ledger, so {self._me} continues",
+                msg("split brain: {other} has given up its own ledger, so {me} continues", other=other, me=self._me),
                 "",
                 self._me,
             )
@@ -193,6 +210,11 @@ def held_groups(cluster: Cluster, me: str, view: SplitBrainView) -> dict[str, st
     """
     other = next((node for node in cluster.nodes if node != me), "")
     return {
-        name: f"{address} of {name} still answers on the LAN: {other} may be alive"
+        name: msg(
+            "{address} of {name} still answers on the LAN: {other} may be alive",
+            address=address,
+            name=name,
+            other=other,
+        )
         for name, address in view.answering.items()
     }

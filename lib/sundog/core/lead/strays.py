@@ -17,6 +17,7 @@ from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger, Stray
 from sundog.core.messages.effects import JournalMessage
 from sundog.core.messages.frames import StrayReport
+from sundog.messages import msg
 
 #: Timeouts of silence after which a node's strays are forgotten. A coordinator restarts within that time.
 EXPIRES_AFTER = 3
@@ -76,6 +77,11 @@ def is_kept(view: LeaderView, draft: PlanDraft, chosen: Ledger, group: str, stra
         return False
     if not has_expired(view, draft.ledger, stray.node):
         return True
-    text = f"{stray.node} is silent, so its report no longer blocks group {group}, which was {stray}"
+    text = msg(
+        "{node} is silent, so its report no longer blocks group {group}, which was {stray}",
+        node=stray.node,
+        group=group,
+        stray=stray,
+    )
     draft.effects.append(JournalMessage("STRAY-EXPIRED", "warning", text, group, stray.node))
     return False

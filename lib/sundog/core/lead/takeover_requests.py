@@ -15,6 +15,7 @@ from sundog.core.ledger.ledger import NEW_ENTRY, STOP_FAILED, GroupEntry, Ledger
 from sundog.core.ledger.pool_devices import without_accepted
 from sundog.core.placement import constraints
 from sundog.core.replica import data_placement
+from sundog.messages import msg
 
 _BLOCKED_TIMEOUTS = 5  # timeouts for which a request may wait for a fence operation or a failed stop
 
@@ -35,12 +36,12 @@ def withdraw_lapsed(view: LeaderView, draft: PlanDraft) -> None:
 def _lapse_reason(view: LeaderView, ledger: Ledger, name: str) -> str:
     entry = ledger.groups[name]
     if name not in view.takeover_requests:
-        return "the request has lapsed, because the leader has changed"
+        return msg("the request has lapsed, because the leader has changed")
     if data_placement.is_lossy_failover(entry, entry.requested_node):
-        return "the request has lapsed, because writes would be lost"
+        return msg("the request has lapsed, because writes would be lost")
     blocked_s = view.evidence.age_s(view.now, ("takeover", name)) if _is_blocked(name, ledger) else 0.0
     if entry.cause.code in codes.UNPLACED or blocked_s > _BLOCKED_TIMEOUTS * view.cluster.timing.timeout_s:
-        return "the request has lapsed, because the start is blocked"
+        return msg("the request has lapsed, because the start is blocked")
     return ""
 
 

@@ -17,6 +17,7 @@ from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.timeouts import Timeouts, describe_subject, effective_factor
 from sundog.core.messages.requests import ResetTimeouts, StretchTimeouts
+from sundog.messages import msg
 
 
 def change_multiplier(
@@ -24,7 +25,9 @@ def change_multiplier(
 ) -> RequestOutcome:
     """Set or end the timeout multiplier of a group or of the cluster, or refuse."""
     if request.group and request.group not in cluster.groups:
-        return RequestOutcome(ledger, False, f"there is no group {request.group}", "sundog status lists the groups")
+        return RequestOutcome(
+            ledger, False, msg("there is no group {group}", group=request.group), msg("sundog status lists the groups")
+        )
     if isinstance(request, ResetTimeouts):
         return _end_multiplier(request, ledger)
     if ledger.format < formats.SECOND:
@@ -33,27 +36,32 @@ def change_multiplier(
         return RequestOutcome(
             ledger,
             False,
-            f"{ledger.chosen_alone_by} is running alone, and the other node would not learn of the longer leases",
-            "bring the other node back first, or extend the timeouts of a single group",
+            msg(
+                "{chosen_alone_by} is running alone, and the other node would not learn of the longer leases",
+                chosen_alone_by=ledger.chosen_alone_by,
+            ),
+            msg("bring the other node back first, or extend the timeouts of a single group"),
         )
     new = request.stretch
     if new is None:
-        return RequestOutcome(ledger, False, "the request names no factor", "sundog timeouts stretch --help")
+        return RequestOutcome(ledger, False, msg("the request names no factor"), "sundog timeouts stretch --help")
     return RequestOutcome(
         replace(ledger, stretches={**ledger.stretches, request.group: new}),
         True,
-        f"{describe_subject(request.group)} is multiplied by {new.factor:g}",
+        msg("{subject} is multiplied by {factor:g}", subject=describe_subject(request.group), factor=new.factor),
     )
 
 
 def _end_multiplier(request: ResetTimeouts, ledger: Ledger) -> RequestOutcome:
     """End a multiplier. If the request has `expired_at`, a multiplier that was set later with another end stays."""
     old = ledger.stretches.get(request.group)
-    scope = f"group {request.group}" if request.group else "the cluster"
+    scope = msg("group {group}", group=request.group) if request.group else msg("the cluster")
     if old is None or request.expired_at not in (None, old.until):
-        return RequestOutcome(ledger, True, f"no timeout multiplier is set for {scope}")
+        return RequestOutcome(ledger, True, msg("no timeout multiplier is set for {scope}", scope=scope))
     remaining = {name: multiplier for name, multiplier in ledger.stretches.items() if name != request.group}
-    return RequestOutcome(replace(ledger, stretches=remaining), True, f"the timeout multiplier for {scope} has ended")
+    return RequestOutcome(
+        replace(ledger, stretches=remaining), True, msg("the timeout multiplier for {scope} has ended", scope=scope)
+    )
 
 
 def update_timeouts(view: LeaderView, draft: PlanDraft, chosen: Ledger, agreed: bool, away: bool) -> None:

@@ -18,10 +18,11 @@ from sundog.core.messages.frames import SHUTDOWN_MARK
 from sundog.core.messages.requests import QueryShutdown
 from sundog.core.replica import data_placement
 from sundog.core.vote import voter_changes, voters
+from sundog.messages import msg
 
 #: The reason why a node that shuts down takes no group. Heartbeats carry it for each group and under MARK, which also
 #: covers a node that is in no group's node list. Nodes of all versions compare this text, so it must not change.
-SHUTDOWN_REASON = "its coordinator is being stopped"
+SHUTDOWN_REASON = msg("its coordinator is being stopped")
 MARK = SHUTDOWN_MARK
 #: Nodes that are told to shut down within this many seconds of each other exit together. The voters then stay unchanged
 #: for the next start.
@@ -119,7 +120,7 @@ def answer_shutdown_query(
     if request.node not in ledger.detached and any(
         entry.owner == request.node and entry.state not in (OFFLINE, STOP_FAILED) for entry in ledger.groups.values()
     ):
-        return RequestOutcome(ledger, True, f"{request.node} has just been assigned a group")
+        return RequestOutcome(ledger, True, msg("{node} has just been assigned a group", node=request.node))
     unsent = pending_final_rounds(request.node, ledger)
     unsent += [
         name
@@ -127,13 +128,27 @@ def answer_shutdown_query(
         if source in going and view.now < view.leaving.get(source, view.now) + _DISTANT_ROUND_S
     ]
     if unsent:
-        return RequestOutcome(ledger, True, f"the final round of group {unsent[0]} has not been sent yet")
+        return RequestOutcome(
+            ledger, True, msg("the final round of group {unsent} has not been sent yet", unsent=unsent[0])
+        )
     if not others:
         return RequestOutcome(ledger, True, "")
     if not voters.has_quorum(voters.active_sets(ledger, {}), staying):
-        return RequestOutcome(ledger, True, f"{_join_names(others)} would lose quorum without {_join_names(going)}")
+        return RequestOutcome(
+            ledger,
+            True,
+            msg(
+                "{join_names} would lose quorum without {join_names2}",
+                join_names=_join_names(others),
+                join_names2=_join_names(going),
+            ),
+        )
     late = [node for node in others if not _has_newest_ledger(view, node, ledger)]
-    return RequestOutcome(ledger, True, f"{_join_names(late)} has not received the new voter set yet" if late else "")
+    return RequestOutcome(
+        ledger,
+        True,
+        msg("{join_names} has not received the new voter set yet", join_names=_join_names(late)) if late else "",
+    )
 
 
 def journal_entries(before: Ledger, after: Ledger, parting: frozenset[str]) -> list[Effect]:
@@ -145,8 +160,12 @@ def journal_entries(before: Ledger, after: Ledger, parting: frozenset[str]) -> l
         JournalMessage(
             "VOTES-PASSED-ON",
             "warning",
-            f"{_join_names(gone)}: stopped, stopping or silent. Until they are back, the cluster needs a majority of "
-            f"{_join_names(after.next_voters)} to run and to start",
+            msg(
+                "{join_names}: stopped, stopping or silent. Until they are back, the cluster needs a majority "
+                "of {join_names2} to run and to start",
+                join_names=_join_names(gone),
+                join_names2=_join_names(after.next_voters),
+            ),
         )
     ]
 

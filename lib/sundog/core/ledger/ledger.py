@@ -19,6 +19,7 @@ from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.ledger.pool_devices import PoolDevices, without_accepted
 from sundog.core.ledger.replicas import RemovedReplica, ReplicaRecord
 from sundog.core.ledger.timeouts import TimeoutMultiplier, Timeouts
+from sundog.messages import msg
 from sundog.records import dataclass
 
 #: States are plain strings, so that they are stored and sent unchanged, and a state from a later version passes
@@ -112,7 +113,9 @@ class Stray:
     text: str = ""  # the resource and the remedy; empty if the ledger has no room for it
 
     def __str__(self) -> str:
-        return f"active outside the cluster on {self.node}: {self.text or 'see sundog log'}"
+        return msg(
+            "active outside the cluster on {node}: {text}", node=self.node, text=self.text or msg("see sundog log")
+        )
 
 
 @dataclass(frozen=True)
@@ -311,7 +314,14 @@ class Ledger:
         for name, entry in entries.items():
             old_state = groups[name].state if name in groups else OFFLINE
             if entry.state != old_state and entry.state not in LEGAL_TRANSITIONS[old_state]:
-                raise ValueError(f"group {name}: {old_state} -> {entry.state} is not a legal change")
+                raise ValueError(
+                    msg(
+                        "group {name}: {old_state} -> {state} is not a legal change",
+                        name=name,
+                        old_state=old_state,
+                        state=entry.state,
+                    )
+                )
             if entry.state != STOPPING and (entry.graceful or entry.stops_by_reset):
                 entry = replace(entry, graceful=False, stops_by_reset=False)
             if entry.waits_for and (entry.state != old_state or (old_state == OFFLINE and entry.wanted != ONLINE)):

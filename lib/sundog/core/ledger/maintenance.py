@@ -7,14 +7,15 @@ lease, and no proof that an owner is gone, depends on these records.
 
 from typing import Container, Mapping, Optional
 
+from sundog.messages import msg
 from sundog.records import dataclass
 
 #: The keys of `Ledger.maintenance` are CLUSTER, or one of the prefixes below followed by a name.
 CLUSTER = ""
-_GROUP = "group "
-_NODE = "node "
+_GROUP = msg("group ")
+_NODE = msg("node ")
 #: The prefix for one resource or monitor. Requests name it in place of a group, as in Cluster.parts.
-_PART = "part "
+_PART = msg("part ")
 
 
 @dataclass(frozen=True)
@@ -28,7 +29,7 @@ class MaintenanceRecord:
     fails_over: bool = False  # for a suspension: the group still fails over if its owner is lost
 
     def __str__(self) -> str:
-        return f"{self.reason} ({self.by})"
+        return msg("{reason} ({by})", reason=self.reason, by=self.by)
 
 
 MaintenanceRecords = Mapping[str, MaintenanceRecord]
@@ -47,7 +48,7 @@ def describe_subject(name: str) -> str:
     """Name the subject of a key, for use in a sentence."""
     if name.startswith(_PART):
         return name.replace(f"{_PART}.", "monitor ").removeprefix(_PART)
-    return name or "the cluster"
+    return name or msg("the cluster")
 
 
 def parse_key(name: str) -> dict[str, str]:
@@ -62,7 +63,7 @@ def describe_state(name: str, owners: Container[Optional[str]] = ()) -> str:
     """Return "drained" for the key of a node, or "being drained" if it is among `owners`, and else "suspended"."""
     if not name.startswith(_NODE):
         return "suspended"
-    return "being drained" if name.removeprefix(_NODE) in owners else "drained"
+    return msg("being drained") if name.removeprefix(_NODE) in owners else "drained"
 
 
 def find_drain(entries: MaintenanceRecords, node: str) -> Optional[MaintenanceRecord]:

@@ -9,6 +9,7 @@ from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause, Causes
 from sundog.core.cause.truncation import truncate_reason
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STOPPING, GroupEntry
+from sundog.messages import msg
 
 #: The length of each of the two details of an unhealthy group. It is fixed, so that the first does not change with the
 #: second.
@@ -72,7 +73,7 @@ def is_cause_cleared(entry: GroupEntry, node: str) -> bool:
 
 def render_unplaced(cause: Cause) -> str:
     """Render a cause in codes.UNPLACED as the reason why a node cannot run the group."""
-    return f"it is suspended: {cause.detail}" if cause.code == codes.SUSPENDED else cause.detail
+    return msg("it is suspended: {detail}", detail=cause.detail) if cause.code == codes.SUSPENDED else cause.detail
 
 
 def render_unhealthy(entry: GroupEntry) -> str:

@@ -6,6 +6,7 @@ values. docs/safety.md explains why the changes are safe.
 
 from typing import Mapping
 
+from sundog.messages import msg
 from sundog.records import dataclass
 
 MAX_MULTIPLIER = 100
@@ -38,4 +39,4 @@ def effective_factor(stretches: Mapping[str, TimeoutMultiplier], group: str = ""
 
 def describe_subject(group: str) -> str:
     """Name the timeouts that a multiplier applies to, for use in a sentence."""
-    return f"every timeout of group {group}" if group else "every timeout"
+    return msg("every timeout of group {group}", group=group) if group else msg("every timeout")

@@ -10,6 +10,8 @@ by more than 4 s for broken, and ignores it from then on. Only the node's evicti
 
 from typing import Optional
 
+from sundog.messages import msg
+
 
 def measure_jump(offset: float, lowest: float, highest: float, guard_s: float) -> float:
     """Return how far the wall clock's offset has moved from its recent range, or 0.0 if that is within the guard (rule
@@ -22,9 +24,12 @@ def measure_jump(offset: float, lowest: float, highest: float, guard_s: float) -
 def describe_jump(node: str, by_s: float) -> str:
     """Return the journal text for a jump of `by_s` seconds."""
     direction = "forward" if by_s > 0 else "back"
-    return (
-        f"the wall clock jumped {direction} by {abs(by_s):.3f} s: it was set, or {node} was paused; no group starts "
-        "here until the cluster has granted a new lease"
+    return msg(
+        "the wall clock jumped {direction} by {by_s:.3f} s: it was set, or {node} was paused; no group "
+        "starts here until the cluster has granted a new lease",
+        direction=direction,
+        by_s=abs(by_s),
+        node=node,
     )
 
 

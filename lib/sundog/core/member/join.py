@@ -18,6 +18,7 @@ from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, GroupEntry, Ledger
 from sundog.core.member.membership import LastHeartbeat, Membership
 from sundog.core.messages.effects import Effect, ExitMisconfigured, JournalMessage
 from sundog.core.messages.frames import GroupReport, Refused
+from sundog.messages import msg
 
 WAIT = "wait"
 JoinDecision = Union[Refused, str, None]
@@ -158,7 +159,10 @@ def refuse_namesake(
     ):
         return None
     return Refused(
-        f"another host is in the cluster as {node}", "give this host its own name in cluster.yaml", True, beat.boot_id
+        msg("another host is in the cluster as {node}", node=node),
+        msg("give this host its own name in cluster.yaml"),
+        True,
+        beat.boot_id,
     )
 
 
@@ -178,8 +182,13 @@ def decide_join(
         if now > peers.last_frame_at(twin, ledger.members[twin].boot_id) + SILENT_BEATS * timing.beat_s:
             return WAIT  # the twin may be this same host under its previous name
         return Refused(
-            f"host {node} has the same hostid ({beat.hostid}) as {twin}: ZFS could not tell them apart",
-            "give one of the two another hostid",
+            msg(
+                "host {node} has the same hostid ({hostid}) as {twin}: ZFS could not tell them apart",
+                node=node,
+                hostid=beat.hostid,
+                twin=twin,
+            ),
+            msg("give one of the two another hostid"),
             True,
             beat.boot_id,
         )
@@ -188,16 +197,20 @@ def decide_join(
         return refusal
     if formats.advertised_format(beat.unfit) < ledger.format:
         return Refused(
-            f"{node} runs an earlier version of Sundog, which cannot read this cluster's ledger",
-            "install the same version as on the other nodes",
+            msg("{node} runs an earlier version of Sundog, which cannot read this cluster's ledger", node=node),
+            msg("install the same version as on the other nodes"),
             False,
             beat.boot_id,
         )
     unassigned = unassigned_groups(node, beat, ledger)
     if unassigned:
         return Refused(
-            f"{node} has active groups that are not assigned to it: {', '.join(unassigned)}",
-            "they are being stopped; the node joins after that",
+            msg(
+                "{node} has active groups that are not assigned to it: {unassigned}",
+                node=node,
+                unassigned=", ".join(unassigned),
+            ),
+            msg("they are being stopped; the node joins after that"),
             False,
             beat.boot_id,
         )
@@ -206,8 +219,8 @@ def decide_join(
             WAIT
             if _may_be_delayed_frame(node, beat, peers, timing)
             else Refused(
-                f"another boot of {node} has replaced this one",
-                "reboot it: it joins with its next boot",
+                msg("another boot of {node} has replaced this one", node=node),
+                msg("reboot it: it joins with its next boot"),
                 False,
                 beat.boot_id,
             )
@@ -242,6 +255,8 @@ def _must_wait(now: float, node: str, beat: LastHeartbeat, ledger: Ledger, peers
 def leave_cluster(me: str, refused: Refused) -> list[Effect]:
     """Return the effects for a node that has been refused permanently."""
     return [
-        JournalMessage("REFUSED", "error", f"the cluster refuses {me}: {refused.reason}", "", me),
+        JournalMessage(
+            "REFUSED", "error", msg("the cluster refuses {me}: {reason}", me=me, reason=refused.reason), "", me
+        ),
         ExitMisconfigured(refused.reason, refused.remedy),
     ]

@@ -5,6 +5,8 @@ Times are seconds on the leader's clock.
 
 from typing import NamedTuple, Optional
 
+from sundog.messages import msg
+
 
 class BootEnd(NamedTuple):
     """Proof that a boot cannot write from `at` on, even if its lease lasts longer (rules 22 and 23)."""
@@ -31,4 +33,4 @@ def check_leases_expired(now: float, heard_at: float, others_leases_from: float,
     (rule 5).
     """
     at = leases_expire_at(heard_at, others_leases_from, timeout_s)
-    return f"it may hold a lease for {at - now:.3f} s more" if now < at else None
+    return msg("it may hold a lease for {at:.3f} s more", at=at - now) if now < at else None

@@ -11,6 +11,7 @@ from sundog.core.messages.effects import AnswerRequest, Effect, JournalMessage
 from sundog.core.messages.frames import Ask, Told
 from sundog.core.messages.query_replies import decode_findings
 from sundog.core.messages.requests import LeaderRequest, OfflineGroup, OnlineGroup, RequestEnvelope
+from sundog.messages import msg
 from sundog.records import dataclass
 
 #: After this time the operator is told that no leader replied. A leader may still have carried out the request.
@@ -70,7 +71,12 @@ class OpenRequests:
             JournalMessage(
                 "REQUEST-REFUSED",
                 "warning",
-                f"request through the service manager for group {group}: {reply.text}; {reply.remedy}",
+                msg(
+                    "request through the service manager for group {group}: {text}; {remedy}",
+                    group=group,
+                    text=reply.text,
+                    remedy=reply.remedy,
+                ),
                 group,
             )
         ]
@@ -85,8 +91,8 @@ class OpenRequests:
                 Told(
                     waiting.ask.ask,
                     False,
-                    f"no leader has answered within {GIVE_UP_AFTER_S:g} s",
-                    "run 'sundog status' to see whether the cluster has quorum",
+                    msg("no leader has answered within {give_up_after_s:g} s", give_up_after_s=GIVE_UP_AFTER_S),
+                    msg("run 'sundog status' to see whether the cluster has quorum"),
                     code=codes.NO_LEADER,
                 )
             )

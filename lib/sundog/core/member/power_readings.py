@@ -21,6 +21,7 @@ from sundog.core.member.membership import NEVER, Membership
 from sundog.core.messages.effects import Effect, JournalMessage, ReadPower, Send
 from sundog.core.messages.events import PowerRead
 from sundog.core.messages.frames import AskController
+from sundog.messages import msg
 from sundog.records import dataclass
 
 #: Heartbeat intervals of silence after which the power is read, and between two readings.
@@ -30,7 +31,7 @@ MAX_READINGS = 4
 READING_WINDOW_S = 60.0
 _MAX_PENDING_READINGS = 4  # of all devices together; each may start a process
 _LONGEST_RETRY_S = 600.0
-READ_OFF_WHILE_HEARD = "its fence device has read off while it was sending heartbeats"
+READ_OFF_WHILE_HEARD = msg("its fence device has read off while it was sending heartbeats")
 
 
 class Verification(NamedTuple):
@@ -100,7 +101,7 @@ class PowerWatch:
             return Verification(record.own_level)
         if record.is_distrusted:
             return Verification(None, READ_OFF_WHILE_HEARD)
-        return Verification(None, record.logged or "its fence device has not been verified yet")
+        return Verification(None, record.logged or msg("its fence device has not been verified yet"))
 
     def check_node(self, now: float, node: str, timing: Timing) -> bool:
         """Continue the verification of a node that is heard. Return whether the node is silent instead."""
@@ -117,7 +118,11 @@ class PowerWatch:
         return False
 
     def _distrust(self, node: str, record: DeviceRecord) -> None:
-        text = f"{record.reason}, but {node} is still sending heartbeats: check that this is {node}'s fence device"
+        text = msg(
+            "{reason}, but {node} is still sending heartbeats: check that this is {node}'s fence device",
+            reason=record.reason,
+            node=node,
+        )
         self._out.append(JournalMessage("FENCE-WRONG", "error", text, "", node))
         record.is_distrusted = True
         record.off_at = None
@@ -131,14 +136,22 @@ class PowerWatch:
         if record.own_level is not None:
             self._read(now, node, record)
         elif address:
-            self._log_unverified(node, record, f"its own controller has the address {address}, and no fence device has")
+            self._log_unverified(
+                node,
+                record,
+                msg("its own controller has the address {address}, and no fence device has", address=address),
+            )
         else:
-            self._log_unverified(node, record, "it cannot read the address of its controller with 'ipmitool lan print'")
+            self._log_unverified(
+                node, record, msg("it cannot read the address of its controller with 'ipmitool lan print'")
+            )
 
     def _log_unverified(self, node: str, record: DeviceRecord, reason: str) -> None:
         if reason != record.logged:
             record.logged = reason
-            text = f"a failover after a power loss of {node} will wait for its lease: {reason}"
+            text = msg(
+                "a failover after a power loss of {node} will wait for its lease: {reason}", node=node, reason=reason
+            )
             self._out.append(JournalMessage("FENCE-UNVERIFIED", "info", text, "", node))
 
     def read_silent_node(self, now: float, node: str, timing: Timing) -> None:
@@ -175,7 +188,11 @@ class PowerWatch:
             record.off_at = now
         elif event.is_on and not record.has_read_on:
             record.has_read_on = True
-            text = f"a failover after a power loss of {event.node} need not wait for its lease: {event.reason}"
+            text = msg(
+                "a failover after a power loss of {node} need not wait for its lease: {reason}",
+                node=event.node,
+                reason=event.reason,
+            )
             self._out.append(JournalMessage("FENCE-VERIFIED", "info", text, "", event.node))
         if not record.has_read_on:
             self._log_unverified(event.node, record, event.reason)

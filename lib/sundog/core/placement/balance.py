@@ -13,6 +13,7 @@ from sundog.core.ledger.maintenance import find_suspension
 from sundog.core.placement import constraints, group_placement
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.node_load import LoadIndex
+from sundog.messages import msg
 from sundog.records import dataclass
 
 
@@ -83,7 +84,15 @@ class _Balancer:
             for target in order[: order.index(source)] if units else ():
                 unit = self._choose_best(units, source, target, sized, level[source])
                 if unit is not None:
-                    self._move(unit, target, f"{source} carries {'more load' if sized else 'more groups'}")
+                    self._move(
+                        unit,
+                        target,
+                        msg(
+                            "{source} carries {value}",
+                            source=source,
+                            value=msg("more load") if sized else msg("more groups"),
+                        ),
+                    )
                     return True
         return False
 

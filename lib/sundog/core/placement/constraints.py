@@ -18,6 +18,7 @@ from sundog.core.placement.node_load import LoadIndex
 from sundog.core.recovery import failure_records
 from sundog.core.replica import data_placement
 from sundog.core.replica.copy_comparison import Copies
+from sundog.messages import msg
 from sundog.records import dataclass
 
 _NONE: Mapping[str, str] = {}
@@ -80,7 +81,7 @@ def only_awaits_reports(group: Group, node: str, nodes: NodeConditions, ledger: 
 
 def _host_objection(group: Group, node: str, nodes: NodeConditions, entry: GroupEntry) -> Optional[str]:
     if node not in group.nodes:
-        return f"not among the nodes of {group.name}: {', '.join(group.nodes)}"
+        return msg("not among the nodes of {group}: {nodes}", group=group.name, nodes=", ".join(group.nodes))
     return (
         (failure_records.failure_objection(group.name, node, entry) if entry.failures else None)
         or nodes.down.get(node)
@@ -113,7 +114,7 @@ def _pool_objection(user: Group, node: str, nodes: NodeConditions, ledger: Ledge
     name = user.pool_group
     entry = ledger.groups.get(user.name, NEW_ENTRY)
     if ledger.groups.get(name, NEW_ENTRY).wanted != ONLINE:
-        return f"it starts after {name}, which is down"
+        return msg("it starts after {name}, which is down", name=name)
     location = pool_ties.locate_pool(user, ledger)
     if node == location or nodes.load is None:
         return None
@@ -129,8 +130,13 @@ def _pool_objection(user: Group, node: str, nodes: NodeConditions, ledger: Ledge
         )
     if not may_fetch:
         if location is None:
-            return f"it starts after {name}, which is down"
-        return f"its pool is on {location}; run 'sundog group move {name} --node {node}' first"
+            return msg("it starts after {name}, which is down", name=name)
+        return msg(
+            "its pool is on {location}; run 'sundog group move {name} --node {node}' first",
+            location=location,
+            name=name,
+            node=node,
+        )
     return _follower_objection([name, *others], node, nodes, ledger) or constraint_objection(pool, node, nodes, ledger)
 
 
@@ -141,11 +147,11 @@ def _follower_objection(names: Sequence[str], node: str, nodes: NodeConditions, 
         reason = (
             _host_objection(group, node, nodes, entry)
             or manual_objection(group, node, nodes, entry)
-            or ("it is suspended" if find_suspension(ledger.maintenance, group.name) else None)
-            or ("its stop has failed" if entry.state == STOP_FAILED else None)
+            or (msg("it is suspended") if find_suspension(ledger.maintenance, group.name) else None)
+            or (msg("its stop has failed") if entry.state == STOP_FAILED else None)
         )
         if reason:
-            return f"it runs together with {group.name}: {reason}"
+            return msg("it runs together with {group}: {reason}", group=group.name, reason=reason)
     return None
 
 
@@ -210,7 +216,11 @@ def constraint_objection(group: Group, node: str, nodes: NodeConditions, ledger:
     away = [partner for partner in partners if load.entries[partner.name].owner != node]
     if entry.state == OFFLINE:
         if partners and len(away) == len(partners):
-            return f"it runs together with {away[0].name}, which is on {load.entries[away[0].name].owner}"
+            return msg(
+                "it runs together with {away}, which is on {owner}",
+                away=away[0].name,
+                owner=load.entries[away[0].name].owner,
+            )
         away = []
     return (
         dependency_objection(group, ledger)
@@ -234,11 +244,11 @@ def partner_objection(partners: Sequence[Group], node: str, nodes: NodeCondition
         reason = (
             node_objection(partner, node, nodes, ledger)
             or dependency_objection(partner, ledger, partner.rules.together)
-            or ("it is suspended" if find_suspension(ledger.maintenance, partner.name) else None)
-            or ("its stop has failed" if ledger.groups.get(partner.name, NEW_ENTRY).state == STOP_FAILED else None)
+            or (msg("it is suspended") if find_suspension(ledger.maintenance, partner.name) else None)
+            or (msg("its stop has failed") if ledger.groups.get(partner.name, NEW_ENTRY).state == STOP_FAILED else None)
         )
         if reason:
-            return f"it runs together with {partner.name}: {reason}"
+            return msg("it runs together with {partner}: {reason}", partner=partner.name, reason=reason)
     return None
 
 
@@ -248,7 +258,7 @@ def dependency_objection(group: Group, ledger: Ledger, placed_with: Sequence[str
         entry = ledger.groups.get(name, NEW_ENTRY)
         is_unplaced = entry.state == OFFLINE and name not in placed_with and entry.cause.code in codes.WITHOUT_NODE
         if is_unplaced or entry.wanted != ONLINE or entry.state == STOP_FAILED:
-            return f"it starts after {name}, which is down"
+            return msg("it starts after {name}, which is down", name=name)
     return None
 
 
@@ -299,9 +309,11 @@ def violated_constraint(group: Group, load: LoadIndex) -> str:
         return ""
     for name in group.rules.together:
         if load.entries[name].state == ONLINE and load.entries[name].owner != node:
-            return f"it should run together with {name}, which is on {load.entries[name].owner}"
+            return msg(
+                "it should run together with {name}, which is on {owner}", name=name, owner=load.entries[name].owner
+            )
     if load.objection([group], node) is None:
         return ""
     transient = [name for name in load.groups_on[node] if load.entries[name].state in (OFFLINE, STOPPING)]
     reason = load.objection([group], node, transient)
-    return f"it should not run on {node}: {reason}" if reason else ""
+    return msg("it should not run on {node}: {reason}", node=node, reason=reason) if reason else ""

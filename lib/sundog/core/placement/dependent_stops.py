@@ -12,6 +12,7 @@ from sundog.core.cause.codes import Cause
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, STARTING, STOPPING, GroupEntry, Ledger
 from sundog.core.ledger.maintenance import find_suspension
 from sundog.core.placement import constraints, pending_restart_marks, pool_ties, state_transitions
+from sundog.messages import msg
 
 
 def propagate_stops(groups: Mapping[str, Group], before: Ledger, ledger: Ledger) -> Ledger:
@@ -84,7 +85,10 @@ def order_stops(groups: Mapping[str, Group], before: Ledger, ledger: Ledger) -> 
         still_online = [other for other in entry.waits_for if ledger.groups[other].state == ONLINE]
         if still_online and entry.graceful:
             # The owner has not begun to stop the group, so the stop can be withdrawn.
-            aborted = Cause(codes.STOP_ABORTED, detail=f"{still_online[0]} has to stop first, and is in use")
+            aborted = Cause(
+                codes.STOP_ABORTED,
+                detail=msg("{still_online} has to stop first, and is in use", still_online=still_online[0]),
+            )
             new = replace(entry, state=ONLINE, wanted=ONLINE, target=None).with_causes(aborted)
         else:
             new = replace(

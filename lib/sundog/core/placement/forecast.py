@@ -10,6 +10,7 @@ from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, STOP
 from sundog.core.placement import dependent_stops, manual_standbys, manual_start, scheduler
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.replica import data_placement, shared_copy
+from sundog.messages import msg
 
 _COMPLETED_STATE: dict[GroupState, GroupState] = {STARTING: ONLINE, STOPPING: OFFLINE}
 
@@ -24,7 +25,11 @@ def stable_ledger(
 def run_forecast(cluster: Cluster, nodes: NodeConditions, ledger: Ledger) -> tuple[Ledger, dict[str, str]]:
     """Return the settled ledger, and the reason for each group that was placed."""
     ledger, stopped, placed = run_forecast_with_stops(cluster, nodes, ledger)
-    both = {name: f"{reason}; {placed[name]}" for name, reason in stopped.items() if name in placed}
+    both = {
+        name: msg("{reason}; {placed}", reason=reason, placed=placed[name])
+        for name, reason in stopped.items()
+        if name in placed
+    }
     return ledger, {**placed, **both}
 
 

@@ -16,12 +16,13 @@ from sundog.core.placement.constraints import objection as objection
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.recovery import failure_records
 from sundog.core.replica import data_placement
+from sundog.messages import join, msg
 from sundog.records import dataclass
 
 #: The verdicts on nodes that could run a group. Nodes exchange them and programs compare them, so they never change.
 CHOSEN = "chosen"
 FITS = "fits"
-FITS_LATER = "fits, but a preferred node may join yet"
+FITS_LATER = msg("fits, but a preferred node may join yet")
 ELIGIBLE_VERDICTS = (CHOSEN, FITS, FITS_LATER)
 
 
@@ -66,7 +67,7 @@ def describe_verdict(nodes: Iterable[str], verdict: str) -> str:
     problem, *rest = verdict.split("; ")
     while rest and problem.count("(") > problem.count(")"):
         problem += f"; {rest.pop(0)}"
-    return "; ".join([f"{', '.join(nodes)} ({problem})", *rest])
+    return join("; ", [msg("{nodes} ({problem})", nodes=", ".join(nodes), problem=problem), *rest])
 
 
 def with_current_owner(candidates: Iterable[Candidate], entry: GroupEntry) -> list[Candidate]:
@@ -93,7 +94,7 @@ def conditions_from_ledger(
     """
     joined = {name for name, member in ledger.members.items() if member.joined}
     return NodeConditions(
-        {name: "it is not in the cluster now" for name in cluster.nodes if name not in joined},
+        {name: msg("it is not in the cluster now") for name in cluster.nodes if name not in joined},
         not_ready,
         load=LoadIndex(cluster),
     )

@@ -15,6 +15,7 @@ from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, STARTING, GroupEntry, L
 from sundog.core.placement import group_placement, state_transitions
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.node_load import LoadIndex
+from sundog.messages import msg
 from sundog.records import dataclass
 
 
@@ -50,7 +51,7 @@ def find_lost_addresses(cluster: Cluster, failed: Collection[str]) -> LostAddres
         for name, resource, site, address in configured:
             if any(ip_address(address) in ip_network(subnet) for subnet in link.networks):
                 lost = LostAddress(
-                    f"its address {address} is on link {link.name}, which has failed",
+                    msg("its address {address} is on link {link}, which has failed", address=address, link=link.name),
                     resource.watch.on and resource.steps.moves > 0,
                 )
                 for node in (node for node in affected if site in ("", cluster.nodes[node].site)):
@@ -121,7 +122,9 @@ def failover_entries(
         )
         if target is not None:
             entries[name] = state_transitions.begin_stop(
-                entry, Cause(codes.OTHER, detail=f"on {entry.owner} {lost.reason}"), target
+                entry,
+                Cause(codes.OTHER, detail=msg("on {owner} {reason}", owner=entry.owner, reason=lost.reason)),
+                target,
             )
             ledger = ledger.with_groups({name: entries[name]})
     return entries

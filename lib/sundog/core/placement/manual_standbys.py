@@ -14,9 +14,10 @@ from typing import Container, Mapping
 from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, STOP_FAILED, GroupEntry, Ledger
+from sundog.messages import msg
 
 #: The verdict on a manual standby that is ready begins with this. Programs compare it, so it never changes.
-ON_REQUEST = "it takes over only on request"
+ON_REQUEST = msg("it takes over only on request")
 
 
 def is_manual_standby(group: Group, entry: GroupEntry, node: str) -> bool:
@@ -49,8 +50,18 @@ def request_objection(group: Group, entry: GroupEntry, node: str) -> str:
     if not is_manual_standby(group, entry, node) or node == entry.requested_node == entry.target:
         return ""
     if entry.state == OFFLINE:
-        return f"{ON_REQUEST}; run 'sundog group online {group.name} --node {node}'"
-    return f"{ON_REQUEST}; run 'sundog group move {group.name} --node {node}'"
+        return msg(
+            "{on_request}; run 'sundog group online {group} --node {node}'",
+            on_request=ON_REQUEST,
+            group=group.name,
+            node=node,
+        )
+    return msg(
+        "{on_request}; run 'sundog group move {group} --node {node}'",
+        on_request=ON_REQUEST,
+        group=group.name,
+        node=node,
+    )
 
 
 def is_home_site_lost(group: Group, entry: GroupEntry, up: Container[str]) -> bool:
@@ -65,11 +76,13 @@ def takeover_remedy(group: Group, entry: GroupEntry, up: Container[str]) -> str:
     if node is None:
         return ""
     if is_home_site_lost(group, entry, up):
-        return f"to take over, run 'sundog site takeover {group.node_sites[node]}'"
+        return msg("to take over, run 'sundog site takeover {node_sites}'", node_sites=group.node_sites[node])
     record = entry.replica
     if record is not None and not record.has_every_write(node) and node not in record.in_step:
-        return f"to take over, run 'sundog group online {group.name} --node {node} --accept-loss'"
-    return f"to take over, run 'sundog group online {group.name} --node {node}'"
+        return msg(
+            "to take over, run 'sundog group online {group} --node {node} --accept-loss'", group=group.name, node=node
+        )
+    return msg("to take over, run 'sundog group online {group} --node {node}'", group=group.name, node=node)
 
 
 def with_request(group: Group, entry: GroupEntry, node: str) -> GroupEntry:

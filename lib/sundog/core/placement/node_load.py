@@ -8,6 +8,7 @@ from typing import Collection, Iterable, Mapping, Optional, Sequence
 from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry
+from sundog.messages import msg
 
 _DIGITS = 3  # amounts have at most this many decimals, so rounding keeps sums exact
 _TOLERANCE = 1e-4
@@ -109,10 +110,10 @@ class LoadIndex:
         for group in coming:
             for other in group.rules.apart:
                 if other in self.groups_on[node] and other not in going:
-                    return f"{other} runs there, and has anti-affinity with {group.name}"
+                    return msg("{other} runs there, and has anti-affinity with {group}", other=other, group=group.name)
         for unit, free in self._spare(coming, node, going).items():
             if free < -_TOLERANCE:
-                return f"not enough {unit} is free"
+                return msg("not enough {unit} is free", unit=unit)
         return None
 
     def _spare(self, coming: Sequence[Group], node: str, going: Collection[str]) -> dict[str, float]:

@@ -19,12 +19,13 @@ from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.recovery import failure_records
 from sundog.core.replica import data_placement
+from sundog.messages import msg
 from sundog.records import dataclass
 
 _POLICY_REASONS = {
-    "order": "the first of its nodes that can take it",
-    "spread": "the node with the least load",
-    "ready": "the node with the fewest faults and starts",
+    "order": msg("the first of its nodes that can take it"),
+    "spread": msg("the node with the least load"),
+    "ready": msg("the node with the fewest faults and starts"),
 }
 
 
@@ -88,7 +89,7 @@ def choose_node(group: Group, nodes: NodeConditions, ledger: Ledger) -> Optional
         # matters.
         return next(
             (
-                NodeChoice(node, "the last node where it ran")
+                NodeChoice(node, msg("the last node where it ran"))
                 for node in failure_records.last_resort_nodes(group, entry)
                 if node not in nodes.down
                 and constraints.manual_objection(group, node, nodes, entry) is None
@@ -133,7 +134,12 @@ def _choose_with_constraints(
                 nodes, down={node: down_reason for node, down_reason in nodes.down.items() if node not in in_use}
             )
         with_partners = _find_room(
-            [group], [node for node in order if node in owners], f"together with {placed[0].name}", nodes, load, ledger
+            [group],
+            [node for node in order if node in owners],
+            msg("together with {placed}", placed=placed[0].name),
+            nodes,
+            load,
+            ledger,
         )
         if with_partners is not None or not _may_displace(group, load):
             return with_partners
@@ -181,7 +187,11 @@ def _find_room(
             ]
         displaced = load.groups_to_displace(groups, node, may_stop) if may_stop else None
         if displaced:
-            options.append(NodeChoice(node, f"in place of {', '.join(displaced)}", partners, tuple(displaced)))
+            options.append(
+                NodeChoice(
+                    node, msg("in place of {displaced}", displaced=", ".join(displaced)), partners, tuple(displaced)
+                )
+            )
             cost = _displacement_cost(options[-1], load)
             if not cost:
                 break

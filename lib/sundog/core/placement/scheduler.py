@@ -17,6 +17,7 @@ from sundog.core.placement import constraints, group_placement, manual_standbys,
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.replica import data_placement
+from sundog.messages import msg
 from sundog.records import dataclass
 
 
@@ -112,7 +113,9 @@ class _Placer:
                 # Withdraw any start that was decided earlier in this round. No node has learned of it yet.
                 waiting = entries[name] if entries[name].state == OFFLINE else original
                 self._put(
-                    name, _reserve_node(self._redirected(name, waiting, node), node), f"together with {group.name}"
+                    name,
+                    _reserve_node(self._redirected(name, waiting, node), node),
+                    msg("together with {group}", group=group.name),
                 )
             elif not constraints.is_owner_lost(entries[name], self._ledger):
                 self._stop(name, Cause(codes.FOLLOWS_PARTNER, group=group.name), node)
@@ -145,9 +148,9 @@ class _Placer:
             return entry
         objection = constraints.objection(self._load.groups[name], entry.target or "", self._nodes, self._ledger)
         if objection is None and data_placement.is_lossy_failover(entry, entry.target or ""):
-            objection = f"its copy may be older than that of {node}"
+            objection = msg("its copy may be older than that of {node}", node=node)
         return entry.with_causes(
-            *state_change_causes.diverted_causes(entry, objection or "an affinity partner cannot run there")
+            *state_change_causes.diverted_causes(entry, objection or msg("an affinity partner cannot run there"))
         )
 
     def _stop(self, name: str, cause: Cause, target: Optional[str]) -> None:

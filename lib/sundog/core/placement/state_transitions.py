@@ -15,6 +15,7 @@ from sundog.core.ledger import state_change_causes
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger
 from sundog.core.messages.frames import GroupReport
 from sundog.core.recovery import failure_records
+from sundog.messages import msg
 
 
 def is_stop_confirmed(entry: GroupEntry, report: GroupReport) -> bool:
@@ -66,7 +67,13 @@ def resource_conflict(group: Group, ledger: Ledger) -> Optional[str]:
         both = own.intersection(other.exclusive_resources)
         # A pool whose host failed stays with its group of that time, until a leader explicitly hands it over.
         if both and name != group.name and (other.state != OFFLINE or other.force):
-            return f"{min(both)} is held by group {name}, which is {other.state} on {other.owner}"
+            return msg(
+                "{both} is held by group {name}, which is {state} on {owner}",
+                both=min(both),
+                name=name,
+                state=other.state,
+                owner=other.owner,
+            )
     return None
 
 
@@ -83,7 +90,7 @@ def new_identities(entry: GroupEntry, identities: Mapping[str, str]) -> dict[str
     That change is accepted only while the group is online, because a start refuses a pool with another GUID. A
     replicated dataset's identity is the properties that it inherits.
     """
-    changeable = ("zone ", "program ", "dataset ", *(("pool ",) if entry.state == ONLINE else ()))
+    changeable = (msg("zone "), msg("program "), msg("dataset "), *((msg("pool "),) if entry.state == ONLINE else ()))
     return {
         key: identity
         for key, identity in identities.items()

@@ -12,6 +12,7 @@ from sundog.config.sections import heartbeat_links
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.vote import voters
 from sundog.errors import ConfigProblem
+from sundog.messages import msg
 from sundog.records import dataclass
 
 UP = "up"
@@ -57,9 +58,9 @@ def classify_names(cluster: Cluster, names: Iterable[str]) -> dict[str, str]:
         if name not in known and (node not in cluster.nodes or known.get(component, "node") == "node"):
             near = closest_match(name, known)
             raise ConfigProblem(
-                f"{quoted(name)} is not a node, link or quorum device of this cluster",
-                (f"did you mean '{near}'? " if near else "") + f"name one of {', '.join(sorted(known))}"
-                ", or one node's path as NODE:LINK",
+                msg("{quoted} is not a node, link or quorum device of this cluster", quoted=quoted(name)),
+                (msg("did you mean '{near}'? ", near=near) if near else "")
+                + msg("name one of {known}, or one node's path as NODE:LINK", known=", ".join(sorted(known))),
             )
         kinds_by_name[name] = known.get(name, "path")
     return kinds_by_name
@@ -100,9 +101,11 @@ def forecast_outage(
     notes = []
     if any(states[node] == CUT_OFF for node in able):
         notes.append(
-            "both nodes still reach the ping targets: a split brain is possible, with a group active on both"
+            msg("both nodes still reach the ping targets: a split brain is possible, with a group active on both")
             if voters.ARBITER in electorate
-            else f"either partition could get quorum; this forecast assumes that {leader} is the leader"
+            else msg(
+                "either partition could get quorum; this forecast assumes that {leader} is the leader", leader=leader
+            )
         )
     return OutageForecast(
         states, votes[leader] if leader else max(votes.values(), default=0), needed, len(electorate), tuple(notes)

@@ -20,12 +20,13 @@ from sundog.core.placement.manual_standbys import automatic_nodes
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.replica import data_placement
 from sundog.json_types import Plain
+from sundog.messages import msg
 
 _LOSS_REASONS = {
-    survivor_forecast.FAILED: "it has failed",
-    survivor_forecast.DOWN: "it is not in the cluster now",
-    survivor_forecast.CUT_OFF: "it is cut off from the leader",
-    survivor_forecast.NO_QUORUM: "no quorum",
+    survivor_forecast.FAILED: msg("it has failed"),
+    survivor_forecast.DOWN: msg("it is not in the cluster now"),
+    survivor_forecast.CUT_OFF: msg("it is cut off from the leader"),
+    survivor_forecast.NO_QUORUM: msg("no quorum"),
 }
 
 
@@ -45,7 +46,9 @@ def simulate_failures(
     lost = {node: _LOSS_REASONS[state] for node, state in result.states.items() if state != survivor_forecast.UP}
     freed = {
         name: data_placement.after_loss_of_source(
-            state_transitions.release_from_owner(entry, Cause(codes.OTHER, detail=f"{entry.owner} is lost"))
+            state_transitions.release_from_owner(
+                entry, Cause(codes.OTHER, detail=msg("{owner} is lost", owner=entry.owner))
+            )
         )
         for name, entry in ledger.groups.items()
         if _active_node(entry) in lost
@@ -61,7 +64,10 @@ def simulate_failures(
         *_assumptions(cluster, kinds, freed),
         *_describe_cut_standbys(cut_standbys, ledger),
     ]
-    reasons.update((name, f"{entry.reason}; {reasons.get(name, '')}") for name, entry in leaving.items())
+    reasons.update(
+        (name, msg("{reason}; {reasons}", reason=entry.reason, reasons=reasons.get(name, "")))
+        for name, entry in leaving.items()
+    )
     has_quorum = result.votes >= result.needed
     groups = {
         name: _group_outcome(
@@ -79,7 +85,9 @@ def simulate_failures(
             outcome.update(
                 outcome="homeless",
                 to=None,
-                why=f"{address.reason}; it stays on {outcome['to']}, where no client reaches it",
+                why=msg(
+                    "{reason}; it stays on {to}, where no client reaches it", reason=address.reason, to=outcome["to"]
+                ),
             )
     return {
         "failed": [{"name": name, "kind": kind} for name, kind in kinds.items()],
@@ -95,7 +103,7 @@ def _site_takeover_hint(group: Group, entry: GroupEntry, states: Mapping[str, st
     """Return a clause with the command that takes over, if the group's whole site is lost."""
     alive = [node for node, state in states.items() if state == survivor_forecast.NO_QUORUM]
     remedy = manual_standbys.takeover_remedy(group, entry, alive)
-    return f"; {remedy}" if remedy and manual_standbys.is_home_site_lost(group, entry, alive) else ""
+    return msg("; {remedy}", remedy=remedy) if remedy and manual_standbys.is_home_site_lost(group, entry, alive) else ""
 
 
 def _active_node(entry: GroupEntry) -> Optional[str]:
@@ -119,7 +127,9 @@ def _assumptions(cluster: Cluster, kinds: dict[str, str], freed: Mapping[str, Gr
     notes = []
     fenced = sorted({entry.owner for entry in freed.values() if entry.owner and entry.owner in cluster.fence})
     if fenced and cluster.recovery.fencing == "required":
-        notes.append(f"groups leave {', '.join(fenced)} only after a fence device has confirmed the fencing")
+        notes.append(
+            msg("groups leave {fenced} only after a fence device has confirmed the fencing", fenced=", ".join(fenced))
+        )
     bounds = [
         entry.replica.max_loss_of(node)
         for name, entry in freed.items()
@@ -128,11 +138,11 @@ def _assumptions(cluster: Cluster, kinds: dict[str, str], freed: Mapping[str, Gr
         if node in entry.replica.in_step and node not in kinds
     ]
     if bounds:
-        notes.append(f"a replicated group that fails over loses up to {max(bounds):g} s of writes")
+        notes.append(msg("a replicated group that fails over loses up to {bounds:g} s of writes", bounds=max(bounds)))
     if any(name.rpartition(":")[2] in cluster.links for name in kinds):
         remote = [name for name, device in cluster.holders.items() if not isinstance(device, DiskHolder)]
         notes += [
-            f"{name} is assumed to be reachable; fail it too if it is behind that link"
+            msg("{name} is assumed to be reachable; fail it too if it is behind that link", name=name)
             for name in remote
             if name not in kinds
         ]
@@ -143,10 +153,13 @@ def _describe_cut_standbys(cut_standbys: Mapping[str, list[str]], ledger: Ledger
     notes = []
     for name, standbys in cut_standbys.items():
         record = ledger.groups[name].replica
-        note = f"replication of {name} to {', '.join(standbys)} stops"
+        note = msg("replication of {name} to {standbys} stops", name=name, standbys=", ".join(standbys))
         bounds = [record.max_loss_of(node) for node in standbys if record is not None and node in record.in_step]
         if bounds:
-            note += f"; a failover there loses writes, and is refused once that could be more than {max(bounds):g} s"
+            note += msg(
+                "; a failover there loses writes, and is refused once that could be more than {bounds:g} s",
+                bounds=max(bounds),
+            )
         notes.append(note)
     return notes
 

@@ -12,6 +12,7 @@ from sundog.core.cause.codes import NO_CAUSE, RESOURCE_FAILED, Cause
 from sundog.core.cause.truncation import truncate_with_remedy
 from sundog.core.ledger import failure_causes
 from sundog.core.ledger.ledger import Failure, GroupEntry, Ledger
+from sundog.messages import msg
 
 #: The number of a group's failures that keep their reason, and the length of each. See core/cause/truncation.py.
 _KEPT_REASONS = 2
@@ -28,9 +29,14 @@ def failure_objection(group: str, node: str, entry: GroupEntry) -> Optional[str]
     failure = next((recorded for recorded in entry.failures if recorded.node == node), None)
     if failure is None:
         return None
-    times = "once" if failure.count == 1 else f"{failure.count} times"
-    detail = f" ({failure.reason})" if failure.reason else ""
-    return f"failed here {times}{detail}; to clear the failure, run 'sundog group clear {group}'"
+    times = "once" if failure.count == 1 else msg("{count} times", count=failure.count)
+    detail = msg(" ({reason})", reason=failure.reason) if failure.reason else ""
+    return msg(
+        "failed here {times}{detail}; to clear the failure, run 'sundog group clear {group}'",
+        times=times,
+        detail=detail,
+        group=group,
+    )
 
 
 def counted_failures(entry: GroupEntry) -> list[Failure]:

@@ -25,9 +25,10 @@ from sundog.core.messages.effects import JournalMessage
 from sundog.core.messages.events import Tick
 from sundog.core.recovery.actionable_monitors import HOST, actionable_monitors, unchanged_monitors
 from sundog.core.recovery.restart_limit import RestartBudget
+from sundog.messages import msg
 from sundog.records import dataclass
 
-_REMOVED = CheckResult(GOOD, "it was removed from the configuration")
+_REMOVED = CheckResult(GOOD, msg("it was removed from the configuration"))
 
 
 @dataclass(frozen=True)
@@ -177,7 +178,12 @@ class HostRecovery:
         """Take the next recovery step for a failing monitor."""
         steps = monitor.steps
         if steps.script and self._budgets[monitor.name].take_restart(now, steps):
-            self._log("HOST-MONITOR-SCRIPT", "notice", monitor.name, f"{steps.script} is run: {reason}")
+            self._log(
+                "HOST-MONITOR-SCRIPT",
+                "notice",
+                monitor.name,
+                msg("{script} is run: {reason}", script=steps.script, reason=reason),
+            )
             self._run_script(_Attempt(monitor, reason))
             return
         # A fault that outlasts a boot must not reset the host again and again.
@@ -199,11 +205,17 @@ class HostRecovery:
         """
         monitor = attempt.monitor
         if attempt.is_final and monitor.name in self._recoverable():
-            self._log("HOST-RESET", "error", monitor.name, f"{attempt.reason}: this host resets itself")
+            self._log(
+                "HOST-RESET", "error", monitor.name, msg("{reason}: this host resets itself", reason=attempt.reason)
+            )
             self._effects.append(ResetHost())
         self._paused_until[monitor.name] = now + monitor.start_wait_s + monitor.watch.every_s + monitor.watch.within_s
         self._paused_until[monitor.name] += monitor.watch.tolerance_s(monitor.tries)
 
     def _log(self, code: str, severity: str, monitor: str, detail: str) -> None:
         cause = Cause(RESOURCE_FAILED, monitor=monitor, detail=detail)
-        self._effects.append(JournalMessage(code, severity, f"monitor {monitor}: {detail}", cause=cause))
+        self._effects.append(
+            JournalMessage(
+                code, severity, msg("monitor {monitor}: {detail}", monitor=monitor, detail=detail), cause=cause
+            )
+        )

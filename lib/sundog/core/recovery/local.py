@@ -23,6 +23,7 @@ from sundog.core.messages.events import GroupFailed, ResourceHealthy, ResourceUn
 from sundog.core.recovery import failure_records
 from sundog.core.recovery.restart_limit import RestartBudget, extend_window
 from sundog.kinds import MOVE, RESET, RESTART, RecoveryAction
+from sundog.messages import msg
 from sundog.records import dataclass
 
 WAIT = RecoveryAction.WAIT
@@ -47,7 +48,11 @@ class ResourceFailure:
 
     def to_cause(self, resource: str) -> Cause:
         reason = self.result.message
-        detail = f"{reason}; its restart failed: {self.restart_error}" if self.restart_error else reason
+        detail = (
+            msg("{reason}; its restart failed: {restart_error}", reason=reason, restart_error=self.restart_error)
+            if self.restart_error
+            else reason
+        )
         return Cause(RESOURCE_FAILED, resource=resource, monitor=self.monitor, detail=detail)
 
 

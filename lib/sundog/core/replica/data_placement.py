@@ -16,9 +16,10 @@ from sundog.core.ledger.replicas import SOURCE_GONE, ReplicaRecord
 from sundog.core.messages.replicas import COMPLETE, FOREIGN, INCOMPLETE, MISSING, LocalCopy
 from sundog.core.replica import copy_comparison, copy_order
 from sundog.core.replica.copy_comparison import Copies
+from sundog.messages import join, msg
 
 #: The verdict on every node while a report that is due may still settle the source.
-AWAITS_REPORTS = "it waits for the replication service of every node to report"
+AWAITS_REPORTS = msg("it waits for the replication service of every node to report")
 
 
 def record_of(group: Group, entry: GroupEntry) -> Optional[ReplicaRecord]:
@@ -92,7 +93,9 @@ def data_objection(
     """
     record = record_of(group, entry)
     if record is None:
-        return "the cluster has not recorded its replica yet: every node must be up once with this version of Sundog"
+        return msg(
+            "the cluster has not recorded its replica yet: every node must be up once with this version of Sundog"
+        )
     if node in record.sharers:
         copies = {node if name == record.keeper_of(node) else name: copy for name, copy in copies.items()}
         record = record.with_keeper(node)
@@ -106,7 +109,11 @@ def data_objection(
     if entry.state != OFFLINE:
         return None if node in record.following else _describe_lagging(group.name, record)
     if awaits_final(entry, node):
-        return None if node in record.following else f"it waits for the final round from {record.source}"
+        return (
+            None
+            if node in record.following
+            else msg("it waits for the final round from {source}", source=record.source)
+        )
     if node in _reached_by_start(group, entry, copies):
         return None
     if node in record.in_step and not is_source_able:
@@ -143,7 +150,7 @@ def failover_objection(entry: GroupEntry, node: str) -> Optional[str]:
     record = entry.replica
     if record is None or record.keeper_of(node) in (record.source, *record.in_step):
         return None
-    return f"its replica is not within max_loss ({record.max_loss_of(node):g} s)"
+    return msg("its replica is not within max_loss ({max_loss_of:g} s)", max_loss_of=record.max_loss_of(node))
 
 
 def after_loss_of_source(entry: GroupEntry) -> GroupEntry:
@@ -218,28 +225,34 @@ def awaits_standby_report(entry: GroupEntry, node: str, copies: Copies, newcomer
 def describe_loss(copy: Optional[LocalCopy]) -> str:
     """State an upper bound of the writes that a start on this copy loses."""
     if copy is None or copy.state != COMPLETE or not copy.created:
-        return "any write since its last round may be lost"
-    return f"at most the writes since {format_utc(copy.created)} are lost"
+        return msg("any write since its last round may be lost")
+    return msg("at most the writes since {utc} are lost", utc=format_utc(copy.created))
 
 
 def _describe_lagging(group: str, record: ReplicaRecord) -> str:
     if record.paused:
-        return f"replication is paused; run 'sundog replica resume {group}'"
-    return "its replica is behind; see 'sundog replica list'"
+        return msg("replication is paused; run 'sundog replica resume {group}'", group=group)
+    return msg("its replica is behind; see 'sundog replica list'")
 
 
 def _describe_lost_source(group: str, record: ReplicaRecord, copy: LocalCopy) -> str:
     if copy.state == FOREIGN:
-        return (
-            f"its dataset {record.dataset} is not the one that was replicated; {_consent_remedy(group, record.source)}"
+        return msg(
+            "its dataset {dataset} is not the one that was replicated; {consent_remedy}",
+            dataset=record.dataset,
+            consent_remedy=_consent_remedy(group, record.source),
         )
-    return f"it has no complete replica of {record.dataset}"
+    return msg("it has no complete replica of {dataset}", dataset=record.dataset)
 
 
 def _describe_stale(group: str, record: ReplicaRecord, node: str, copy: Optional[LocalCopy]) -> str:
     if copy is not None and copy.state in (MISSING, INCOMPLETE, FOREIGN):
-        return f"it has no complete replica of {record.dataset}"
-    return f"its replica lacks writes: with --accept-loss, {describe_loss(copy)}; {_consent_remedy(group, node)}"
+        return msg("it has no complete replica of {dataset}", dataset=record.dataset)
+    return msg(
+        "its replica lacks writes: with --accept-loss, {loss}; {consent_remedy}",
+        loss=describe_loss(copy),
+        consent_remedy=_consent_remedy(group, node),
+    )
 
 
 def _describe_unknown_source(group: Group, entry: GroupEntry, record: ReplicaRecord, node: str, copies: Copies) -> str:
@@ -247,33 +260,48 @@ def _describe_unknown_source(group: Group, entry: GroupEntry, record: ReplicaRec
     silent = copy_comparison.unreported_nodes(record.copy_nodes(group.nodes), copies)
     if not silent and not holders:
         if entry.owner and entry.owner not in group.nodes:
-            return f"no node has the dataset {record.dataset}; add the last owner, {entry.owner}, to the group's nodes"
-        return f"no node has the dataset {record.dataset}; create it on one node"
+            return msg(
+                "no node has the dataset {dataset}; add the last owner, {owner}, to the group's nodes",
+                dataset=record.dataset,
+                owner=entry.owner,
+            )
+        return msg("no node has the dataset {dataset}; create it on one node", dataset=record.dataset)
     if node in silent and node in copies:
-        return f"it could not read {record.dataset}, or its pool; see 'sundog replica list'"
+        return msg("it could not read {dataset}, or its pool; see 'sundog replica list'", dataset=record.dataset)
     if node in silent:
-        return f"its replication service has not reported on {record.dataset}"
+        return msg("its replication service has not reported on {dataset}", dataset=record.dataset)
     if node not in holders:
-        return f"it has no complete replica of {record.dataset}"
+        return msg("it has no complete replica of {dataset}", dataset=record.dataset)
     if not silent and all(copies[holder].state == FOREIGN for holder in holders) and len(holders) > 1:
-        return (
-            f"{' and '.join(sorted(holders))} each have their own {record.dataset}; run 'zfs rename' on all but one "
-            f"of them; or {_consent_remedy(group.name, node)}"
+        return msg(
+            "{holders} each have their own {dataset}; run 'zfs rename' on all but one of them; or {consent_remedy}",
+            holders=join(msg(" and "), sorted(holders)),
+            dataset=record.dataset,
+            consent_remedy=_consent_remedy(group.name, node),
         )
     newest = find_source(group, entry, copies)
     if newest is not None:
-        return f"{newest} has the newest data of {record.dataset}"
-    problem = "no copy is known to have every write"
+        return msg("{newest} has the newest data of {dataset}", newest=newest, dataset=record.dataset)
+    problem = msg("no copy is known to have every write")
     unreported = [name for name in silent if name not in copies]
     if unreported:
-        problem = f"the group waits for a report from {', '.join(unreported)}, which may have newer data"
+        problem = msg(
+            "the group waits for a report from {unreported}, which may have newer data",
+            unreported=", ".join(unreported),
+        )
     elif silent:
-        problem = f"{', '.join(silent)} could not read {record.dataset}, and may have newer data"
+        problem = msg(
+            "{silent} could not read {dataset}, and may have newer data",
+            silent=", ".join(silent),
+            dataset=record.dataset,
+        )
     newer = copy_order.newer_nodes(node, copies)
     if newer:
-        problem = f"its copy is older than that of {', '.join(newer)}"
-    return f"{problem}; {_consent_remedy(group.name, node)}"
+        problem = msg("its copy is older than that of {newer}", newer=", ".join(newer))
+    return msg("{problem}; {consent_remedy}", problem=problem, consent_remedy=_consent_remedy(group.name, node))
 
 
 def _consent_remedy(group: str, node: str) -> str:
-    return f"to start it there, run 'sundog group online {group} --node {node} --accept-loss'"
+    return msg(
+        "to start it there, run 'sundog group online {group} --node {node} --accept-loss'", group=group, node=node
+    )

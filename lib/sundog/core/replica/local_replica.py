@@ -24,6 +24,7 @@ from sundog.core.messages.replicas import (
 )
 from sundog.core.replica import catch_up, data_placement
 from sundog.core.replica.final_round import FinalRound
+from sundog.messages import msg
 
 #: A catch-up or a final round gets as long as the lag that is normal for the group, and at least this many timeouts.
 _PATIENCE_TIMEOUTS = 5
@@ -182,9 +183,9 @@ class LocalReplica:
         waited_s = 0.0 if self._catch_up_since is None else now - self._catch_up_since
         fault = self._acknowledged(target).fault
         if fault and waited_s >= timeout_s:
-            return f"replication to {target} fails ({fault})"
+            return msg("replication to {target} fails ({fault})", target=target, fault=fault)
         if waited_s >= self._patience_s(timeout_s, _LONGEST_CATCH_UP_S):
-            return f"the replica on {target} did not catch up"
+            return msg("the replica on {target} did not catch up", target=target)
         return ""
 
     def _continue_final(self, now: float, ledger: Ledger, timeout_s: float) -> None:

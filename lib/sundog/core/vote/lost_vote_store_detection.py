@@ -2,6 +2,7 @@
 
 from sundog.core.messages.effects import JournalMessage
 from sundog.core.vote import voters
+from sundog.messages import msg
 
 
 class StoreIds:
@@ -33,8 +34,12 @@ class StoreIds:
             JournalMessage(
                 "VOTE-FORGOTTEN",
                 "warning",
-                f"{voter} has a different store ID ({store_id}) from the one in the ledger: it has no vote until a "
-                "leader elected by the other voters adds it again",
+                msg(
+                    "{voter} has a different store ID ({store_id}) from the one in the ledger: it has no vote "
+                    "until a leader elected by the other voters adds it again",
+                    voter=voter,
+                    store_id=store_id,
+                ),
                 "",
                 voter,
             )

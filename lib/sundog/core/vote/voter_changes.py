@@ -15,6 +15,7 @@ from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.query_replies import Findings
 from sundog.core.vote import voters
 from sundog.core.vote.voters import ARBITER, NO_STORE, VoterSet
+from sundog.messages import msg
 from sundog.records import dataclass
 
 
@@ -85,11 +86,13 @@ def next_step(ledger: Ledger, wanted: tuple[str, ...], present: VoterPresence) -
     if ledger.forced is not None and ARBITER not in ledger.voters and len(goal) < len(wanted):
         # Next to a single node, the tie-breaker would be a second required vote.
         goal = without_voters(goal, (ARBITER,))
-    waits = f"no contact yet with {', '.join(awaited)}" if awaited else ""
+    waits = msg("no contact yet with {awaited}", awaited=", ".join(awaited)) if awaited else ""
     if goal == ledger.voters:
         return ReconfigurationStep(ledger, waits)
     if not present.agreed:
-        return ReconfigurationStep(ledger, f"not every node has configuration {ledger.config_version} yet")
+        return ReconfigurationStep(
+            ledger, msg("not every node has configuration {config_version} yet", config_version=ledger.config_version)
+        )
     reason = check_change(ledger.voters, goal, present.answering) or _check_arbiter_change(
         ledger.voters, goal, present.answering
     )
@@ -162,8 +165,10 @@ def _check_arbiter_change(old: VoterSet, goal: VoterSet, answering: VoterSet) ->
     """
     silent = [name for name, store_id in old.items() if name != ARBITER and answering.get(name) != store_id]
     return (
-        "the ping tie-breaker can be added or removed only while all voters respond; silent: "
-        f"{', '.join(sorted(silent))}"
+        msg(
+            "the ping tie-breaker can be added or removed only while all voters respond; silent: {silent}",
+            silent=", ".join(sorted(silent)),
+        )
         if silent and (ARBITER in old) != (ARBITER in goal)
         else None
     )
@@ -173,9 +178,13 @@ def _check_majority(voting: VoterSet, label: str, answering: VoterSet) -> Option
     if voters.has_quorum((voting,), answering):
         return None
     silent = [name for name, store_id in voting.items() if answering.get(name) != store_id or store_id == NO_STORE]
-    return (
-        f"{len(voting) - len(silent)} of the {len(voting)} {label} votes present, {voters.majority(voting)} needed; "
-        f"silent: {', '.join(sorted(silent))}"
+    return msg(
+        "{count} of the {count2} {label} votes present, {majority} needed; silent: {silent}",
+        count=len(voting) - len(silent),
+        count2=len(voting),
+        label=label,
+        majority=voters.majority(voting),
+        silent=", ".join(sorted(silent)),
     )
 
 

@@ -10,9 +10,12 @@ from sundog.core.messages.events import Boot
 from sundog.core.vote import device_polling, election_staggering, leader_sites, ping_tie_breaker, voters
 from sundog.core.vote.paxos import PaxosWriter
 from sundog.core.vote.quorum_devices import DeviceViews
+from sundog.messages import msg
 
 _RESPONDING_FRACTION = 0.5  # of the timeout: a voter that acknowledged us this recently counts as responding
-_DISTRUST_REMEDY = "remove /var/sundog/ledger on {node} and restart its coordinator: it rejoins with a new store ID"
+_DISTRUST_REMEDY = msg(
+    "remove /var/sundog/ledger on {node} and restart its coordinator: it rejoins with a new store ID"
+)
 
 
 class VoterView:
@@ -91,7 +94,7 @@ class VoterView:
         """Switch to a newer chosen ledger."""
         self.ledger = ledger
         if ledger.distrusted.get(self.name) == self.store_id and not self.distrust:
-            self.distrust = "the cluster has found that its store has lost acknowledged writes"
+            self.distrust = msg("the cluster has found that its store has lost acknowledged writes")
             self.log_distrust()
         self.configure(self._cluster)
 
@@ -131,7 +134,12 @@ class VoterView:
 
     def log_distrust(self) -> None:
         if self.distrust:
-            text = f"{self.name} does not vote: {self.distrust}; {_DISTRUST_REMEDY.format(node=self.name)}"
+            text = msg(
+                "{name} does not vote: {distrust}; {format}",
+                name=self.name,
+                distrust=self.distrust,
+                format=_DISTRUST_REMEDY.format(node=self.name),
+            )
             self._out.append(JournalMessage("VOTE-DISTRUSTED", "error", text, "", self.name))
 
     def could_win(self, now: float) -> bool:

@@ -23,6 +23,7 @@ from sundog.config.script_files import file_bytes
 from sundog.config.size_limits import MAX_MESSAGE_BYTES
 from sundog.daemon.tasks import TaskSet, in_thread
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.net.tcp import node_tls
 from sundog.net.tcp.certificate import TemporaryCertificate, create_certificate
 from sundog.net.tcp.connection_limits import HandshakeLimiter, peer_address
@@ -53,10 +54,13 @@ def store_error(error: OSError, subject: str) -> ConfigStoreError:
     """Convert an OSError into `ConfigStoreError`. The message names `subject` if the error has no file name."""
     out_of_descriptors = error.errno in (errno.EMFILE, errno.ENFILE)
     return ConfigStoreError(
-        f"{error.filename or subject}: {error.strerror or error}",
-        f"run '{platforms.current().commands.show_open_files(os.getpid())}' to list the open files"
+        msg("{filename}: {error}", filename=error.filename or subject, error=error.strerror or error),
+        msg(
+            "run '{show_open_files}' to list the open files",
+            show_open_files=platforms.current().commands.show_open_files(os.getpid()),
+        )
         if out_of_descriptors
-        else "check with 'df -h' and 'mount' that the file system has space and is writable",
+        else msg("check with 'df -h' and 'mount' that the file system has space and is writable"),
     )
 
 
@@ -91,9 +95,9 @@ def unpack_bundle(packed: bytes, digest: str) -> Bundle:
         content = json.loads(decompressor.decompress(packed, _MAX_BUNDLE_BYTES))
         bundle = Bundle(str(content["source"]), {str(name): str(text) for name, text in content["files"].items()})
     except (zlib.error, ValueError, KeyError, TypeError, AttributeError) as error:
-        raise FetchFailed(f"the data received is not a configuration: {error}") from None
+        raise FetchFailed(msg("the data received is not a configuration: {error}", error=error)) from None
     if bundle.digest != digest:
-        raise FetchFailed("the configuration received is not the one that was requested")
+        raise FetchFailed(msg("the configuration received is not the one that was requested"))
     return bundle
 
 
@@ -157,7 +161,7 @@ class BundleServer:
         )
         self._servers: dict[tuple[str, int], asyncio.AbstractServer] = {}
         self._addresses: list[tuple[str, int]] = []
-        self._bind_retries = TaskSet(loop, "listening for configuration requests")
+        self._bind_retries = TaskSet(loop, msg("listening for configuration requests"))
         self._limiter = HandshakeLimiter()
         self._is_closed = False
         self.requests: Optional[Callable[[node_tls.TlsStream], Awaitable[bool]]] = (
@@ -242,7 +246,7 @@ class BundleServer:
         digest = await reader.readexactly(node_tls.SIZE)
         proof = await reader.readexactly(node_tls.SIZE)
         if not node_tls.is_valid_proof(proof, self.key, *context, digest):
-            raise FetchFailed("the client has a different cluster key")
+            raise FetchFailed(msg("the client has a different cluster key"))
         return digest
 
     def _certificate_future(self) -> "asyncio.Future[Optional[TemporaryCertificate]]":
@@ -258,7 +262,11 @@ class BundleServer:
             self.log(
                 "CONFIG-IN-CLEAR",
                 "warning",
-                f"this node sends the configuration to other nodes unencrypted until its coordinator restarts: {error}",
+                msg(
+                    "this node sends the configuration to other nodes unencrypted until its coordinator "
+                    "restarts: {error}",
+                    error=error,
+                ),
             )
             return None
 
@@ -287,16 +295,16 @@ def _cleartext_writer(writer: asyncio.StreamWriter) -> WriteFunction:
 
 async def fetch_bundle(addresses: list[tuple[str, int]], key: bytes, digest: str) -> Bundle:
     """Fetch the bundle with this digest from the first address that has it. Raises FetchFailed."""
-    reason = "the node has no address on a shared heartbeat link"
+    reason = msg("the node has no address on a shared heartbeat link")
     for address, port in addresses:
         try:
             packed = await _fetch_from(address, port, key, bytes.fromhex(digest))
             return unpack_bundle(packed, digest)
         except (OSError, asyncio.TimeoutError, asyncio.IncompleteReadError) as error:
-            reason = f"{address}: {error or 'no answer'}"
+            reason = msg("{address}: {error}", address=address, error=error or msg("no answer"))
         except FetchFailed as error:
-            reason = f"{address}: {error}"
-    raise FetchFailed(f"configuration {digest[:12]} could not be fetched", said=reason)
+            reason = msg("{address}: {error}", address=address, error=error)
+    raise FetchFailed(msg("configuration {digest} could not be fetched", digest=digest[:12]), said=reason)
 
 
 async def _fetch_from(address: str, port: int, key: bytes, digest: bytes) -> bytes:
@@ -319,8 +327,8 @@ async def _request_bundle(
     else:  # a node of an earlier version
         writer.write(digest + node_tls.build_proof(key, challenge, digest))
     if stream is None:
-        raise FetchFailed("the server has a different cluster key")
+        raise FetchFailed(msg("the server has a different cluster key"))
     size = int.from_bytes(await stream.readexactly(4), "big")
     if not 0 < size <= _MAX_BUNDLE_BYTES:
-        raise FetchFailed("the node does not have this configuration")
+        raise FetchFailed(msg("the node does not have this configuration"))
     return stream, size

@@ -14,6 +14,7 @@ from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.config.heartbeat_change_checks import LinkStates, check_heartbeat_change
 from sundog.daemon.config.version_compatibility import check_readable_by_all_nodes
 from sundog.errors import ConfigProblem, SundogError
+from sundog.messages import msg
 
 
 class OutdatedChange(SundogError):
@@ -28,9 +29,16 @@ def check_base_version(version: Optional[int], new: Cluster, ledger: Ledger) -> 
     """
     if version not in (None, ledger.config_version) and new.digest != ledger.config_digest:
         raise OutdatedChange(
-            f"the change is based on configuration {version}, but {ledger.config_version} is active",
-            "'sundog rollback --list' shows what has changed; make your change again in a new 'sundog export', or "
-            f"overwrite the other changes with --base {ledger.config_version}",
+            msg(
+                "the change is based on configuration {version}, but {config_version} is active",
+                version=version,
+                config_version=ledger.config_version,
+            ),
+            msg(
+                "'sundog rollback --list' shows what has changed; make your change again in a new 'sundog "
+                "export', or overwrite the other changes with --base {config_version}",
+                config_version=ledger.config_version,
+            ),
             fields={"active_version": ledger.config_version},
         )
 
@@ -41,14 +49,14 @@ def validate_change(
     """Raise ConfigProblem if the running cluster cannot change to `new`, which an operator applies on `node`."""
     if new.name != active.name:
         raise ConfigProblem(
-            f"the file is for cluster {new.name}, and this is cluster {active.name}",
-            f"apply it on a node of {new.name}; a cluster cannot be renamed while it runs",
+            msg("the file is for cluster {new}, and this is cluster {active}", new=new.name, active=active.name),
+            msg("apply it on a node of {new}; a cluster cannot be renamed while it runs", new=new.name),
         )
     _check_members(node, active, new, ledger)
     if change.fixed:
         raise ConfigProblem(
-            f"{', '.join(change.fixed)}: cannot change while the cluster runs",
-            "disable the coordinator on every node, install the file, then enable the coordinator again",
+            msg("{fixed}: cannot change while the cluster runs", fixed=", ".join(change.fixed)),
+            msg("disable the coordinator on every node, install the file, then enable the coordinator again"),
         )
     _check_smf_value_lengths(new, active)
     check_size_limits(new, active, ledger)
@@ -61,7 +69,9 @@ def validate_change(
 
 def _check_members(node: str, active: Cluster, new: Cluster, ledger: Ledger) -> None:
     if node not in new.nodes:
-        raise ConfigProblem(f"this node, {node}, is not in the new configuration", "apply it on a node that stays")
+        raise ConfigProblem(
+            msg("this node, {node}, is not in the new configuration", node=node), msg("apply it on a node that stays")
+        )
     unknown = [
         name
         for name, member in ledger.members.items()
@@ -71,10 +81,16 @@ def _check_members(node: str, active: Cluster, new: Cluster, ledger: Ledger) -> 
         # This node's configuration does not list them, so they would be removed without a check of their groups and
         # votes.
         raise ConfigProblem(
-            f"{unknown[0]} is a member of the cluster, but is in neither configuration: the one on this node is "
-            "out of date, or was edited by hand",
-            f"apply it on a node that has the active configuration; to remove {unknown[0]}, run 'sundog node "
-            f"remove {unknown[0]}' there",
+            msg(
+                "{unknown} is a member of the cluster, but is in neither configuration: the one on this node "
+                "is out of date, or was edited by hand",
+                unknown=unknown[0],
+            ),
+            msg(
+                "apply it on a node that has the active configuration; to remove {unknown}, run 'sundog node "
+                "remove {unknown}' there",
+                unknown=unknown[0],
+            ),
         )
 
 
@@ -82,27 +98,28 @@ def _check_ledger_format(new: Cluster, ledger: Ledger) -> None:
     feature = _second_format_feature(new)
     if feature and ledger.format < formats.SECOND:
         raise ConfigProblem(
-            f"{feature}, and not every node is known to run a version that has them", VERSION_REFUSAL[1]
+            msg("{feature}, and not every node is known to run a version that has them", feature=feature),
+            VERSION_REFUSAL[1],
         )
     if ledger.format < formats.THIRD and any(
         not resource.watch.standby for group in new.groups.values() for resource in group.resources
     ):
         raise ConfigProblem(
-            "watch.standby is set, and not every node is known to run a version that has it", VERSION_REFUSAL[1]
+            msg("watch.standby is set, and not every node is known to run a version that has it"), VERSION_REFUSAL[1]
         )
 
 
 def _second_format_feature(cluster: Cluster) -> str:
     """Describe the first feature of the configuration that needs ledger format 2, or return ""."""
     if cluster.alerts:
-        return "there are alerts"
+        return msg("there are alerts")
     if any(group.monitors for group in cluster.groups.values()):
-        return "groups have monitors"
+        return msg("groups have monitors")
     if cluster.monitors:
-        return "hosts have monitors"
+        return msg("hosts have monitors")
     if cluster.cluster_links:
-        return "there are cluster links"
-    return "there are placement rules" if uses_placement_rules(cluster) else ""
+        return msg("there are cluster links")
+    return msg("there are placement rules") if uses_placement_rules(cluster) else ""
 
 
 def _check_quorum_device_names(active: Cluster, new: Cluster, ledger: Ledger) -> None:
@@ -117,10 +134,18 @@ def _check_quorum_device_names(active: Cluster, new: Cluster, ledger: Ledger) ->
         )
         if new_name is not None and old.name in ledger.voters:
             raise ConfigProblem(
-                f"quorum device {new_name} is the same device as {old.name}, which still votes, and a device can "
-                "have only one name",
-                f"keep the name {old.name}; or first apply a configuration without it, and add {new_name} when "
-                f"'sundog quorum status' no longer shows {old.name}",
+                msg(
+                    "quorum device {new_name} is the same device as {old}, which still votes, and a device can "
+                    "have only one name",
+                    new_name=new_name,
+                    old=old.name,
+                ),
+                msg(
+                    "keep the name {old}; or first apply a configuration without it, and add {new_name} when "
+                    "'sundog quorum status' no longer shows {old}",
+                    old=old.name,
+                    new_name=new_name,
+                ),
             )
 
 

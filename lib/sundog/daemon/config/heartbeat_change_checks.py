@@ -14,6 +14,7 @@ from sundog.core.lead.maintenance import VERSION_REFUSAL
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
 from sundog.errors import ConfigProblem
+from sundog.messages import msg
 
 LinkStates = Callable[[str], Mapping[str, str]]  # peer -> link -> state of the link, as seen from this node
 
@@ -23,12 +24,19 @@ def check_heartbeat_change(old: Cluster, new: Cluster, change: ConfigDiff, ledge
     sections = ", ".join(change.heartbeat_sections)
     if sections and ledger.format < formats.SECOND:
         raise ConfigProblem(
-            f"{sections}: cannot change while the cluster runs until all nodes have this version", VERSION_REFUSAL[1]
+            msg(
+                "{sections}: cannot change while the cluster runs until all nodes have this version", sections=sections
+            ),
+            VERSION_REFUSAL[1],
         )
     if sections and ledger.chosen_alone_by:
         raise ConfigProblem(
-            f"{sections}: cannot change while {ledger.chosen_alone_by} runs without the other node",
-            "bring the other node back first",
+            msg(
+                "{sections}: cannot change while {chosen_alone_by} runs without the other node",
+                sections=sections,
+                chosen_alone_by=ledger.chosen_alone_by,
+            ),
+            msg("bring the other node back first"),
         )
     if change.heartbeat_sections in ((), ("timing",)):
         return
@@ -38,14 +46,27 @@ def check_heartbeat_change(old: Cluster, new: Cluster, change: ConfigDiff, ledge
         links = unchanged_links(old, new, first, second)
         if not links and heartbeat_links.links_between(old, first, second):
             raise ConfigProblem(
-                f"{sections}: no heartbeat link between {first} and {second} stays unchanged",
-                "apply it in two steps: add the new link, wait until 'sundog link list' shows it up, then remove "
-                "the old one",
+                msg(
+                    "{sections}: no heartbeat link between {first} and {second} stays unchanged",
+                    sections=sections,
+                    first=first,
+                    second=second,
+                ),
+                msg(
+                    "apply it in two steps: add the new link, wait until 'sundog link list' shows it up, then "
+                    "remove the old one"
+                ),
             )
         if links and set(links) <= {*failed[first], *failed[second]}:
             raise ConfigProblem(
-                f"{sections}: only {', '.join(links)} would stay between {first} and {second}, and it is down",
-                "repair the link first; see 'sundog link list'",
+                msg(
+                    "{sections}: only {links} would stay between {first} and {second}, and it is down",
+                    sections=sections,
+                    links=", ".join(links),
+                    first=first,
+                    second=second,
+                ),
+                msg("repair the link first; see 'sundog link list'"),
             )
 
 

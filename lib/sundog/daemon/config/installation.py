@@ -15,6 +15,7 @@ from sundog.daemon.config.bundle_store_and_transfer import (
     fetch_bundle,
 )
 from sundog.daemon.config.history import ConfigHistory
+from sundog.messages import msg
 
 
 class ConfigInstaller:
@@ -48,7 +49,7 @@ class ConfigInstaller:
         if stored is not None:
             return stored
         sources = [order.source] + [name for name in active.nodes if name not in (order.source, self._name)]
-        last_error = FetchFailed(f"no node has configuration {order.digest[:12]}")
+        last_error = FetchFailed(msg("no node has configuration {digest}", digest=order.digest[:12]))
         for node in sources:
             try:
                 return await fetch_bundle(self._peer_addresses(active, node), self._key, order.digest)

@@ -13,6 +13,7 @@ from sundog import platforms, runtime
 from sundog.config.install import write_atomically
 from sundog.config.model import Cluster
 from sundog.errors import ConfigProblem
+from sundog.messages import msg
 from sundog.net.key_files import ClusterKey, accepted_keys, format_key_file, load_key, require_trusted_owner
 
 Value = TypeVar("Value")
@@ -27,8 +28,8 @@ def local_node_name(cluster: Cluster) -> str:
         if name in cluster.nodes:
             return name
     raise ConfigProblem(
-        f"this host is called {host}, the cluster has the nodes {', '.join(cluster.nodes)}",
-        "add it to nodes in /etc/sundog/cluster.yaml, or correct the host's name",
+        msg("this host is called {host}, the cluster has the nodes {nodes}", host=host, nodes=", ".join(cluster.nodes)),
+        msg("add it to nodes in /etc/sundog/cluster.yaml, or correct the host's name"),
     )
 
 
@@ -72,32 +73,46 @@ class NodeIdentity:
         try:
             name = self._current_name(cluster)
         except ConfigProblem as error:
-            return f"{error.what}; it continues as {self.name} until the next boot: {error.remedy}"
+            return msg(
+                "{what}; it continues as {name} until the next boot: {remedy}",
+                what=error.what,
+                name=self.name,
+                remedy=error.remedy,
+            )
         return (
             ""
             if name == self.name
-            else f"this host is now called {name}, and continues as {self.name} until the next boot: correct its name"
+            else msg(
+                "this host is now called {name}, and continues as {name2} until the next boot: correct its name",
+                name=name,
+                name2=self.name,
+            )
         )
 
     def _key_problem(self, path: str) -> str:
-        consequence = "the current key stays in use, but the coordinator will not start after the next boot"
+        consequence = msg("the current key stays in use, but the coordinator will not start after the next boot")
         try:
             key = load_key(path)
             if accepted_keys(key) != accepted_keys(self.key) and (self.key in accepted_keys(key)):
                 commands = platforms.current().commands
                 restart = commands.restart(commands.short_daemon_name("coordinator"))
-                return f"key file {path} has changed, and takes effect when the coordinator restarts: {restart}"
+                return msg(
+                    "key file {path} has changed, and takes effect when the coordinator restarts: {restart}",
+                    path=path,
+                    restart=restart,
+                )
             if key != self.key:
-                return (
-                    f"key file {path}: contains a different key; the current key stays in use until the next boot: "
-                    "restore the cluster's key"
+                return msg(
+                    "key file {path}: contains a different key; the current key stays in use until the "
+                    "next boot: restore the cluster's key",
+                    path=path,
                 )
         except ConfigProblem as error:
-            return f"{error.what}; {consequence}: {error.remedy}"
+            return msg("{what}; {consequence}: {remedy}", what=error.what, consequence=consequence, remedy=error.remedy)
         try:
             require_trusted_owner(path)
         except ConfigProblem as error:
-            return f"{error.what}: {error.remedy}"
+            return msg("{what}: {remedy}", what=error.what, remedy=error.remedy)
         return ""
 
 

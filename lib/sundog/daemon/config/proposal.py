@@ -21,6 +21,7 @@ from sundog.daemon.config.bundle_store_and_transfer import (
 from sundog.daemon.config.change_validation import check_size_limits
 from sundog.errors import ConfigProblem, NotPermitted
 from sundog.json_types import Answer
+from sundog.messages import msg
 
 RequestFunction = Callable[[LeaderRequest], Coroutine[Any, Any, Answer]]
 
@@ -72,7 +73,7 @@ class ConfigProposer:
         """Store a validated configuration, and ask the leader to activate it. `extends` is from `live_groups`."""
         ledger = self._ledger()
         if bundle.digest == ledger.config_digest:
-            return {"ok": True, "text": "this configuration is already active", "version": ledger.config_version}
+            return {"ok": True, "text": msg("this configuration is already active"), "version": ledger.config_version}
         self._proposed.add(bundle.digest)
         self._bundles.put(bundle)
         voter_names = voters.configured_names(new)
@@ -88,7 +89,7 @@ class ConfigProposer:
         version = await self._wait_until_active(bundle.digest)
         if self._ledger().config_digest != bundle.digest:
             version = ledger.config_version + 1  # do not report the version of a later change
-        return {"ok": True, "text": f"{reply['text']}; {change}", "version": version}
+        return {"ok": True, "text": msg("{text}; {change}", text=reply["text"], change=change), "version": version}
 
     async def _request_membership_change(self, request: ApplyConfiguration) -> Answer:
         try:
@@ -97,6 +98,6 @@ class ConfigProposer:
             if self._ledger().format >= formats.SECOND or error.code != codes.UNKNOWN_GROUP:
                 raise
             raise ConfigProblem(
-                "nodes cannot be added or removed while the leader runs an earlier version of Sundog",
-                "upgrade the other nodes first",
+                msg("nodes cannot be added or removed while the leader runs an earlier version of Sundog"),
+                msg("upgrade the other nodes first"),
             ) from error

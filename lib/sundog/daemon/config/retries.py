@@ -9,6 +9,7 @@ from sundog.daemon.config.bundle_store_and_transfer import (
 )
 from sundog.daemon.groups.execution import LogFunction
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.platforms.service_manager import UnitSetupFailed
 from sundog.system import host_speed
 
@@ -68,10 +69,12 @@ class RolloutRetrier:
                 message = str(error)
                 is_layout_error = isinstance(error, UnitSetupFailed)
             except OSError as error:
-                message = str(store_error(error, "a file on this node"))
+                message = str(store_error(error, msg("a file on this node")))
             if message != last_error:
                 last_error = message
-                self._log("CONFIG-NOT-TAKEN", "error", f"{subject}: {last_error}")
+                self._log(
+                    "CONFIG-NOT-TAKEN", "error", msg("{subject}: {last_error}", subject=subject, last_error=last_error)
+                )
             if self._loop.time() >= began_at + ERROR_GRACE_S and not self.exclusion_reason:
                 self.set_error(last_error)
             failed(message)

@@ -44,6 +44,7 @@ from sundog.daemon.groups.execution import GroupExecutor, LogFunction
 from sundog.daemon.tasks import TaskSet, in_thread
 from sundog.errors import ConfigProblem
 from sundog.json_types import Answer
+from sundog.messages import msg
 from sundog.system import host_speed
 from sundog.system.async_wait import wait_for
 
@@ -103,7 +104,7 @@ class ConfigRollout:
             named not in ("", cluster.digest) and shelf.get(named) and not self.history.is_behind(version, cluster)
         )
         self._replaced_version = version if is_edited else 0
-        self._tasks = TaskSet(loop, "a new configuration")
+        self._tasks = TaskSet(loop, msg("a new configuration"))
         self._order: Optional[FetchConfig] = None
         self._task: "Optional[asyncio.Task[None]]" = None
         self._activated = asyncio.Event()
@@ -183,7 +184,13 @@ class ConfigRollout:
             elif self._task is None and waited_s >= _COMMIT_TIMEOUT_S:
                 return {}  # this node has not received the version, so it is treated like a node that is down
             await asyncio.sleep(host_speed.scale(_POLL_S))
-        return {"": f"its {platforms.current().units_noun} were not set up within {self.loop.time() - began_at:.0f} s"}
+        return {
+            "": msg(
+                "its {units_noun} were not set up within {time:.0f} s",
+                units_noun=platforms.current().units_noun,
+                time=self.loop.time() - began_at,
+            )
+        }
 
     # ---- proposing an operator's change
 
@@ -213,7 +220,7 @@ class ConfigRollout:
             try:
                 await in_thread(self.loop, partial(self.history.save, self.version, self.cluster))
             except OSError as error:
-                raise store_error(error, "the active configuration") from error
+                raise store_error(error, msg("the active configuration")) from error
 
     def live_groups(self, change: ConfigDiff, new: Cluster) -> dict[str, tuple[str, ...]]:
         """Return the groups that stay online while their resources change, for `ApplyConfiguration.live_groups`."""
@@ -270,7 +277,8 @@ class ConfigRollout:
     async def _roll_out(self, order: FetchConfig) -> None:
         while True:
             order, installed = await self._retrier.retry_until_done(
-                f"configuration {order.version} from {order.source}", partial(self._install_current, order)
+                msg("configuration {version} from {source}", version=order.version, source=order.source),
+                partial(self._install_current, order),
             )
             if self._current_order(order) is order:
                 break
@@ -307,19 +315,25 @@ class ConfigRollout:
         if self.name not in new.nodes:
             self.bundles.put(bundle)  # the attempt is repeated every second, so avoid another fetch
             error = ConfigProblem(
-                f"{self.name} is not among its nodes: this host was removed from the cluster, or has not been "
-                "added yet",
-                f"to add it, run 'sundog node add {self.name}' on a member; otherwise run here: {STOP_COMMAND}",
+                msg(
+                    "{name} is not among its nodes: this host was removed from the cluster, or has not been added yet",
+                    name=self.name,
+                ),
+                msg(
+                    "to add it, run 'sundog node add {name}' on a member; otherwise run here: {stop_command}",
+                    name=self.name,
+                    stop_command=STOP_COMMAND,
+                ),
             )
-            self._retrier.exclusion_reason = f"configuration {order.version}: {error}"
+            self._retrier.exclusion_reason = msg("configuration {version}: {error}", version=order.version, error=error)
             raise error
         change = self.difference(self.cluster, new)
         heartbeats_may_change = self.ledger().timeouts is not None and order.version != self._replaced_version
         fixed = change.fixed if heartbeats_may_change else change.fixed + change.heartbeat_sections
         if fixed:
             raise ConfigProblem(
-                f"{', '.join(fixed)}: differs from what this node was started with",
-                "copy /etc/sundog from another node, and restart the coordinator",
+                msg("{fixed}: differs from what this node was started with", fixed=", ".join(fixed)),
+                msg("copy /etc/sundog from another node, and restart the coordinator"),
             )
         active = set(self.execution.active())
         live = change.changed if self.ledger().format >= formats.THIRD else change.extended
@@ -332,8 +346,10 @@ class ConfigRollout:
             # The previous configuration started these groups. With the new one, this node would lose track of their
             # resources.
             raise ConfigProblem(
-                f"group {', '.join(running)}: its resources change while it is active on this node",
-                f"run 'sundog group offline {running[0]}', and bring it online afterwards",
+                msg(
+                    "group {running}: its resources change while it is active on this node", running=", ".join(running)
+                ),
+                msg("run 'sundog group offline {running}', and bring it online afterwards", running=running[0]),
             )
         paused = {name: stops for name in extended if (stops := resources_to_stop(self.cluster, new, name, self.name))}
         await self._pauses.stop(order.version, paused)
@@ -361,7 +377,11 @@ class ConfigRollout:
             self._tasks.start_task(self.open())
         self._proposer.prune_bundles(bundle.digest)
         self.execution.reconfigure(new)
-        self.log("CONFIGURED", "notice", f"configuration {order.version} is active on this node: {change}")
+        self.log(
+            "CONFIGURED",
+            "notice",
+            msg("configuration {version} is active on this node: {change}", version=order.version, change=change),
+        )
         self._units.record_layout_errors(refused)  # before the leader learns that this host has the configuration
         self._catch_up_task = None
         if refused:

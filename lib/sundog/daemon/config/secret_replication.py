@@ -12,6 +12,7 @@ from typing import Any, Callable, Mapping, NamedTuple, Optional, TypeVar
 from sundog.core.ledger.ledger import Member
 from sundog.daemon.tasks import Alarm, in_thread, next_aligned
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.peer_requests import PeerClient
 from sundog.secret.store import SecretStore, SecretUpdate
 from sundog.system import host_speed
@@ -128,9 +129,18 @@ class SecretReplicator:
         self._has_secrets.set()
         for name in names:
             action = "removed" if updates[name].value is None else "stored"
-            self._log("SECRET-CHANGED", "notice", f"secret {name} was {action} on this node, as sent by {sender}")
+            self._log(
+                "SECRET-CHANGED",
+                "notice",
+                msg(
+                    "secret {name} was {action} on this node, as sent by {sender}",
+                    name=name,
+                    action=action,
+                    sender=sender,
+                ),
+            )
 
     def _log_error(self, error: SundogError) -> None:
         if str(error) != self._last_error:
             self._last_error = str(error)
-            self._log("SECRET-FAILED", "error", f"this node cannot store secrets: {error}")
+            self._log("SECRET-FAILED", "error", msg("this node cannot store secrets: {error}", error=error))

@@ -10,6 +10,7 @@ from sundog import platforms
 from sundog.config.model import Cluster
 from sundog.daemon.config.retries import MAX_RETRY_S, RolloutRetrier
 from sundog.daemon.groups.execution import GroupExecutor, LogFunction
+from sundog.messages import msg
 from sundog.platforms.service_manager import UnitSetupFailed
 from sundog.text import shorten_message
 
@@ -55,7 +56,11 @@ class UnitSetup:
         def on_error(error: str) -> None:
             if self._loop.time() >= until:
                 self._execution.refuse_held(
-                    f"its {platforms.current().units_noun} cannot be created on this node: {error}"
+                    msg(
+                        "its {units_noun} cannot be created on this node: {error}",
+                        units_noun=platforms.current().units_noun,
+                        error=error,
+                    )
                 )
 
         while True:
@@ -63,13 +68,17 @@ class UnitSetup:
                 await self._wait_for_retry(pause_s)
                 pause_s = min(2 * pause_s, MAX_RETRY_S)
             refused = await self._retrier.retry_until_done(
-                "the configuration of this node", lambda: self.run_layout(lay_out), on_error
+                msg("the configuration of this node"), lambda: self.run_layout(lay_out), on_error
             )
             if self.layout_errors and not refused:
                 self._log(
                     "CONFIGURED",
                     "notice",
-                    f"the {platforms.current().units_noun} of {', '.join(self.layout_errors)} are set up now",
+                    msg(
+                        "the {units_noun} of {layout_errors} are set up now",
+                        units_noun=platforms.current().units_noun,
+                        layout_errors=", ".join(self.layout_errors),
+                    ),
                 )
             self.record_layout_errors(refused)
             self.attempts += 1

@@ -9,6 +9,7 @@ from typing import Any, Callable, Collection, Coroutine, Mapping, NamedTuple, Op
 
 from sundog import platforms
 from sundog.daemon.config.rollout import LAYOUT_TIMEOUT_S, ConfigRollout
+from sundog.messages import join, msg
 from sundog.peer_requests import PeerClient
 from sundog.system import host_speed
 
@@ -112,9 +113,14 @@ def messages_by_group(failures: list[LayoutFailureRow]) -> dict[str, str]:
     for failure in failures:
         if failure["group"]:
             messages.setdefault(failure["group"], []).append(
-                f"{failure['node']} cannot set up its {units}: {failure['cause']}"
+                msg(
+                    "{node} cannot set up its {units}: {cause}",
+                    node=failure["node"],
+                    units=units,
+                    cause=failure["cause"],
+                )
             )
-    return {group: "; ".join(texts) for group, texts in messages.items()}
+    return {group: join("; ", texts) for group, texts in messages.items()}
 
 
 def _failure_rows(causes: Mapping[str, Mapping[str, str]]) -> list[LayoutFailureRow]:

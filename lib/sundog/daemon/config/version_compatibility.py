@@ -10,6 +10,7 @@ from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
 from sundog.errors import ConfigProblem
 from sundog.kinds import ALERTS, FENCES, MONITORS, Family
+from sundog.messages import msg
 from sundog.resource import by_hook
 
 _LEGACY_MAX_SHUTDOWN_S = 29 * 60
@@ -25,7 +26,9 @@ def check_readable_by_all_nodes(new: Cluster, ledger: Ledger, active: Optional[C
     for needed_format, find_keys in ((formats.THIRD, _format_3_keys), (formats.FOURTH, _format_4_keys)):
         key = next((key for key in find_keys(new) if key not in in_use), "") if ledger.format < needed_format else ""
         if key:
-            raise ConfigProblem(f"{key}: not every node is known to run a version that has this", VERSION_REFUSAL[1])
+            raise ConfigProblem(
+                msg("{key}: not every node is known to run a version that has this", key=key), VERSION_REFUSAL[1]
+            )
 
 
 def _new_resource_keys(group: Group, hook: str) -> Iterator[str]:
@@ -59,7 +62,7 @@ def _new_script_keys(cluster: Cluster) -> Iterator[str]:
 def _format_3_keys(cluster: Cluster) -> Iterator[str]:
     yield from _new_script_keys(cluster)
     if cluster.protection.shutdown_s > _LEGACY_MAX_SHUTDOWN_S:
-        yield "protection.shutdown above 29m"
+        yield msg("protection.shutdown above 29m")
     for node, levels in cluster.fence.items():
         if any(level.early_failover is not None for level in levels):
             yield f"fence.{node}.early_failover"
@@ -79,7 +82,7 @@ def _site_keys(cluster: Cluster) -> Iterator[str]:
         yield "site_failover"
     has_list = re.search(r"(?m)^[^#\n]*\bnetwork: *\[", cluster.source)
     if has_list or any(subnets[1:] for subnets in cluster.subnets.values()):
-        yield "network: [...]"
+        yield msg("network: [...]")
 
 
 def _check_keys(cluster: Cluster) -> Iterator[str]:
@@ -111,7 +114,7 @@ def _format_4_keys(cluster: Cluster) -> Iterator[str]:
     for node, levels in cluster.fence.items():
         for level in levels:
             if FENCES.trait(level.type, "HYPERVISOR"):
-                yield f"fence.{node}.type: {level.type}"
+                yield msg("fence.{node}.type: {type}", node=node, type=level.type)
     for group in cluster.groups.values():
         yield from _new_resource_keys(group, "format_4_keys")
         if group.manual_nodes:
@@ -119,6 +122,6 @@ def _format_4_keys(cluster: Cluster) -> Iterator[str]:
         if group.replica is not None and group.replica.standbys:
             yield f"groups.{group.name}.resources.{group.replica.resource}.standbys"
         if group.pool_group:
-            yield f"groups.{group.name} (zfs-replica, zpool)"
+            yield msg("groups.{group} (zfs-replica, zpool)", group=group.name)
         if group.drill is not None:
             yield f"groups.{group.name}.drill"

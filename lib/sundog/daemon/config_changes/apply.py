@@ -18,6 +18,7 @@ from sundog.daemon.config_changes.version_list_sync import ChangeOrigin
 from sundog.daemon.tasks import in_thread
 from sundog.errors import ConfigProblem, SundogError
 from sundog.json_types import Answer
+from sundog.messages import join, msg
 from sundog.system import host_speed
 
 _POLL_S = 0.05
@@ -116,7 +117,8 @@ class ConfigChange:
             await self.verification.end()
             failed = await restart.start()
             error.what += "".join(
-                f"; group {name} did not come back online: {reason}" for name, reason in failed.items()
+                msg("; group {name} did not come back online: {reason}", name=name, reason=reason)
+                for name, reason in failed.items()
             )
             raise
         if self.plan.new.digest != previous_digest and not reply.get("leaving"):
@@ -161,8 +163,12 @@ class ConfigChange:
             )
             if blockers:
                 raise SundogError(
-                    f"nothing was applied: group {name} is in use: {'; '.join(blockers)}",
-                    f"end the blocking processes, or first run 'sundog group offline {name} --force'",
+                    msg(
+                        "nothing was applied: group {name} is in use: {blockers}",
+                        name=name,
+                        blockers=join("; ", blockers),
+                    ),
+                    msg("end the blocking processes, or first run 'sundog group offline {name} --force'", name=name),
                 )
 
     async def _wait_for_owners(self, version: int, groups: Collection[str]) -> dict[str, str]:
@@ -173,7 +179,7 @@ class ConfigChange:
         owners = {name: impact.owner(self.daemon.node.ledger, name) or "" for name in groups}
         failures = await self.daemon.layouts.wait_for_nodes(version, set(owners.values())) if owners else []
         return {
-            name: f"{node}: {failure['cause']}"
+            name: msg("{node}: {cause}", node=node, cause=failure["cause"])
             for name, node in owners.items()
             for failure in failures
             if failure["node"] == node and failure["group"] in (None, name)

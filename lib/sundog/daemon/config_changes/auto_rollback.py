@@ -8,6 +8,7 @@ from sundog.daemon.config_changes.plan import make_plan
 from sundog.daemon.config_changes.version_list_sync import ChangeOrigin
 from sundog.errors import ConfigProblem, SundogError
 from sundog.json_types import Answer
+from sundog.messages import join, msg
 
 #: A group may change its state between the planning of the rollback and the leader's reply.
 _ATTEMPTS = 3
@@ -18,15 +19,26 @@ async def roll_back_change(change: ConfigChange, version: int, author: str) -> A
     reason.
     """
     daemon = change.daemon
-    causes = "; ".join(f"group {name}: {reason}" for name, reason in change.unhealthy.items())
-    origin = ChangeOrigin(author, f"automatic rollback of configuration {version}", undoes=version)
+    causes = join(
+        "; ", (msg("group {name}: {reason}", name=name, reason=reason) for name, reason in change.unhealthy.items())
+    )
+    origin = ChangeOrigin(author, msg("automatic rollback of configuration {version}", version=version), undoes=version)
     try:
         reply = await _apply_previous(change, version, origin)
     except SundogError as error:
-        daemon.log("CHANGE-NOT-UNDONE", "error", f"configuration {version} was not rolled back: {error.what}; {causes}")
+        daemon.log(
+            "CHANGE-NOT-UNDONE",
+            "error",
+            msg(
+                "configuration {version} was not rolled back: {what}; {causes}",
+                version=version,
+                what=error.what,
+                causes=causes,
+            ),
+        )
         await change.abandon()
         return {"not_rolled_back": error.what}
-    text = f"configuration {version} was rolled back: {causes}"
+    text = msg("configuration {version} was rolled back: {causes}", version=version, causes=causes)
     daemon.log("CHANGE-UNDONE", "warning", text, min(change.unhealthy))
     return {
         "text": text,
@@ -42,12 +54,17 @@ async def _apply_previous(change: ConfigChange, version: int, origin: ChangeOrig
     attempts = 0
     failed_plan = change.plan
     if failed_plan.diff.coming or failed_plan.diff.going:
-        raise SundogError("the change adds or removes nodes")
+        raise SundogError(msg("the change adds or removes nodes"))
     previous = await daemon.rollout.parse_config(failed_plan.old.source, failed_plan.old.files)
     own_groups = {*change.restart.original_nodes, *change.verification.ignored}
     while True:
         if daemon.node.ledger.config_version > version:
-            raise SundogError(f"configuration {daemon.node.ledger.config_version} was applied meanwhile")
+            raise SundogError(
+                msg(
+                    "configuration {config_version} was applied meanwhile",
+                    config_version=daemon.node.ledger.config_version,
+                )
+            )
         plan = make_plan(daemon.rollout, failed_plan.new, previous, version, own_groups)
         rollback = ConfigChange(daemon, plan, stop=True, undone=change)
         try:

@@ -7,6 +7,7 @@ from sundog.core.cause.legacy import is_unverified
 from sundog.core.messages.check_result import BAD, GOOD, UNKNOWN
 from sundog.core.recovery import failure_records
 from sundog.daemon.monitors.specs_and_status_rows import OFF, WAITING
+from sundog.messages import join, msg
 from sundog.units import FAILED, RUNNING
 
 #: The time that a server may take to come up, unless its resource allows more. Also the longest wait for a check's
@@ -62,15 +63,17 @@ def evaluate_group(
     states = status.get("resources", {})
     broken = [name for name, state in states.items() if state == FAILED.label]
     if broken:
-        return GroupHealth(failure=f"{', '.join(broken)} does not start")
+        return GroupHealth(failure=msg("{broken} does not start", broken=", ".join(broken)))
     results = [
         _evaluate_check(group, name, row, online_s, has_started)
         for name, row in _effective_checks(status)
         if row["state"] == BAD or row["state"] not in (GOOD, OFF) and name not in ignored
     ]
-    pending: list[str] = [f"{name} is {state}" for name, state in states.items() if state != RUNNING.label]
+    pending: list[str] = [
+        msg("{name} is {state}", name=name, state=state) for name, state in states.items() if state != RUNNING.label
+    ]
     pending += [result.pending for result in results if result.pending]
-    return GroupHealth("; ".join(result.failure for result in results if result.failure), ", ".join(pending))
+    return GroupHealth(join("; ", (result.failure for result in results if result.failure)), ", ".join(pending))
 
 
 def _effective_checks(status: OwnerStatus) -> Iterator[tuple[str, OwnerStatus]]:
@@ -84,8 +87,8 @@ def _evaluate_check(group: Group, name: str, row: OwnerStatus, online_s: float, 
     resource = next((item for item in group.resources if item.name == (monitor.resource if monitor else name)), None)
     if resource is None:
         return GroupHealth()  # the check belongs to a later configuration
-    check = f"monitor {name}" if monitor else f"the health check of {name}"
-    failed = GroupHealth(failure=f"{check} fails: {row['said'] or 'it has no result'}")
+    check = msg("monitor {name}", name=name) if monitor else msg("the health check of {name}", name=name)
+    failed = GroupHealth(failure=msg("{check} fails: {said}", check=check, said=row["said"] or msg("it has no result")))
     if row["state"] == BAD:
         return failed
     if row["state"] == WAITING:
@@ -102,4 +105,4 @@ def _evaluate_check(group: Group, name: str, row: OwnerStatus, online_s: float, 
             return failed
     if online_s >= STARTUP_GRACE_S + failure_records.verification_period_s(group, resource):
         return failed
-    return GroupHealth(pending=f"{check} has no good result yet")
+    return GroupHealth(pending=msg("{check} has no good result yet", check=check))

@@ -28,6 +28,7 @@ from sundog.daemon.replication.translation import copies_for_core
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.incident.start_stop_durations import GroupDurations
+from sundog.messages import msg
 from sundog.peer_requests import PeerClient
 
 PreviewFields = dict[str, Any]
@@ -53,7 +54,7 @@ async def preview_request(daemon: PreviewContext, group: Group, request: str, no
     cluster = daemon.rollout.cluster
     ledger = daemon.node.ledger
     if cluster.groups.get(group.name) is not group:
-        raise SundogError("the configuration has just changed", "try again")
+        raise SundogError(msg("the configuration has just changed"), msg("try again"))
     source = owner(ledger, group.name)
     nodes = conditions_from_ledger(
         cluster,
@@ -101,7 +102,7 @@ async def preview_drain(daemon: PreviewContext, node: str, nodes: NodeConditions
     cluster = daemon.rollout.cluster
     ledger = daemon.node.ledger
     if node not in cluster.nodes:
-        raise SundogError(f"there is no node {node}", "sundog node list")
+        raise SundogError(msg("there is no node {node}", node=node), "sundog node list")
     async with daemon.forecast_lock:
         targets, stays = await in_thread(daemon.loop, lambda: simulate_drain(cluster, nodes, ledger, node))
     times = await past_versions_and_durations.group_durations(daemon, targets)
@@ -129,7 +130,7 @@ def simulate_drain(
             break
         ledger = propagate_stops(cluster.groups, ledger, moved)
     return targets, {
-        name: "it is suspended"
+        name: msg("it is suspended")
         if find_suspension(ledger.maintenance, name)
         else place_group(cluster.groups[name], nodes, ledger).reasons
         for name in local_groups
@@ -192,5 +193,5 @@ async def blockers_on_node(
             node, {"op": "obstacles", "group": group.name, "resources": list(only)}, 2 * CHECK_TIMEOUT_S
         )
     except SundogError as error:
-        return [f"{node} could not be checked for blocking processes: {error.what}"]
+        return [msg("{node} could not be checked for blocking processes: {what}", node=node, what=error.what)]
     return list(answer["obstacles"])

@@ -26,6 +26,7 @@ from sundog.core.messages.requests import (
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.errors import NotPermitted, SundogError
+from sundog.messages import join, msg
 from sundog.peer_requests import PeerClient
 from sundog.system import host_speed
 
@@ -85,14 +86,22 @@ class GroupRestart:
         wanted = [name for name in failed if daemon.node.ledger.groups[name].cause.code == codes.ONLINE_REQUESTED]
         if wanted:
             raise SundogError(
-                f"nothing was applied: group {', '.join(wanted)} was requested online in the meantime",
-                "apply it again when the groups may stop",
+                msg(
+                    "nothing was applied: group {wanted} was requested online in the meantime", wanted=", ".join(wanted)
+                ),
+                msg("apply it again when the groups may stop"),
             )
         if failed:
             raise SundogError(
-                "nothing was applied: "
-                + "; ".join(f"group {name} did not stop: {reason}" for name, reason in failed.items()),
-                f"fix the cause, or first run 'sundog group offline {min(failed)} --force'",
+                msg("nothing was applied: ")
+                + join(
+                    "; ",
+                    (
+                        msg("group {name} did not stop: {reason}", name=name, reason=reason)
+                        for name, reason in failed.items()
+                    ),
+                ),
+                msg("fix the cause, or first run 'sundog group offline {failed} --force'", failed=min(failed)),
             )
 
     async def prepare_start(self, version: int, replaced: Collection[str]) -> None:
@@ -224,7 +233,8 @@ class GroupRestart:
                 or loop.time() > began_at + timeout_s
             ):
                 return {
-                    name: reason or f"it is still {entries[name].state} after {timeout_s:g} s"
+                    name: reason
+                    or msg("it is still {state} after {timeout_s:g} s", state=entries[name].state, timeout_s=timeout_s)
                     for name, reason in remaining.items()
                 }
             await asyncio.sleep(host_speed.scale(_POLL_S))

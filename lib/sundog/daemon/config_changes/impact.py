@@ -12,6 +12,7 @@ from sundog.core.placement import pending_restart_marks
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.forecast import run_forecast, run_forecast_with_stops
 from sundog.incident.start_stop_durations import GroupDurations
+from sundog.messages import join, msg
 
 STOP, RESTART, MOVE, EXTEND, START, KEEP = ACTIONS = "stop", "restart", "move", "extend", "start", "keep"
 INTERRUPTING = (STOP, RESTART, MOVE)
@@ -103,19 +104,24 @@ def forecast_impacts(
         durations = times.get(name, GroupDurations())
         if name in change.removed:
             return ImpactForecast(
-                name, STOP if node else KEEP, node, None, "it is removed", durations.stop_s if node else None
+                name, STOP if node else KEEP, node, None, msg("it is removed"), durations.stop_s if node else None
             )
         if name in change.added:
             return ImpactForecast(
-                name, START if to else KEEP, None, to, "it is new" + ("" if to else ", and stays offline")
+                name, START if to else KEEP, None, to, msg("it is new") + ("" if to else msg(", and stays offline"))
             )
-        reason = "; ".join(_describe_differences(old, new, old.groups[name], new.groups[name]))
+        reason = join("; ", _describe_differences(old, new, old.groups[name], new.groups[name]))
         if name in displaced:
             return ImpactForecast(
-                name, MOVE if to else STOP, node, to, f"{node} is no longer among its nodes", durations.away_s
+                name,
+                MOVE if to else STOP,
+                node,
+                to,
+                msg("{node} is no longer among its nodes", node=node),
+                durations.away_s,
             )
         if name in stopped or name in waiting:
-            reason = reason if name in stopped else "it runs after a group that stops"
+            reason = reason if name in stopped else msg("it runs after a group that stops")
             if to == node:
                 return ImpactForecast(
                     name,
@@ -126,7 +132,11 @@ def forecast_impacts(
                     durations.away_s,
                     *(tuple(item.name for item in cluster.groups[name].resources) for cluster in (old, new)),
                 )
-            reason += f"; it cannot start on {node} again" if to else f"; {later.groups[name].reason}"
+            reason += (
+                msg("; it cannot start on {node} again", node=node)
+                if to
+                else msg("; {reason}", reason=later.groups[name].reason)
+            )
             return ImpactForecast(
                 name, MOVE if to else STOP, node, to, reason, durations.away_s if to else durations.stop_s
             )
@@ -140,7 +150,7 @@ def forecast_impacts(
                 durations.away_s if to else durations.stop_s,
             )
         if to and not node and (reason or not owner(unchanged, name)):
-            return ImpactForecast(name, START, None, to, reason or f"{to} can run it now", durations.start_s)
+            return ImpactForecast(name, START, None, to, reason or msg("{to} can run it now", to=to), durations.start_s)
         if name in extended and name in change.partial:
             return _partial_restart(old, new, name, node, reason)
         return ImpactForecast(name, EXTEND if name in extended else KEEP, node, node, reason)
@@ -169,7 +179,7 @@ def _with_former_sites(old: Cluster, new: Cluster, displaced: Collection[str]) -
 
 def _node_states(cluster: Cluster, ledger: Ledger) -> NodeConditions:
     down = {
-        name: "it is not in the cluster now"
+        name: msg("it is not in the cluster now")
         for name in cluster.nodes
         if name not in ledger.members or not ledger.members[name].joined
     }
@@ -203,14 +213,14 @@ def _describe_differences(old: Cluster, new: Cluster, before: Group, after: Grou
         if name not in changed and resource.site_params != old_resources[name].site_params
     ]
     yield from (f"{name} {'changes' if name in old_resources else 'is added'}" for name in changed)
-    yield from (f"{name} is removed" for name in old_resources if name not in new_resources)
+    yield from (msg("{name} is removed", name=name) for name in old_resources if name not in new_resources)
     # `before` and `depth` are derived from the ordering of other groups, so they are not a change of this one.
     rules = replace(before.rules, before=after.rules.before, depth=after.rules.depth)
     have_nodes_changed = (before.nodes, before.manual_nodes) != (after.nodes, after.manual_nodes)
     if have_nodes_changed or (before.failback, rules) != (after.failback, after.rules):
-        yield "its placement changes"
+        yield msg("its placement changes")
     if has_monitoring_changed(before, after):
-        yield "its monitoring or recovery changes"
+        yield msg("its monitoring or recovery changes")
 
 
 def has_monitoring_changed(before: Group, after: Group) -> bool:

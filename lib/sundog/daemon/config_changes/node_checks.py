@@ -24,6 +24,7 @@ from sundog.daemon.groups.state_machine_types import with_dependents
 from sundog.daemon.tasks import in_thread
 from sundog.errors import ConfigProblem, SundogError
 from sundog.fence.parts.required_files import check_fence_files
+from sundog.messages import join, msg
 from sundog.peer_requests import PeerClient
 from sundog.resource import RESOURCES
 from sundog.resource.parts.config_change_checks import PlannedResource, PrecheckProblem
@@ -35,7 +36,7 @@ from sundog.system.async_wait import wait_for
 CHECK_TIMEOUT_S = 60.0
 _NETWORK_MARGIN_S = 10.0
 #: The kinds of exclusive resources that other resources of the group may depend on implicitly.
-_BASE_RESOURCE_PREFIXES = ("pool ", "dataset ", "mountpoint ", "vnic ")
+_BASE_RESOURCE_PREFIXES = (msg("pool "), msg("dataset "), msg("mountpoint "), msg("vnic "))
 
 NodeCheckResult = dict[str, Any]
 
@@ -63,7 +64,7 @@ async def check_all_nodes(daemon: NodeCheckContext, new: Cluster) -> dict[str, N
     replies = {**others, daemon.name: {"check": own}}
     results = {
         node: replies.get(node, {}).get("check")
-        or _unchecked_result(replies.get(node, {}).get("error", "it is not up"))
+        or _unchecked_result(replies.get(node, {}).get("error", msg("it is not up")))
         for node in new.nodes
     }
     _refuse_unstartable_groups(daemon, new, results)
@@ -74,7 +75,7 @@ async def check_all_nodes(daemon: NodeCheckContext, new: Cluster) -> dict[str, N
         if text not in remaining:
             # Warn once, under the node where the operator has to run the remedy.
             result = results.get(owner(daemon.node.ledger, group) or "") or next(iter(results.values()))
-            result["warnings"].append(f"group {group}: {text}")
+            result["warnings"].append(msg("group {group}: {text}", group=group, text=text))
     if daemon.name in results and daemon.rollout.cluster.nodes.keys() - new.nodes.keys():
         results[daemon.name]["warnings"] += no_redundancy_warnings(new)
     return results
@@ -105,7 +106,8 @@ async def check_local_node(daemon: NodeCheckContext, source: str, files: Mapping
         *(PrecheckProblem(group, text, False) for group, problems in preflight_problems.items() for text in problems),
     ]
     is_error = {
-        f"group {finding.group}: {finding.text}": finding.is_conflict or finding.group in active
+        msg("group {group}: {text}", group=finding.group, text=finding.text): finding.is_conflict
+        or finding.group in active
         for finding in reversed(findings)
         if not finding.is_adoptable
     }
@@ -139,13 +141,15 @@ def note_adoptions(findings: list[PrecheckProblem], warnings: list[str]) -> list
 
 
 def _advises_stop(warning: str, finding: PrecheckProblem) -> bool:
-    subject = f"group {finding.group}: {finding.text.partition(': ')[0]}: "
+    subject = msg("group {group}: {partition}: ", group=finding.group, partition=finding.text.partition(": ")[0])
     return warning.startswith(subject) and finding.stop_command in warning.split("; ")
 
 
 def _describe_adoption(finding: PrecheckProblem) -> str:
-    return (
-        f"group {finding.group}: {finding.text}; if it is active on no other host, leave it so, and the group adopts it"
+    return msg(
+        "group {group}: {text}; if it is active on no other host, leave it so, and the group adopts it",
+        group=finding.group,
+        text=finding.text,
     )
 
 
@@ -164,14 +168,21 @@ async def _run_with_timeout(daemon: NodeCheckContext, check: Callable[[], Any]) 
         return await wait_for(in_thread(daemon.loop, check), host_speed.scale(CHECK_TIMEOUT_S))
     except asyncio.TimeoutError:
         raise SundogError(
-            f"the checks on {daemon.name} did not finish within {host_speed.scale(CHECK_TIMEOUT_S):g} s",
-            "check whether 'zpool import' hangs there",
+            msg(
+                "the checks on {daemon} did not finish within {scale:g} s",
+                daemon=daemon.name,
+                scale=host_speed.scale(CHECK_TIMEOUT_S),
+            ),
+            msg("check whether 'zpool import' hangs there"),
         ) from None
 
 
 def format_errors(results: Mapping[str, NodeCheckResult]) -> str:
     """Join the errors of all nodes into one message, which is empty if there are none."""
-    return "; ".join(f"{node}: {text}" for node, result in results.items() for text in result["errors"])
+    return join(
+        "; ",
+        (msg("{node}: {text}", node=node, text=text) for node, result in results.items() for text in result["errors"]),
+    )
 
 
 def _groups_new_to_node(old: Cluster, new: Cluster, node: str) -> list[Group]:
@@ -265,7 +276,9 @@ def _refuse_unstartable_groups(daemon: NodeCheckContext, new: Cluster, results: 
             missing = (
                 first["lacks"].get(name, []) if "lacks" in first else legacy.warnings_about(name, first["warnings"])
             )
-            first["errors"].append(f"group {name} could start on none of its nodes: {'; '.join(missing)}")
+            first["errors"].append(
+                msg("group {name} could start on none of its nodes: {missing}", name=name, missing=join("; ", missing))
+            )
 
 
 def _report_unready_copies(daemon: NodeCheckContext, new: Cluster, results: Mapping[str, NodeCheckResult]) -> None:
@@ -280,12 +293,14 @@ def _report_unready_copies(daemon: NodeCheckContext, new: Cluster, results: Mapp
             has_pool = node in group.pool_nodes or name in result.get("missing_data", {})
             if has_pool:
                 continue
-            effect = f"group {name} would stop, and may stay offline until {node} is ready for its copy"
+            effect = msg(
+                "group {name} would stop, and may stay offline until {node} is ready for its copy", name=name, node=node
+            )
             if not result["checked"]:
                 result["warnings"].append(effect)
             for problem in result.get("lacks", {}).get(name, ()):
                 if problem.partition(": ")[0] == group.replica.resource:
-                    result["errors"].append(f"{effect}; {problem}")
+                    result["errors"].append(msg("{effect}; {problem}", effect=effect, problem=problem))
 
 
 def _report_missing_data(daemon: NodeCheckContext, new: Cluster, results: Mapping[str, NodeCheckResult]) -> None:
@@ -296,7 +311,7 @@ def _report_missing_data(daemon: NodeCheckContext, new: Cluster, results: Mappin
         if checked and all(name in missing[node] for node in checked):
             is_running = daemon.node.ledger.groups.get(name, NEW_ENTRY).state != OFFLINE
             results[checked[0]]["errors" if is_running else "warnings"].append(
-                f"group {name}: {missing[checked[0]][name]}"
+                msg("group {name}: {missing}", name=name, missing=missing[checked[0]][name])
             )
 
 
@@ -309,7 +324,7 @@ def _coordinator_start_errors(old: Cluster, new: Cluster) -> list[str]:
 
                 require_client(device)
     except ConfigProblem as error:
-        return [f"its coordinator would not start again: {error}"]
+        return [msg("its coordinator would not start again: {error}", error=error)]
     return []
 
 
@@ -330,11 +345,11 @@ def _alert_warnings(new: Cluster) -> list[str]:
     They are only warnings, because no group needs an alert to run.
     """
     return [
-        f"alert {name}: {text}"
+        msg("alert {name}: {text}", name=name, text=text)
         for name, config in new.alerts.items()
         for text in alert.lacks(config.type, config.params)
     ]
 
 
 def _unchecked_result(reason: str) -> NodeCheckResult:
-    return {"checked": False, "errors": [], "warnings": [f"not checked: {reason}"]}
+    return {"checked": False, "errors": [], "warnings": [msg("not checked: {reason}", reason=reason)]}

@@ -19,6 +19,7 @@ from sundog.core.vote import voters
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.errors import ConfigProblem, NotPermitted
+from sundog.messages import msg
 
 #: The first timeout applies while a group is in use or a vote remains, the second while a group is stopping or
 #: starting.
@@ -52,7 +53,7 @@ def check_fenced(going: Sequence[str], ledger: Ledger) -> None:
     """Raise NotPermitted if a node to be removed is down and may still run groups."""
     refused = node_removal.refuse_if_unfenced(going, ledger)
     if refused is not None:
-        raise NotPermitted(f"nothing was applied: {refused.text}", refused.remedy)
+        raise NotPermitted(msg("nothing was applied: {text}", text=refused.text), refused.remedy)
 
 
 class RemovalDeadline:
@@ -113,7 +114,7 @@ class NodeRemoval:
             try:
                 remaining = await self._request_removal()
             except NotPermitted as refused:
-                raise NotPermitted(f"nothing was applied: {refused.what}", refused.remedy) from None
+                raise NotPermitted(msg("nothing was applied: {what}", what=refused.what), refused.remedy) from None
             if not remaining:
                 self._renewal_task = asyncio.ensure_future(self._renew())
                 return {}

@@ -13,6 +13,7 @@ from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.incident.start_stop_durations import GroupDurations
 from sundog.journal.audit_journal import AuditedJournal
+from sundog.messages import msg
 
 
 class PastVersionContext(VersionListContext, Protocol):
@@ -51,7 +52,12 @@ async def get_configuration(daemon: PastVersionContext, version: int, here: bool
             record = next((answer for answer in answers.values() if answer.get("ok")), None)
     if record is None:
         raise SundogError(
-            f"no node has configuration {version}; {newest} is active, and the last {MAX_VERSIONS} are kept",
+            msg(
+                "no node has configuration {version}; {newest} is active, and the last {max_versions} are kept",
+                version=version,
+                newest=newest,
+                max_versions=MAX_VERSIONS,
+            ),
             "sundog rollback --list",
         )
     return {key: record[key] for key in ("version", "source", "files")}
@@ -62,14 +68,18 @@ async def rollback_target(daemon: PastVersionContext, version: int, base: int) -
     target = version or base - 1
     if not version and await _was_rolled_back(daemon, target):
         raise SundogError(
-            f"the previous configuration, {target}, has failed and was rolled back already",
-            "'sundog rollback --list' shows the versions; name the one that you want",
+            msg("the previous configuration, {target}, has failed and was rolled back already", target=target),
+            msg("'sundog rollback --list' shows the versions; name the one that you want"),
         )
     removed = await _nodes_removed_after(daemon, target) if 1 < target < base else []
     if removed and version:
         raise SundogError(
-            f"configuration {version} is only a step of the removal of {', '.join(removed)}",
-            f"roll back to {version - 1} or {version + 1}",
+            msg(
+                "configuration {version} is only a step of the removal of {removed}",
+                version=version,
+                removed=", ".join(removed),
+            ),
+            msg("roll back to {version} or {version2}", version=version - 1, version2=version + 1),
         )
     return target - 1 if removed else target
 

@@ -23,6 +23,7 @@ from sundog.daemon.config_changes import impact
 from sundog.daemon.config_changes.node_removal import check_fenced
 from sundog.errors import ConfigProblem, SundogError
 from sundog.incident.start_stop_durations import GroupDurations
+from sundog.messages import msg
 from sundog.records import dataclass
 
 LinkStatesByNode = Mapping[str, Mapping[str, str]]
@@ -167,8 +168,15 @@ def _find_conflict(rollout: ConfigRollout, ledger: Ledger, own_groups: Collectio
         is_own = name in own_groups and entry.restarter == rollout.name
         if entry.restarter not in ("", pending_restart_marks.LEADER) and name in rollout.cluster.groups and not is_own:
             return SundogError(
-                f"another change is under way on {entry.restarter}, and has stopped group {name}",
-                f"wait until it ends ('sundog status --watch'), or cancel it with 'sundog group online {name}'",
+                msg(
+                    "another change is under way on {restarter}, and has stopped group {name}",
+                    restarter=entry.restarter,
+                    name=name,
+                ),
+                msg(
+                    "wait until it ends ('sundog status --watch'), or cancel it with 'sundog group online {name}'",
+                    name=name,
+                ),
             )
     return None
 
@@ -192,15 +200,15 @@ def _find_blocker(
     for name in (*groups, *resources):
         if maintenance.find_suspension(ledger.maintenance, name) is not None:
             return ConfigProblem(
-                f"group {name} is suspended, and the change would stop it",
-                f"resume it, or first run 'sundog group offline {name}'",
+                msg("group {name} is suspended, and the change would stop it", name=name),
+                msg("resume it, or first run 'sundog group offline {name}'", name=name),
             )
     for name, stopping in resources.items():
         suspended = maintenance.suspended_parts(ledger.maintenance, name).intersection(stopping)
         if suspended:
             resource = min(suspended)
             return ConfigProblem(
-                f"{name}.{resource} is suspended, and the change would stop it",
-                f"first run 'sundog resource resume {name}.{resource}'",
+                msg("{name}.{resource} is suspended, and the change would stop it", name=name, resource=resource),
+                msg("first run 'sundog resource resume {name}.{resource}'", name=name, resource=resource),
             )
     return None

@@ -17,6 +17,7 @@ from sundog.daemon.protection.host_health import HostHealth
 from sundog.daemon.strays.local_scan import StrayScanner
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
+from sundog.messages import join, msg
 from sundog.platforms.service_manager import ServiceManager
 from sundog.units import FAILED, UnitStates
 
@@ -59,7 +60,7 @@ async def run_local_preflight(daemon: PreflightContext, names: Sequence[str]) ->
     node_problems = [
         daemon.host_health.unready_reason,
         daemon.identity_problem,
-        "" if daemon.rollout.version is not None else "this node does not have the active configuration",
+        "" if daemon.rollout.version is not None else msg("this node does not have the active configuration"),
     ]
 
     def result_for(group: Group) -> ResultRow:
@@ -79,20 +80,37 @@ async def run_local_preflight(daemon: PreflightContext, names: Sequence[str]) ->
 
 def _fence_problems(node: str, fences: Mapping[str, list[ResultRow]]) -> list[str]:
     errors = [level["error"] for level in fences.get(node, ()) if level["state"] != "operator"]
-    return [f"no fence device of {node} is reachable from this node: {errors[0]}"] if errors and all(errors) else []
+    return (
+        [msg("no fence device of {node} is reachable from this node: {errors}", node=node, errors=errors[0])]
+        if errors and all(errors)
+        else []
+    )
 
 
 def _unit_problems(manager: ServiceManager, group: Group, states: UnitStates, refused: Mapping[str, str]) -> list[str]:
     platform = platforms.current()
     if group.name in refused:
-        return [f"its {platform.units_noun} cannot be set up: {refused[group.name]}"]
+        return [
+            msg(
+                "its {units_noun} cannot be set up: {refused}",
+                units_noun=platform.units_noun,
+                refused=refused[group.name],
+            )
+        ]
     problems = []
     for unit in group.units:
         name = manager.name_of(unit)
         if unit not in states:
-            problems.append(f"{platform.commands.describe_missing(name)}; the next 'sundog apply' or reboot creates it")
+            problems.append(
+                msg(
+                    "{missing}; the next 'sundog apply' or reboot creates it",
+                    missing=platform.commands.describe_missing(name),
+                )
+            )
         elif states[unit].state is FAILED:
-            problems.append(platform.commands.describe_failed(unit.resource or f"group {group.name}", name))
+            problems.append(
+                platform.commands.describe_failed(unit.resource or msg("group {group}", group=group.name), name)
+            )
     return problems
 
 
@@ -120,10 +138,20 @@ def log_results(daemon: PreflightContext, rows: Sequence[ResultRow]) -> None:
             daemon.log(
                 "PREFLIGHT-FAILED",
                 "warning",
-                f"group {result['group']} could not fail over to {daemon.name}: " + "; ".join(result["problems"]),
+                msg("group {group} could not fail over to {daemon}: ", group=result["group"], daemon=daemon.name)
+                + join("; ", result["problems"]),
                 result["group"],
             )
     ready = sum(result["state"] == READY for result in rows)
     standing_by = sum(result["state"] != ACTIVE for result in rows)
     if standing_by:
-        daemon.log("PREFLIGHT-DONE", "notice", f"{daemon.name} is ready for {ready} of {standing_by} groups")
+        daemon.log(
+            "PREFLIGHT-DONE",
+            "notice",
+            msg(
+                "{daemon} is ready for {ready} of {standing_by} groups",
+                daemon=daemon.name,
+                ready=ready,
+                standing_by=standing_by,
+            ),
+        )

@@ -11,6 +11,7 @@ from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config_changes.impact import owner
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups.execution import GroupExecutor
+from sundog.messages import msg
 from sundog.peer_requests import PeerClient
 from sundog.system import host_speed
 
@@ -52,12 +53,17 @@ async def wait_for_resources(
             broken = [resource for resource in waiting[name] if states.get(resource) == "maintenance"]
             for failure in daemon.node.ledger.groups[name].failures:
                 if (failure.node, failure.count) not in failures[name]:
-                    failed[name] = f"failed on {failure.node}: {failure.reason}"
+                    failed[name] = msg("failed on {node}: {reason}", node=failure.node, reason=failure.reason)
             if broken:
-                failed[name] = f"it runs on {node} without {', '.join(broken)}, which does not start"
+                failed[name] = msg(
+                    "it runs on {node} without {broken}, which does not start", node=node, broken=", ".join(broken)
+                )
             if name in failed or not node or all(states.get(resource) == "online" for resource in waiting[name]):
                 del waiting[name]
     return {
         **failed,
-        **{name: f"{', '.join(names)} has not started within {timeout_s:g} s" for name, names in waiting.items()},
+        **{
+            name: msg("{names} has not started within {timeout_s:g} s", names=", ".join(names), timeout_s=timeout_s)
+            for name, names in waiting.items()
+        },
     }

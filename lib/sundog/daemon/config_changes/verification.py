@@ -20,6 +20,7 @@ from sundog.core.messages.requests import BeginProbation, EndProbation
 from sundog.daemon.config_changes import group_health_verdict
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.errors import NotPermitted
+from sundog.messages import msg
 from sundog.peer_requests import PeerClient
 from sundog.system import host_speed
 
@@ -49,7 +50,7 @@ class VerificationProgress:
 
     ignored: set[str]  # checks whose result was unknown before the change
     failures: set[tuple[str, int]] = field(default_factory=set)  # failures from before the group's start
-    pending: str = "it has not started"
+    pending: str = msg("it has not started")
     problem_since: Optional[float] = None  # since when the group is unhealthy, or no node can run it
     online_at: Optional[float] = None
     healthy_at: Optional[float] = None
@@ -141,7 +142,10 @@ class Verification:
             if any(failed.values()):
                 return {name: reason for name, reason in failed.items() if reason}
             await asyncio.sleep(host_speed.scale(_POLL_S))
-        return {name: f"after {timeout_s:g} s {item.pending}" for name, item in self._progress.items()}
+        return {
+            name: msg("after {timeout_s:g} s {pending}", timeout_s=timeout_s, pending=item.pending)
+            for name, item in self._progress.items()
+        }
 
     def _entry(self, name: str) -> GroupEntry:
         return self._daemon.node.ledger.groups.get(name, NEW_ENTRY)
@@ -154,13 +158,17 @@ class Verification:
         progress.failures &= config_change_probation.failure_keys(entry)
         for failure in entry.failures:
             if (failure.node, failure.count) not in progress.failures:
-                return entry.reason if entry.restarter else f"failed on {failure.node}: {failure.reason}"
+                return (
+                    entry.reason
+                    if entry.restarter
+                    else msg("failed on {node}: {reason}", node=failure.node, reason=failure.reason)
+                )
         if entry.wanted != ONLINE and not entry.restarter:
             del self._progress[name]  # an operator has taken it offline
             return ""
         if entry.state != ONLINE:
             progress.online_at = progress.healthy_at = None
-            progress.pending = f"it is {entry.state}: {entry.reason}"
+            progress.pending = msg("it is {state}: {reason}", state=entry.state, reason=entry.reason)
         if entry.state == STOP_FAILED:
             return entry.reason
         has_no_node = entry.state == OFFLINE and entry.cause.code in codes.UNPLACED
@@ -183,7 +191,9 @@ class Verification:
         )
         if result.failure:
             # Only the owner's error names the cause of a failed start.
-            return f"on {entry.owner}, {status.get('start_error') or result.failure}"
+            return msg(
+                "on {owner}, {start_error}", owner=entry.owner, start_error=status.get("start_error") or result.failure
+            )
         if result.pending or entry.is_unhealthy:
             progress.pending = result.pending or state_change_causes.render_unhealthy(entry)
             progress.healthy_at = None

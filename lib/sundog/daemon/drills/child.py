@@ -9,6 +9,7 @@ from typing import Callable, Optional, Sequence
 from sundog import version
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.system.run import run, spawn
 
 COMMAND = (
@@ -34,7 +35,7 @@ async def run_drill_program(
         with contextlib.ExitStack() as stack:
             return await _run(stack, [*COMMAND, *arguments], limit_s, take_line, aborted)
     except (SundogError, OSError, MemoryError) as error:
-        return f"the drill program cannot be run: {error}"
+        return msg("the drill program cannot be run: {error}", error=error)
 
 
 async def _run(
@@ -75,5 +76,5 @@ async def _run(
     )
     read_lines()
     if done.timed_out:
-        return f"the drill program was killed after {done.took_s:.0f} s"
-    return "" if done.ok else done.last_line or f"the drill program ended with status {done.rc}"
+        return msg("the drill program was killed after {took_s:.0f} s", took_s=done.took_s)
+    return "" if done.ok else done.last_line or msg("the drill program ended with status {rc}", rc=done.rc)

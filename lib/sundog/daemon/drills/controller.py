@@ -24,6 +24,7 @@ from sundog.daemon.tasks import in_thread, sleep_aligned
 from sundog.errors import NotPermitted, SundogError
 from sundog.health.drill_problems import find_drill_problems
 from sundog.health.problem import Problem
+from sundog.messages import msg
 
 RESULTS_FILE = "drill-results"
 CHECK_INTERVAL_S = 10.0
@@ -36,7 +37,7 @@ _CLEANUP_WAIT_S = 120.0
 
 def require_drill_support(ledger: Ledger) -> None:
     if ledger.format < formats.FOURTH:
-        raise NotPermitted("drill: not every node is known to run a version that has this", VERSION_REFUSAL[1])
+        raise NotPermitted(msg("drill: not every node is known to run a version that has this"), VERSION_REFUSAL[1])
 
 
 class DrillContext(Coordinator, Protocol):
@@ -75,17 +76,19 @@ class DrillController:
         name = self._daemon.name
         require_drill_support(self._daemon.node.ledger)
         if self.running is not None:
-            raise NotPermitted(f"another drill is running on {name}", "wait for its end; see 'sundog status'")
+            raise NotPermitted(
+                msg("another drill is running on {name}", name=name), msg("wait for its end; see 'sundog status'")
+            )
         replica = self._daemon.replica_statuses().get(group.name)
         if replica is None or name not in replica["copies"] or replica["copies"][name]["state"] != "complete":
             raise NotPermitted(
-                f"{name} is not known to have a complete copy of group {group.name}",
-                f"see 'sundog replica list {group.name}'",
+                msg("{name} is not known to have a complete copy of group {group}", name=name, group=group.name),
+                msg("see 'sundog replica list {group}'", group=group.name),
             )
         drill = DrillProgress(group.name, name, replica["source"] or "")
         conflict = self._find_conflict(drill)
         if conflict:
-            raise NotPermitted(conflict, f"see 'sundog status {group.name}'")
+            raise NotPermitted(conflict, msg("see 'sundog status {group}'", group=group.name))
         self.running = drill
         self.latest[group.name] = drill
         self._daemon.start_task(self._carry_out(drill, group.drill or DrillSettings()))
@@ -123,21 +126,26 @@ class DrillController:
         daemon = self._daemon
         entry = daemon.node.ledger.groups.get(drill.group, NEW_ENTRY)
         if daemon.is_shutting_down:
-            return f"the coordinator of {daemon.name} is shutting down"
+            return msg("the coordinator of {daemon} is shutting down", daemon=daemon.name)
         if entry.target == daemon.name or (entry.state != OFFLINE and entry.owner == daemon.name):
-            return f"group {drill.group} is assigned to {daemon.name}"
+            return msg("group {group} is assigned to {daemon}", group=drill.group, daemon=daemon.name)
         if not self._has_copy(drill.group) or entry.replica is None or drill.source in ("", daemon.name):
-            return f"{daemon.name} is not a standby of group {drill.group}"
+            return msg("{daemon} is not a standby of group {group}", daemon=daemon.name, group=drill.group)
         if self._lacks_pool(daemon.cluster.groups[drill.group]):
-            return f"{daemon.name} is not a standby of group {drill.group}"
+            return msg("{daemon} is not a standby of group {group}", daemon=daemon.name, group=drill.group)
         if entry.replica.source != drill.source:
             # The new source may lack the round that the clones pin.
-            return f"the source of group {drill.group} has just changed"
+            return msg("the source of group {group} has just changed", group=drill.group)
         return ""
 
     async def _carry_out(self, drill: DrillProgress, settings: DrillSettings) -> None:
         group = drill.group
-        self._daemon.log("DRILL-STARTED", "notice", f"a drill of group {group} begins on {drill.node}", group)
+        self._daemon.log(
+            "DRILL-STARTED",
+            "notice",
+            msg("a drill of group {group} begins on {node}", group=group, node=drill.node),
+            group,
+        )
         # Stored first, so that a drill that brings the host down is not repeated after each boot.
         self.stored.began[group] = runtime.current().time()
         await self.stored.save()
@@ -160,12 +168,32 @@ class DrillController:
         node = drill.node
         if drill.outcome == PASSED:
             log(
-                "DRILL-PASSED", "notice", f"the drill of group {group} passed on {node} in {drill.seconds:.1f} s", group
+                "DRILL-PASSED",
+                "notice",
+                msg(
+                    "the drill of group {group} passed on {node} in {seconds:.1f} s",
+                    group=group,
+                    node=node,
+                    seconds=drill.seconds,
+                ),
+                group,
             )
         elif drill.outcome == FAILED:
-            log("DRILL-FAILED", "warning", f"the drill of group {group} failed on {node}: {drill.text}", group)
+            log(
+                "DRILL-FAILED",
+                "warning",
+                msg("the drill of group {group} failed on {node}: {text}", group=group, node=node, text=drill.text),
+                group,
+            )
         else:
-            log("DRILL-ABORTED", "notice", f"the drill of group {group} was aborted on {node}: {drill.text}", group)
+            log(
+                "DRILL-ABORTED",
+                "notice",
+                msg(
+                    "the drill of group {group} was aborted on {node}: {text}", group=group, node=node, text=drill.text
+                ),
+                group,
+            )
 
     async def _remove_leftovers(self) -> None:
         loop = self._daemon.loop

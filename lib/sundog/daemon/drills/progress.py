@@ -9,6 +9,7 @@ from sundog import runtime
 from sundog.control.replies.drills import DrillReply, DrillStepInfo
 from sundog.health.evidence import DrillResult
 from sundog.health.evidence_codec import MALFORMED
+from sundog.messages import msg
 from sundog.text import clean
 
 RUNNING = "running"
@@ -61,7 +62,7 @@ class DrillProgress:
 
     def finish(self, error: str) -> None:
         """Decide the outcome after the program has ended. A drill without a verdict has not passed."""
-        outcome, text = self._verdict or (FAILED, error or "the drill program reported no result")
+        outcome, text = self._verdict or (FAILED, error or msg("the drill program reported no result"))
         if self._abort_reason and outcome != PASSED:
             outcome = ABORTED
             text = self._abort_reason

@@ -25,6 +25,7 @@ from sundog.fence.parts.device import Device, DeviceNotReady, FenceFailed, Login
 from sundog.health.evidence import NodeReport
 from sundog.health.problem import join_names
 from sundog.kinds import FENCES
+from sundog.messages import msg
 from sundog.secret.credential_files import credential_files_of
 from sundog.system.async_wait import wait_for
 from sundog.system.run import CommandNotRun
@@ -59,7 +60,7 @@ class DeviceAccess:
         """Return why the device must not be contacted for this purpose now, or ""."""
         refusal = self.limits.find_pause(self.loop.time(), (node, level), purpose)
         if refusal is not None:
-            return f"logins pause to avoid an account lockout: {refusal.error}"
+            return msg("logins pause to avoid an account lockout: {error}", error=refusal.error)
         if purpose is LoginPurpose.FENCING or self.limits.of_account(level):
             return ""  # the nodes that were refused make the retries, or they would wait for each other
         refused = {peer: report.refused_accounts for peer, report in self._reports().items() if peer != self.name}
@@ -67,7 +68,9 @@ class DeviceAccess:
         peers = sorted(peer for peer, accounts in refused.items() if account in accounts)
         if len(peers) < CONFIRMATIONS:
             return ""
-        return f"logins pause to avoid an account lockout, after failures on {join_names(peers)}"
+        return msg(
+            "logins pause to avoid an account lockout, after failures on {join_names}", join_names=join_names(peers)
+        )
 
     async def call(
         self,
@@ -98,7 +101,9 @@ class DeviceAccess:
                 await stack.aclose()  # the retry that this call waited for has succeeded
             pause = self.explain_pause(node, level, purpose) if has_refusals or not by_operator else ""
             if pause:
-                raise LoginPaused(pause, f"to try at once, run 'sundog fence test {node}' on {self.name}")
+                raise LoginPaused(
+                    pause, msg("to try at once, run 'sundog fence test {node}' on {name}", node=node, name=self.name)
+                )
             try:
                 result = await self.call_unlimited(level, node, stamp_and_call)
             except FenceFailed as error:
@@ -147,17 +152,40 @@ class DeviceAccess:
         except FenceFailed:
             raise
         except asyncio.TimeoutError:
-            raise NoAnswer(f"{level_label(level)} did not respond within {timeout_s:g} s", remedy) from None
+            raise NoAnswer(
+                msg(
+                    "{level_label} did not respond within {timeout_s:g} s",
+                    level_label=level_label(level),
+                    timeout_s=timeout_s,
+                ),
+                remedy,
+            ) from None
         except SundogError as error:
-            raise FenceFailed(f"{level_label(level)}: {error.what}", error.remedy or remedy, error.said) from error
+            raise FenceFailed(
+                msg("{level_label}: {what}", level_label=level_label(level), what=error.what),
+                error.remedy or remedy,
+                error.said,
+            ) from error
         except (OSError, MemoryError) as error:
             raise FenceFailed(
-                f"{level_label(level)} cannot be used: {getattr(error, 'strerror', None) or repr(error)}", remedy
+                msg(
+                    "{level_label} cannot be used: {getattr}",
+                    level_label=level_label(level),
+                    getattr=getattr(error, "strerror", None) or repr(error),
+                ),
+                remedy,
             ) from error
         except Exception as error:  # noqa: BLE001 (a bug in a device's module, or a response that it cannot parse)
             frame = traceback.extract_tb(error.__traceback__)[-1]
             raise FenceFailed(
-                f"{level_label(level)} cannot be used: {error!r} in {frame.filename}, line {frame.lineno}", remedy
+                msg(
+                    "{level_label} cannot be used: {error!r} in {filename}, line {lineno}",
+                    level_label=level_label(level),
+                    error=error,
+                    filename=frame.filename,
+                    lineno=frame.lineno,
+                ),
+                remedy,
             ) from error
 
 

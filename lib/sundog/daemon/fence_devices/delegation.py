@@ -9,6 +9,7 @@ from sundog.core.messages.effects import Fence
 from sundog.core.messages.events import FenceDone
 from sundog.core.node import Node
 from sundog.daemon.coordinator_interface import Coordinator
+from sundog.messages import msg
 from sundog.peer_requests import DEFAULT_TIMEOUT_S, PeerClient
 
 
@@ -42,7 +43,13 @@ async def fence_through_neighbours(daemon: DelegationContext, order: Fence) -> O
         # A node that has joined again while the reply travelled may have registered its key again.
         if not reply["ok"] or (reply["barred"] and daemon.node.ledger.members.get(order.node) is not member):
             continue
-        result = FenceDone(order.node, order.boot_id, reply["fenced"], f"{neighbour}: {reply['text']}", reply["barred"])
+        result = FenceDone(
+            order.node,
+            order.boot_id,
+            reply["fenced"],
+            msg("{neighbour}: {text}", neighbour=neighbour, text=reply["text"]),
+            reply["barred"],
+        )
         if result.ok:
             break
     return result

@@ -19,6 +19,7 @@ from sundog.errors import SundogError
 from sundog.fence.parts.device import OFF, UNKNOWN, FenceFailed, LoginRefused
 from sundog.fence.parts.power_control import read_power_state
 from sundog.kinds import FENCES
+from sundog.messages import msg
 
 TEST_INTERVAL_S = 3600.0
 #: The delay of the first test is chosen at random from this range, so that nodes do not query all devices at once.
@@ -122,7 +123,8 @@ class DeviceTester:
         configured = self.cluster().fence
         if node and node not in configured:
             raise UnknownNode(
-                f"there is no fence device for {node}", f"nodes with fence devices: {', '.join(configured) or 'none'}"
+                msg("there is no fence device for {node}", node=node),
+                msg("nodes with fence devices: {configured}", configured=", ".join(configured) or "none"),
             )
         await self._test_nodes([node] if node else self._other_nodes(), by_operator)
 
@@ -162,8 +164,12 @@ class DeviceTester:
             if state == OFF and not FENCES.trait(level.type, "BARS") and await self._trust.is_still_heard(node):
                 self._trust.distrusted.add((node, level))
                 raise FenceFailed(
-                    f"{level_label(level)} reports {node} as 'off', but {node} still sends heartbeats",
-                    f"check that this device controls {node}",
+                    msg(
+                        "{level_label} reports {node} as 'off', but {node} still sends heartbeats",
+                        level_label=level_label(level),
+                        node=node,
+                    ),
+                    msg("check that this device controls {node}", node=node),
                 )
             # These come last, so that their failure cannot hide a false "off".
             await self.guests.read_guest(node, level, LoginPurpose.TEST, by_operator)
@@ -187,7 +193,9 @@ class DeviceTester:
             self.log(
                 "FENCE-REACHABLE",
                 "notice",
-                f"fence device {level_label(level)} of {node} is reachable again",
+                msg(
+                    "fence device {level_label} of {node} is reachable again", level_label=level_label(level), node=node
+                ),
                 node=node,
             )
 
@@ -196,7 +204,9 @@ class DeviceTester:
         self.log_failed_test(node, result.error)
 
     def log_failed_test(self, node: str, error: str) -> None:
-        self.log("FENCE-UNREACHABLE", "warning", f"fence device of {node}: {error}", node=node)
+        self.log(
+            "FENCE-UNREACHABLE", "warning", msg("fence device of {node}: {error}", node=node, error=error), node=node
+        )
 
     async def _read_for_test(self, node: str, level: FenceLevel, by_operator: bool) -> str:
         """Return the power state. Raises FenceFailed."""

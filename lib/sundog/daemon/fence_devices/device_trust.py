@@ -9,8 +9,9 @@ from sundog.core.member.power_readings import READ_OFF_WHILE_HEARD
 from sundog.daemon.fence_devices.access import DeviceAccess
 from sundog.daemon.fence_devices.login_limits import DeviceKey, LoginPurpose
 from sundog.fence.parts.device import ON
+from sundog.messages import msg
 
-TOO_SLOW = "its fence device needs longer than timing.timeout for a power reading"
+TOO_SLOW = msg("its fence device needs longer than timing.timeout for a power reading")
 
 
 class DeviceTrust:
@@ -46,7 +47,7 @@ class DeviceTrust:
         if key in self.distrusted:
             return READ_OFF_WHILE_HEARD
         if self.loop.time() >= self.believed_until.get(key, math.inf):
-            return "its fence device did not read on when it was last asked"
+            return msg("its fence device did not read on when it was last asked")
         if self.is_too_slow(key):
             return TOO_SLOW
         return self._access.explain_pause(node, level, LoginPurpose.READING)

@@ -16,6 +16,7 @@ from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.fence.parts.device import FenceFailed, LoginRefused, NoAnswer
 from sundog.kinds import FENCES
+from sundog.messages import msg
 from sundog.solaris.virtual_machine import read_system_uuid
 from sundog.system.run import run
 
@@ -55,7 +56,9 @@ class GuestChecks:
         comparison = self.compare(node, level)
         if comparison is None or not comparison.forbids_fencing:
             return ""
-        return f"{level_label(level)} may control the wrong guest: {comparison.text}"
+        return msg(
+            "{level_label} may control the wrong guest: {text}", level_label=level_label(level), text=comparison.text
+        )
 
     async def read_guest(self, node: str, level: FenceLevel, purpose: LoginPurpose, by_operator: bool = False) -> None:
         """Ask a hypervisor for its guest's UUID. Raises FenceFailed if it cannot be asked.
@@ -89,4 +92,4 @@ class GuestChecks:
         await self.read_guest(node, level, LoginPurpose.FENCING)
         objection = self.find_objection(node, level)
         if objection:
-            raise FenceFailed(objection, f"check that this device controls {node}")
+            raise FenceFailed(objection, msg("check that this device controls {node}", node=node))

@@ -4,6 +4,7 @@ from functools import lru_cache
 from typing import Mapping, NamedTuple
 
 from sundog.fence.parts.guest import uuid_spellings
+from sundog.messages import msg
 
 MATCH = "match"
 MISMATCH = "mismatch"
@@ -27,17 +28,30 @@ def compare_guest(node: str, guest_uuid: str, node_uuids: Mapping[str, str]) -> 
     own_uuid = node_uuids.get(node, "")
     own = _normalize(own_uuid)
     if guest and own and guest != own:
-        return GuestComparison(MISMATCH, f"its guest has the UUID {guest_uuid}, but {node} has {own_uuid}")
+        return GuestComparison(
+            MISMATCH,
+            msg(
+                "its guest has the UUID {guest_uuid}, but {node} has {own_uuid}",
+                guest_uuid=guest_uuid,
+                node=node,
+                own_uuid=own_uuid,
+            ),
+        )
     others = {_normalize(uuid): name for name, uuid in node_uuids.items() if name != node}
     if own and own in others:
-        return GuestComparison(DUPLICATE, f"{node} and {others[own]} have the same UUID {own_uuid}")
+        return GuestComparison(
+            DUPLICATE,
+            msg("{node} and {others} have the same UUID {own_uuid}", node=node, others=others[own], own_uuid=own_uuid),
+        )
     if not guest:
-        return GuestComparison(NOT_COMPARED, "could not compare UUIDs: the device has reported none")
+        return GuestComparison(NOT_COMPARED, msg("could not compare UUIDs: the device has reported none"))
     if guest in others:
-        return GuestComparison(MISMATCH, f"its guest has the UUID of {others[guest]}, not that of {node}")
+        return GuestComparison(
+            MISMATCH, msg("its guest has the UUID of {others}, not that of {node}", others=others[guest], node=node)
+        )
     if not own:
-        return GuestComparison(NOT_COMPARED, f"could not compare UUIDs: {node} has not reported its own")
-    return GuestComparison(MATCH, f"its guest has the same UUID as {node}")
+        return GuestComparison(NOT_COMPARED, msg("could not compare UUIDs: {node} has not reported its own", node=node))
+    return GuestComparison(MATCH, msg("its guest has the same UUID as {node}", node=node))
 
 
 @lru_cache(maxsize=256)

@@ -18,6 +18,7 @@ from sundog.daemon.fence_devices.guest_checks import GuestChecks
 from sundog.daemon.fence_devices.login_limits import LoginPurpose
 from sundog.fence.parts.device import OFF, UNKNOWN, Device, FenceFailed, LoginRefused
 from sundog.fence.parts.power_control import read_power_state
+from sundog.messages import msg
 
 #: The range of the pause between two rounds of readings of the verified controllers.
 RECHECK_DELAY_S = (240.0, 300.0)
@@ -68,9 +69,9 @@ class PowerReader:
         except FenceFailed as error:
             reason = str(error)
         else:
-            reason = f"{name} reports that the power is {state}"
+            reason = msg("{name} reports that the power is {state}", name=name, state=state)
             if state != OFF and resumes:
-                reason = f"{name} may report a suspended host as off"
+                reason = msg("{name} may report a suspended host as off", name=name)
             elif state != OFF and self._trust.is_too_slow(key):
                 reason = TOO_SLOW
             elif state != OFF:
@@ -78,9 +79,9 @@ class PowerReader:
                 self._trust.believed_until[key] = math.inf
                 self._schedule_recheck()
             elif resumes:
-                reason += ", which it also does for a suspended host"
+                reason += msg(", which it also does for a suspended host")
             elif key in self._trust.distrusted:
-                reason += ", which it also did while the node was sending heartbeats"
+                reason += msg(", which it also did while the node was sending heartbeats")
             elif self.loop.time() < self._trust.believed_until.get(key, math.inf):
                 is_on = False
         return PowerRead(order.request, order.node, is_on, reason)

@@ -10,6 +10,7 @@ from typing import Collection, Mapping, Optional, Sequence
 from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.state_machine import ACTIVE, HELD, IDLE, PAUSED
 from sundog.errors import ConfigProblem
+from sundog.messages import msg
 from sundog.system import host_speed
 
 _POLL_S = 0.02
@@ -20,8 +21,8 @@ class StopFailed(ConfigProblem):
 
     def __init__(self, group: str, reason: str) -> None:
         super().__init__(
-            f"group {group} cannot stop the resources that change: {reason}",
-            f"run 'sundog rollback', or 'sundog group restart {group}'",
+            msg("group {group} cannot stop the resources that change: {reason}", group=group, reason=reason),
+            msg("run 'sundog rollback', or 'sundog group restart {group}'", group=group),
         )
         self.group = group
 
@@ -55,7 +56,7 @@ class ResourcePauser:
             await self._wait_until_settled(group)
             if track.pause_failure:
                 return track.pause_failure
-        return "it has failed on this host" if track.phase == HELD else ""
+        return msg("it has failed on this host") if track.phase == HELD else ""
 
     async def _wait_until_settled(self, group: str) -> None:
         while not self._execution.is_settled(group):

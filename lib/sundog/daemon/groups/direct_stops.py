@@ -10,6 +10,7 @@ from sundog.daemon.groups.state_machine_types import DirectStop, with_dependents
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.kinds import CommandAbsent, CommandRefused
+from sundog.messages import msg
 from sundog.platforms.processes import ProcessStuck
 from sundog.system.run import CommandMissing, CommandNotRun
 
@@ -47,7 +48,7 @@ class DirectStopper:
                     if not _has_nothing_to_stop(order, resource, error):
                         failed.add(resource)
                         culprit = culprit or resource
-                        reason = reason or f"{resource}: {error}"
+                        reason = reason or msg("{resource}: {error}", resource=resource, error=error)
                         final = final or isinstance(error, ProcessStuck)
         return DirectStopResult(reason, culprit, final)
 

@@ -44,6 +44,7 @@ from sundog.daemon.groups.stop_checks import StopChecker, StopObstacles, StopQue
 from sundog.daemon.groups.unit_requests import RequestQueue
 from sundog.daemon.tasks import TaskSet
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.platforms.service_manager import ServiceManager
 from sundog.resource import trait
 from sundog.resource.parts import config_change_checks
@@ -111,7 +112,7 @@ class GroupExecutor:
         self.variables = ScriptVariables("", lambda: cluster, Ledger)  # the daemon replaces it with that of its node
         self.shutting_down = asyncio.Event()  # set when the host shuts down or this daemon is disabled
         self._shutdown_query = ShutdownQuery(loop, pool, self.manager)
-        self._tasks = TaskSet(loop, "carrying out an order")
+        self._tasks = TaskSet(loop, msg("carrying out an order"))
         self.requests = RequestQueue(
             loop, pool, self.manager, self._tasks, self._handle_request_failure, self._follow_request
         )
@@ -162,7 +163,7 @@ class GroupExecutor:
 
     def activate(self, order: Activate) -> None:
         if order.group not in self.tracks:
-            self.submit(Activated(order.group, order.permit.epoch, False, "not in this node's configuration"))
+            self.submit(Activated(order.group, order.permit.epoch, False, msg("not in this node's configuration")))
             return
         track = self.tracks[order.group]
         if order.group in self._held:
@@ -180,7 +181,7 @@ class GroupExecutor:
 
     async def _restart(self, order: Restart, cause: str) -> None:
         group = self.tracks.get(order.group)
-        refused = "the resource is not in this node's configuration"
+        refused = msg("the resource is not in this node's configuration")
         if group is not None and group.has_resource(order.resource):
             step = recovery_script.call_for_restart(group.group, order)
             await recovery_script.run_script(self.loop, self.log, step, self.variables)
@@ -189,7 +190,7 @@ class GroupExecutor:
             if track is not None and track.phase == ACTIVE and track.has_resource(order.resource):
                 self._begin_restart(track, order.epoch, order.resource, cause, order.group_resources)
                 return
-            refused = "its group is no longer online on this node"
+            refused = msg("its group is no longer online on this node")
         self.submit(Restarted(order.group, order.epoch, order.resource, False, refused))
 
     def _begin_restart(
@@ -249,7 +250,9 @@ class GroupExecutor:
                 return
         if track.phase == PAUSED and order.graceful:
             # An aborted stop would start units that are being rewritten.
-            self.submit(Deactivated(order.group, order.epoch, False, "its resources are being changed", aborted=True))
+            self.submit(
+                Deactivated(order.group, order.epoch, False, msg("its resources are being changed"), aborted=True)
+            )
             return
         step = recovery_script.call_for_stop(track.group, order.cause)
         if track.phase == ACTIVE and (order.graceful or step is not None):
@@ -360,7 +363,7 @@ class GroupExecutor:
         if unit in self._making_way and track.phase == ACTIVE:
             self._making_way.discard(unit)
             remedy = platforms.current().commands.explain(self.manager.name_of(track.group.unit))
-            raise SundogError(f"{', '.join(above)} of group {group} did not stop", remedy)
+            raise SundogError(msg("{above} of group {group} did not stop", above=", ".join(above), group=group), remedy)
         if track.phase == ACTIVE:
             self._making_way.add(unit)
             self._begin_restart(track, track.epoch, track.names[unit], SMF_RESTART)
@@ -440,7 +443,7 @@ class GroupExecutor:
         """Stop every group that is active here without consulting the leader, and wait until none is active."""
         for name, track in self.tracks.items():
             if track.phase not in (IDLE, DEACTIVATING):
-                reason = "the coordinator is stopped on this node"
+                reason = msg("the coordinator is stopped on this node")
                 self.deactivate(Deactivate(name, track.epoch, reason, cause=codes.Cause(codes.SHUTDOWN)))
         await self.wait_until(lambda: not self.active())
 
@@ -462,7 +465,7 @@ class GroupExecutor:
             self.poller.follow_stop_request()
 
     def _handle_request_failure(self, group: str, error: SundogError, enabling: bool) -> None:
-        self.log("SVCADM-FAILED", "error", f"group {group}: {error}", group=group)
+        self.log("SVCADM-FAILED", "error", msg("group {group}: {error}", group=group, error=error), group=group)
         if group in self.tracks:
             self._handle_findings(
                 self.tracks[group], self.tracks[group].handle_request_failure(self.loop.time(), str(error), enabling)
@@ -481,7 +484,12 @@ class GroupExecutor:
             elif isinstance(finding, Disable):
                 if finding.why:
                     command = platforms.current().commands.stop(" ".join(map(self.manager.name_of, finding.units)))
-                    self.log("DISABLED-HERE", "notice", f"{command}: {finding.why}", group=track.group.name)
+                    self.log(
+                        "DISABLED-HERE",
+                        "notice",
+                        msg("{command}: {why}", command=command, why=finding.why),
+                        group=track.group.name,
+                    )
                 self.requests.stop(track.group.name, finding.units, finding.lasting)
             elif isinstance(finding, (ResourceAdded, ResourcesResumed)):
                 self.log(*finding.journal_entry(track.group.name), group=track.group.name)
@@ -521,7 +529,12 @@ class GroupExecutor:
 
     def _submit_operator_request(self, event: Event, request: str, group: str) -> None:
         program = platforms.current().commands.program()
-        self.log("ASKED", "notice", f"requested with {program}: {request} {group}", group=group)
+        self.log(
+            "ASKED",
+            "notice",
+            msg("requested with {program}: {request} {group}", program=program, request=request, group=group),
+            group=group,
+        )
         self.submit(event)
 
     async def _handle_operator_disable(self, track: GroupStateMachine, finding: OperatorDisabled) -> None:

@@ -7,6 +7,7 @@ stopped again in both cases.
 from sundog.core.messages import events
 from sundog.daemon.groups.state_machine_types import Disable, GroupAction
 from sundog.daemon.groups.unit_states import GroupUnits
+from sundog.messages import msg
 from sundog.units import STOPPED, UnitStatus
 
 
@@ -29,14 +30,16 @@ class ExternalStarts:
         findings: list[GroupAction] = []
         if states[group.unit].is_requested and not states[group.unit].in_transition:
             # Stop permanently: the request goes to the cluster now, and must not repeat at the next boot.
-            findings.append(Disable((group.unit,), "the cluster decides where the group runs", lasting=True))
+            findings.append(Disable((group.unit,), msg("the cluster decides where the group runs"), lasting=True))
             self._is_pending = self._is_pending or not self._is_known
             self._is_known = True
         elif states[group.unit].state == STOPPED:
             self._is_known = False
         bypassing = tuple(unit for unit in resources if states[unit].is_requested and not states[unit].in_transition)
         if bypassing:
-            findings.append(Disable(bypassing, "enabled outside the cluster: use sundog group online", lasting=True))
+            findings.append(
+                Disable(bypassing, msg("enabled outside the cluster: use sundog group online"), lasting=True)
+            )
         # An operator may have started the resources too. A start must wait until their refused starts are undone.
         if self._is_pending and all(states[unit] == UnitStatus(STOPPED) for unit in resources):
             self._is_pending = False

@@ -14,6 +14,7 @@ from sundog.daemon.groups.execution import GroupHost
 from sundog.drill import leftovers
 from sundog.errors import SundogError
 from sundog.kinds import Activity, Problem, defect
+from sundog.messages import join, msg
 from sundog.resource.parts import activity_checks
 from sundog.resource.parts.config_change_checks import PlannedResource, PrecheckProblem, check_planned_resources
 from sundog.resource.parts.preflight import cache_commands, find_standby_warnings, run_preflight, tidy_standby
@@ -168,8 +169,8 @@ class LocalHostOperations(HostOperations):
             _stop_resource(host, target, self.manager.name_of(target.unit(group.name)))
         except OSError as error:
             raise SundogError(
-                f"{name} cannot be stopped: {error.strerror}",
-                f"check the host's health with 'sundog status', and stop {name} by hand",
+                msg("{name} cannot be stopped: {error}", name=name, error=error.strerror),
+                msg("check the host's health with 'sundog status', and stop {name} by hand", name=name),
             ) from error
         except SundogError:
             raise
@@ -192,7 +193,7 @@ class LocalHostOperations(HostOperations):
         with self._check_lock:
             tidy_standby(self._check_host, waiting, known)
         problems_by_group = self._find_problems(cluster, node, waiting, known)
-        return {name: "; ".join(problems) for name, problems in problems_by_group.items() if problems}
+        return {name: join("; ", problems) for name, problems in problems_by_group.items() if problems}
 
     def find_standby_warnings(self, group: Group, known: Mapping[str, str]) -> dict[str, list[Problem]]:
         return find_standby_warnings(self._check_host, group, known)
@@ -217,7 +218,7 @@ class LocalHostOperations(HostOperations):
             unguarded = _find_unfenced_disks(host, cluster, node, groups)
             return {
                 group.name: [
-                    f"{name}: {text}"
+                    msg("{name}: {text}", name=name, text=text)
                     for name, text in (*run_preflight(host, group, known.get(group.name, {})), *unguarded[group.name])
                 ]
                 for group in groups
@@ -236,7 +237,7 @@ class LocalHostOperations(HostOperations):
             )
             if node in group.nodes and group.name not in active:
                 for name, text in run_preflight(host, group, only=addresses)[:1]:
-                    reasons[group.name] = f"{name}: {text}"
+                    reasons[group.name] = msg("{name}: {text}", name=name, text=text)
         return reasons
 
     def find_failing_groups(
@@ -269,7 +270,7 @@ class LocalHostOperations(HostOperations):
 
     def _run_cancellable(self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> CommandResult:
         if self._cancelled.is_set():
-            raise CommandNotRun(f"{argv[0]} was not run: the coordinator is shutting down")
+            raise CommandNotRun(msg("{argv} was not run: the coordinator is shutting down", argv=argv[0]))
         return run(argv, timeout_s=timeout_s, input=input, over=self._cancelled.is_set)
 
 
@@ -282,11 +283,16 @@ def _missing_prerequisites(cluster: Cluster, group: Group) -> list[str]:
     hooks = ((one, resource.hook(one.type, "lacks")) for one in group.resources)
     try:
         return [
-            *(f"{one.name}: {text}" for one, lacks in hooks if lacks for text in lacks(one.params, cluster.files)),
+            *(
+                msg("{name}: {text}", name=one.name, text=text)
+                for one, lacks in hooks
+                if lacks
+                for text in lacks(one.params, cluster.files)
+            ),
             *(text for one in group.monitors for text in monitor.lacks(one)),
         ]
     except OSError as error:
-        return [f"{error.filename or group.name}: {error.strerror}"]
+        return [msg("{filename}: {error}", filename=error.filename or group.name, error=error.strerror)]
 
 
 def _was_started_at_boot(host: Host, one: Resource) -> bool:
@@ -327,14 +333,21 @@ def _find_unfenced_disks(
     pools = [held for held in fragile if isinstance(held[2], PoolName)]
     for group, one, disk in fragile:
         if not isinstance(disk, PoolName) and scsi_fencing.unfenced_disks(cluster, node, (disk,)):
-            problems[group].append((one.name, f"the scsi fence of {node} does not list {disk}; add it to fence.{node}"))
+            problems[group].append(
+                (
+                    one.name,
+                    msg("the scsi fence of {node} does not list {disk}; add it to fence.{node}", node=node, disk=disk),
+                )
+            )
     if not pools:
         return problems
     try:
         listed = zpool.importable_by_name(host.run)
     except SundogError as error:
         for group, one, pool in pools:
-            problems[group].append((one.name, f"cannot determine the disks of pool {pool}: {error}"))
+            problems[group].append(
+                (one.name, msg("cannot determine the disks of pool {pool}: {error}", pool=pool, error=error))
+            )
         return problems
     for group, one, pool in pools:
         disks = scsi_fencing.unfenced_disks(cluster, node, listed[pool].disks if pool in listed else ())
@@ -342,8 +355,13 @@ def _find_unfenced_disks(
             problems[group].append(
                 (
                     one.name,
-                    f"pool {pool} is on {', '.join(disks)}, which the scsi fence of {node} does not list; add it to "
-                    f"fence.{node}",
+                    msg(
+                        "pool {pool} is on {disks}, which the scsi fence of {node} does not list; add it to "
+                        "fence.{node}",
+                        pool=pool,
+                        disks=", ".join(disks),
+                        node=node,
+                    ),
                 )
             )
     return problems

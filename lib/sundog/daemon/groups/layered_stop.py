@@ -16,6 +16,7 @@ from sundog.daemon.groups.leftover_resources import KILLED, NO_KNOWN_START, STAR
 from sundog.daemon.groups.method_outcomes import MethodOutcomes
 from sundog.daemon.groups.state_machine_types import Disable, stop_order
 from sundog.daemon.groups.unit_states import GroupUnits
+from sundog.messages import msg
 from sundog.units import FAILED, STOPPED, WAITING, Unit, UnitStatus
 
 #: A group counts as stuck if it is not in its target state and no method has run for this long.
@@ -170,7 +171,11 @@ class LayeredStop:
         if self._repeated_orders >= MAX_REPEATED_ORDERS:
             return StopResult(
                 False,
-                f"{units.wording.manager_name} does not stop the group: {units.describe_not_in_state(STOPPED)}",
+                msg(
+                    "{manager_name} does not stop the group: {not_in_state}",
+                    manager_name=units.wording.manager_name,
+                    not_in_state=units.describe_not_in_state(STOPPED),
+                ),
                 final=True,
             )
         overdue = units.describe_overdue_stop(now)
@@ -183,7 +188,8 @@ class LayeredStop:
         units.unchanged_since = now
         self._repeated_orders += stuck
         return Disable(
-            tuple(unit for unit in stoppable if not self._is_down(unit)), "still enabled while the group is stopping"
+            tuple(unit for unit in stoppable if not self._is_down(unit)),
+            msg("still enabled while the group is stopping"),
         )
 
     def _clean_up_killed(self, failed: list[Unit]) -> Optional[Disable]:

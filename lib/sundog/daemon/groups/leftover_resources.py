@@ -4,13 +4,14 @@ from typing import Mapping
 
 from sundog.config.model import Group, Resource
 from sundog.daemon.groups.state_machine_types import DirectStop, stop_order, with_dependents
+from sundog.messages import msg
 from sundog.resource import by_hook, trait
 from sundog.units import STOPPED, WAITING, UnitStatus
 
-NO_KNOWN_START = "no start of it is known"
-START_UNREPORTED = "its start has begun, but has reported no outcome"
-METHOD_FAILED = "its start or stop has failed"
-KILLED = "it did not exit on SIGTERM"
+NO_KNOWN_START = msg("no start of it is known")
+START_UNREPORTED = msg("its start has begun, but has reported no outcome")
+METHOD_FAILED = msg("its start or stop has failed")
+KILLED = msg("it did not exit on SIGTERM")
 
 
 def infer_leftover_reason(status: UnitStatus) -> str:

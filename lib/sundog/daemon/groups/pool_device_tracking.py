@@ -16,6 +16,7 @@ from sundog.core.messages.events import DevicesChecked, Event
 from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.tasks import in_thread, sleep_aligned
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.resource.parts.pool_device_survey import DeviceSurvey, PoolSurveyor, survey_pools
 from sundog.system import host_speed
 from sundog.system.async_wait import wait_for
@@ -37,7 +38,7 @@ class WatchedPool:
         self.group = group
         self.name = name
         self.epoch = entry.epoch
-        self.exclusive_name = f"pool {name}"
+        self.exclusive_name = msg("pool {name}", name=name)
         recorded = entry.devices.get(self.exclusive_name, PoolDevices(()))
         self.surveyor = PoolSurveyor(run, recorded.current)
         self.stale_since = recorded.stale_since
@@ -185,7 +186,7 @@ class PoolDeviceRecorder:
         )
         devices = PoolDevices(survey.current, pool.stale_since)
         if not survey.current:
-            self._warn(pool, "none of its device labels can be read")
+            self._warn(pool, msg("none of its device labels can be read"))
         elif pool.exclusive_name in self._entry(pool.group).devices or pool_device_records.has_room(
             self._ledger(), devices
         ):
@@ -193,7 +194,13 @@ class PoolDeviceRecorder:
             pool.is_warned = False
             self._submit(DevicesChecked(pool.group, pool.epoch, pool.exclusive_name, devices))
         else:
-            self._warn(pool, f"the ledger has room for only {pool_device_records.max_devices(self._ledger())} devices")
+            self._warn(
+                pool,
+                msg(
+                    "the ledger has room for only {max_devices} devices",
+                    max_devices=pool_device_records.max_devices(self._ledger()),
+                ),
+            )
 
     def _report(self, pool: WatchedPool) -> None:
         """Resubmit a result until the ledger has it. Only then may the journal report it as recorded."""
@@ -207,15 +214,24 @@ class PoolDeviceRecorder:
                 self._log(
                     "POOL-STALE",
                     "warning",
-                    f"{pool.exclusive_name} of group {pool.group} has stale devices: "
-                    f"{', '.join(pool.stale)}; no node starts the group on them alone",
+                    msg(
+                        "{exclusive_name} of group {group} has stale devices: {stale}; no node starts the "
+                        "group on them alone",
+                        exclusive_name=pool.exclusive_name,
+                        group=pool.group,
+                        stale=", ".join(pool.stale),
+                    ),
                     pool.group,
                 )
             else:
                 self._log(
                     "POOL-CURRENT",
                     "notice",
-                    f"all devices of {pool.exclusive_name} of group {pool.group} are current",
+                    msg(
+                        "all devices of {exclusive_name} of group {group} are current",
+                        exclusive_name=pool.exclusive_name,
+                        group=pool.group,
+                    ),
                     pool.group,
                 )
 
@@ -225,7 +241,12 @@ class PoolDeviceRecorder:
             self._log(
                 "POOL-UNRECORDED",
                 "warning",
-                f"the current devices of {pool.exclusive_name} of group {pool.group} "
-                f"cannot be recorded, so a failover could import a stale one: {cause}",
+                msg(
+                    "the current devices of {exclusive_name} of group {group} cannot be recorded, so a "
+                    "failover could import a stale one: {cause}",
+                    exclusive_name=pool.exclusive_name,
+                    group=pool.group,
+                    cause=cause,
+                ),
                 pool.group,
             )

@@ -1,6 +1,7 @@
 """Progress text for resources that start or stop, and the time limits of a stop. Pure."""
 
 from sundog.config.model import Resource
+from sundog.messages import msg
 from sundog.resource import hook, trait
 
 _LONGEST_NORMAL_STOP_S = 600.0  # the longest normal stop, even if the service manager allows more
@@ -13,11 +14,11 @@ def describe_resource(resource: Resource) -> str:
 
 
 def describe_stop(resource: Resource) -> str:
-    return f"{describe_resource(resource)} {trait(resource.type, 'STOPPING')}"
+    return msg("{resource} {trait}", resource=describe_resource(resource), trait=trait(resource.type, "STOPPING"))
 
 
 def describe_start(resource: Resource) -> str:
-    return f"{describe_resource(resource)} {trait(resource.type, 'STARTING')}"
+    return msg("{resource} {trait}", resource=describe_resource(resource), trait=trait(resource.type, "STARTING"))
 
 
 def kill_timeout_s(resource: Resource) -> float:

@@ -13,6 +13,7 @@ from sundog.core.messages.effects import Restart
 from sundog.core.recovery.failure_records import recovery_settings
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.scripts.shell_line import shell_line
 from sundog.scripts.variables import ScriptVariables
 from sundog.system.run import CommandResult, run
@@ -91,7 +92,13 @@ async def run_script(
         log(
             "SCRIPT-FAILED",
             "warning",
-            f"{step.script} failed before the recovery action '{step.name}' of {step.resource}: {failure}",
+            msg(
+                "{script} failed before the recovery action '{step}' of {resource}: {failure}",
+                script=step.script,
+                step=step.name,
+                resource=step.resource,
+                failure=failure,
+            ),
             group=step.group,
         )
 
@@ -99,5 +106,9 @@ async def run_script(
 def _describe_failure(result: CommandResult) -> str:
     if result.ok:
         return ""
-    output = f" (output: {result.last_line})" if result.last_line else ""
-    return f"timed out after {SCRIPT_TIMEOUT_S:g} s{output}" if result.timed_out else f"status {result.rc}{output}"
+    output = msg(" (output: {last_line})", last_line=result.last_line) if result.last_line else ""
+    return (
+        msg("timed out after {script_timeout_s:g} s{output}", script_timeout_s=SCRIPT_TIMEOUT_S, output=output)
+        if result.timed_out
+        else msg("status {rc}{output}", rc=result.rc, output=output)
+    )

@@ -9,6 +9,7 @@ from typing import Callable
 from sundog.core.cause import codes
 from sundog.core.messages import effects, events
 from sundog.daemon.groups.execution import GroupExecutor
+from sundog.messages import msg
 
 
 class RequestedRestarts:
@@ -46,11 +47,11 @@ class RequestedRestarts:
             return
         resource, ended = self._running[event.group]
         if isinstance(event, events.Deactivated):
-            ended.set_result("the group was stopped during the restart")
+            ended.set_result(msg("the group was stopped during the restart"))
         elif event.resource != resource:
             return
         else:
-            ended.set_result("" if event.ok else event.reason or "the resource did not start")
+            ended.set_result("" if event.ok else event.reason or msg("the resource did not start"))
             track = self._execution.tracks.get(event.group)
             if not event.ok and not (track is not None and track.is_being_added(resource)):
                 # The core knows nothing of this restart, and has to recover the group.

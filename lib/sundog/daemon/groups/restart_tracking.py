@@ -7,10 +7,11 @@ from typing import AbstractSet, Iterable
 
 from sundog.config.model import Group
 from sundog.daemon.groups.state_machine_types import with_dependents
+from sundog.messages import msg
 
 #: The reasons why a resource is kept stopped, as shown in the journal and the status.
-HAS_STOPPED = "it has stopped"
-RESTARTS_USED_UP = "it has stopped again, and its restarts are used up (recovery.restarts)"
+HAS_STOPPED = msg("it has stopped")
+RESTARTS_USED_UP = msg("it has stopped again, and its restarts are used up (recovery.restarts)")
 
 
 class StartHistory:

@@ -2,6 +2,8 @@
 
 from typing import Callable, Mapping
 
+from sundog.messages import msg
+
 LogFunction = Callable[[str, str, str, str], None]
 
 
@@ -27,9 +29,14 @@ class StandbyWarnings:
                 name not in self._logged or reason == self._previous[name] != self._logged[name]
             ):
                 self._logged[name] = reason
-                self._log("STANDBY-UNFIT", "warning", f"this node is not ready to run group {name}: {reason}", name)
+                self._log(
+                    "STANDBY-UNFIT",
+                    "warning",
+                    msg("this node is not ready to run group {name}: {reason}", name=name, reason=reason),
+                    name,
+                )
         for name in [name for name in self._logged if name not in unready]:
             del self._logged[name]
             if name in groups:
-                self._log("STANDBY-FIT", "notice", f"this node is ready to run group {name} again", name)
+                self._log("STANDBY-FIT", "notice", msg("this node is ready to run group {name} again", name=name), name)
         self._previous = dict(unready)

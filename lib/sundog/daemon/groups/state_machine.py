@@ -30,6 +30,7 @@ from sundog.daemon.groups.state_machine_types import (
     Wording,
     with_dependents,
 )
+from sundog.messages import msg
 from sundog.system import host_speed
 from sundog.units import RUNNING, STOPPED, Unit, UnitStates, UnitStatus
 
@@ -313,7 +314,9 @@ class GroupStateMachine(PartialGroup):
 
     def interrupt_start(self, unit: Unit) -> list[GroupAction]:
         """Fail the start of the group, because something other than the coordinator stops this unit."""
-        return self._finish_start(False, f"{self.names[unit]} was stopped while the group was starting")
+        return self._finish_start(
+            False, msg("{names} was stopped while the group was starting", names=self.names[unit])
+        )
 
     def fail_hopeless_stop(self, reason: str) -> list[GroupAction]:
         """Fail the stop in progress, because it can never finish."""
@@ -357,7 +360,12 @@ class GroupStateMachine(PartialGroup):
         self._enabled_seen = self._enabled_seen or group_unit.is_requested
         if self.is_stuck(now, STUCK_S):
             return self._finish_start(
-                False, f"stuck for {host_speed.scale(STUCK_S):g} s: {self.describe_not_in_state(RUNNING)}"
+                False,
+                msg(
+                    "stuck for {scale:g} s: {not_in_state}",
+                    scale=host_speed.scale(STUCK_S),
+                    not_in_state=self.describe_not_in_state(RUNNING),
+                ),
             )
         return []
 

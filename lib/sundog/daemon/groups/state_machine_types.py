@@ -7,6 +7,7 @@ from typing import Callable, NamedTuple, Union
 
 from sundog.config.model import Group
 from sundog.core.messages.events import Event
+from sundog.messages import msg
 from sundog.records import dataclass
 from sundog.units import Unit
 
@@ -18,7 +19,9 @@ class Wording(NamedTuple):
     describe_failed: Callable[[str, Unit], str]  # takes the subject of the clause
 
 
-NEUTRAL_WORDING = Wording("the service manager", lambda subject, unit: f"{subject} has failed")
+NEUTRAL_WORDING = Wording(
+    msg("the service manager"), lambda subject, unit: msg("{subject} has failed", subject=subject)
+)
 
 
 @dataclass(frozen=True)
@@ -60,8 +63,16 @@ class ResourceAdded:
     def journal_entry(self, group: str) -> tuple[str, str, str]:
         """Return the code, severity and text for the journal."""
         if self.error:
-            return "RESOURCE-NOT-ADDED", "error", f"group {group} runs without its new resource {self.error}"
-        return "RESOURCE-ADDED", "notice", f"{self.resource} has started in the running group {group}"
+            return (
+                "RESOURCE-NOT-ADDED",
+                "error",
+                msg("group {group} runs without its new resource {error}", group=group, error=self.error),
+            )
+        return (
+            "RESOURCE-ADDED",
+            "notice",
+            msg("{resource} has started in the running group {group}", resource=self.resource, group=group),
+        )
 
 
 @dataclass(frozen=True)
@@ -73,8 +84,12 @@ class ResourcesResumed:
     def journal_entry(self, group: str) -> tuple[str, str, str]:
         """Return the code, severity and text for the journal."""
         if self.error:
-            return "RESOURCE-NOT-CHANGED", "error", f"a change of group {group} has failed: {self.error}"
-        return "RESOURCE-CHANGED", "notice", f"all resources of group {group} run after a change"
+            return (
+                "RESOURCE-NOT-CHANGED",
+                "error",
+                msg("a change of group {group} has failed: {error}", group=group, error=self.error),
+            )
+        return "RESOURCE-CHANGED", "notice", msg("all resources of group {group} run after a change", group=group)
 
 
 GroupAction = Union[Event, Disable, Enable, DirectStop, ResourceAdded, ResourcesResumed]

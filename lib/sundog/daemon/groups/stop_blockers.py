@@ -9,6 +9,7 @@ from sundog import platforms
 from sundog.config.model import Group, Resource
 from sundog.errors import SundogError
 from sundog.kinds import defect
+from sundog.messages import msg
 from sundog.platforms.service_manager import ServiceManager
 from sundog.resource import hook, trait
 from sundog.solaris.host import Host
@@ -59,7 +60,7 @@ def find_unstoppable(host: Host, group: Group) -> str:
     for resource in group.resources:
         reason = _call_hook(limited_host, resource, "lost")
         if reason:
-            return f"{resource.name}: {reason}"
+            return msg("{resource}: {reason}", resource=resource.name, reason=reason)
     return ""
 
 
@@ -92,5 +93,5 @@ def describe_processes(commands: Mapping[int, str], pids: Sequence[int]) -> str:
     only its ID.
     """
     names = [f"{pid} ({commands[pid]})" if pid in commands else str(pid) for pid in pids[:_MAX_LISTED]]
-    more = f" and {len(pids) - _MAX_LISTED} more" if len(pids) > _MAX_LISTED else ""
+    more = msg(" and {count} more", count=len(pids) - _MAX_LISTED) if len(pids) > _MAX_LISTED else ""
     return f"process{'es' if len(pids) > 1 else ''} {', '.join(names)}{more}"

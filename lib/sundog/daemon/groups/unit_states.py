@@ -5,6 +5,7 @@ from typing import Mapping, Optional
 from sundog.config.model import Group
 from sundog.daemon.groups import progress
 from sundog.daemon.groups.state_machine_types import Wording
+from sundog.messages import msg
 from sundog.system import host_speed
 from sundog.units import FAILED, RUNNING, STOPPED, WAITING, Unit, UnitState, UnitStates, UnitStatus
 
@@ -60,8 +61,8 @@ class GroupUnits:
 
     def describe_failure(self, unit: Unit, errors: Mapping[Unit, str]) -> str:
         error = errors.get(unit)
-        name = self.names.get(unit, "the group instance")
-        return f"{name}: {error}" if error else self.wording.describe_failed(name, unit)
+        name = self.names.get(unit, msg("the group instance"))
+        return msg("{name}: {error}", name=name, error=error) if error else self.wording.describe_failed(name, unit)
 
     def describe_not_in_state(self, state: UnitState) -> str:
         """Describe the units that are not in `state`."""
@@ -80,7 +81,12 @@ class GroupUnits:
                 self.states[unit] == UnitStatus(RUNNING, in_transition=True)
                 and now - self._in_transition_since[unit] >= limit_s
             ):
-                return f"{one.name}: {progress.describe_stop(one)}, and has not finished after {limit_s:g} s"
+                return msg(
+                    "{name}: {stop}, and has not finished after {limit_s:g} s",
+                    name=one.name,
+                    stop=progress.describe_stop(one),
+                    limit_s=limit_s,
+                )
         return ""
 
     def killed_at(self, resource: str) -> Optional[float]:

@@ -22,6 +22,7 @@ from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.tasks import in_thread
 from sundog.directories import PRIVATE
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.peer_requests import PeerClient
 from sundog.system import host_speed
 
@@ -55,7 +56,13 @@ class HostShutdown:
             if starts_cluster:
                 await self._write(self._marker_path, json.dumps([self._daemon.boot.boot_id, self._epochs()]))
         except OSError as error:
-            self._log_failure(f"{self._marker_path}: {error.strerror}; after the boot, run 'sundog cluster start'")
+            self._log_failure(
+                msg(
+                    "{marker_path}: {error}; after the boot, run 'sundog cluster start'",
+                    marker_path=self._marker_path,
+                    error=error.strerror,
+                )
+            )
         await asyncio.sleep(_REPLY_DELAY_S)
         try:
             await in_thread(self._daemon.loop, partial(self._change_run_level, is_reboot))
@@ -76,7 +83,10 @@ class HostShutdown:
         try:
             for node, reply in replies.items():
                 if not reply.get("ok"):
-                    raise SundogError(f"{node} cannot be shut down: {reply.get('error')}", "nothing was stopped")
+                    raise SundogError(
+                        msg("{node} cannot be shut down: {error}", node=node, error=reply.get("error")),
+                        msg("nothing was stopped"),
+                    )
             await daemon.request(parse_command("stop-cluster-anyway", "", ""))
         except SundogError:
             self.cancel()
@@ -88,7 +98,7 @@ class HostShutdown:
             final = {**request, "step": "last" if starts_cluster else "now"}
             for node, reply in (await self._peers.ask_all(final, self._peers.up())).items():
                 if not reply.get("ok"):
-                    self._log_failure(f"{node}: {reply.get('error')}")
+                    self._log_failure(msg("{node}: {error}", node=node, error=reply.get("error")))
             await self.shut_down_host(is_reboot, starts_cluster)
 
         daemon.start_task(finish())
@@ -112,7 +122,7 @@ class HostShutdown:
                     break
                 with contextlib.suppress(SundogError):
                     await daemon.request(parse_command("start-cluster", "", ""))
-                    daemon.log("ASKED", "notice", "the shutdown of the cluster asks: start-cluster")
+                    daemon.log("ASKED", "notice", msg("the shutdown of the cluster asks: start-cluster"))
                     break
             await asyncio.sleep(_RETRY_S)
         _remove(self._marker_path)
@@ -134,7 +144,7 @@ class HostShutdown:
         await in_thread(self._daemon.loop, partial(write_atomically, path, text.encode()))
 
     def _log_failure(self, reason: str) -> None:
-        self._daemon.log("SHUTDOWN-FAILED", "error", f"the requested shutdown has failed: {reason}")
+        self._daemon.log("SHUTDOWN-FAILED", "error", msg("the requested shutdown has failed: {reason}", reason=reason))
 
 
 def _remove(path: str) -> None:

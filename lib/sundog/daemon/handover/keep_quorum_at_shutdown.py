@@ -17,6 +17,7 @@ from sundog.core.messages.requests import QueryShutdown
 from sundog.core.vote import voters
 from sundog.daemon.handover.move_groups_at_shutdown import HandoverContext, hand_over_groups
 from sundog.errors import NotPermitted
+from sundog.messages import msg
 from sundog.system.async_wait import wait_for
 
 _ROUND_TIMEOUTS = 1.2  # times timing.timeout: after that, a node that has exited is known to be silent
@@ -81,7 +82,11 @@ async def keep_voting_while_needed(daemon: HandoverContext) -> None:
             return
         if not logged:
             logged = True
-            daemon.log("VOTE-NEEDED", "warning", f"{daemon.name} delays its shutdown to keep voting: {reason}")
+            daemon.log(
+                "VOTE-NEEDED",
+                "warning",
+                msg("{daemon} delays its shutdown to keep voting: {reason}", daemon=daemon.name, reason=reason),
+            )
         await asyncio.sleep(daemon.cluster.timing.beat_s)
 
 
@@ -112,8 +117,11 @@ async def _wait_by_local_view(daemon: HandoverContext, until: float) -> None:
         daemon.log(
             "VOTE-NEEDED",
             "warning",
-            f"{daemon.name} delays its shutdown to keep voting: the nodes that still have groups would lose quorum and "
-            "reset themselves",
+            msg(
+                "{daemon} delays its shutdown to keep voting: the nodes that still have groups would lose "
+                "quorum and reset themselves",
+                daemon=daemon.name,
+            ),
         )
         await _poll_until(daemon, lambda: not is_vote_needed(_shutdown_view(daemon)), until - daemon.loop.time())
 

@@ -18,6 +18,7 @@ from sundog.core.messages.requests import HandOverGroup
 from sundog.daemon.handover.detach_leaving_groups_running import DetachContext, can_exit_detached, detach
 from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.errors import NotPermitted
+from sundog.messages import join, msg
 from sundog.system import host_speed
 from sundog.system.async_wait import wait_for
 
@@ -45,7 +46,10 @@ async def run_unless_reenabled(
                 daemon.log(
                     "END-CALLED-OFF",
                     "notice",
-                    "the coordinator was enabled again: its groups keep running, and a new coordinator starts for them",
+                    msg(
+                        "the coordinator was enabled again: its groups keep running, and a new coordinator "
+                        "starts for them"
+                    ),
                 )
                 return
         task.result()
@@ -69,22 +73,31 @@ async def hand_over_groups(daemon: HandoverContext) -> None:
             break
         held = daemon.node.ledger.groups_assigned_to(daemon.name, daemon.boot.boot_id)
         blocked = [
-            f"{name}: {_suspension_reason(daemon, name) or entry.reason}"
+            msg(
+                "{name}: {suspension_reason}",
+                name=name,
+                suspension_reason=_suspension_reason(daemon, name) or entry.reason,
+            )
             for name, entry in sorted(held.items())
             if name in groups
         ]
         if blocked and daemon.is_shutting_down:
             break  # none of them runs here, and failfast is no longer contacted
         if blocked:
-            daemon.shutdown_wait_reason = (
-                f"its coordinator is disabled, and exits when these groups can stop: {'; '.join(blocked)}"
+            daemon.shutdown_wait_reason = msg(
+                "its coordinator is disabled, and exits when these groups can stop: {blocked}",
+                blocked=join("; ", blocked),
             )
             if daemon.shutdown_wait_reason != last_logged:
                 last_logged = daemon.shutdown_wait_reason
                 daemon.log(
                     "END-WAITS",
                     "warning",
-                    f"{last_logged}; to force a group to stop, run 'sundog group offline {groups[0]} --force'",
+                    msg(
+                        "{last_logged}; to force a group to stop, run 'sundog group offline {groups} --force'",
+                        last_logged=last_logged,
+                        groups=groups[0],
+                    ),
                 )
             # Waiting for blocking processes is not a hang, so extend the shutdown deadline.
             daemon.failfast_settings.set_shutdown_deadline(
@@ -135,7 +148,11 @@ async def _hand_over_group(daemon: HandoverContext, group: str) -> bool:
                 daemon.log(
                     "NOT-HANDED-OVER",
                     "notice",
-                    f"group {group} is stopped without a switchover: {error or 'the leader does not reply'}",
+                    msg(
+                        "group {group} is stopped without a switchover: {error}",
+                        group=group,
+                        error=error or msg("the leader does not reply"),
+                    ),
                     group,
                 )
             return False

@@ -27,6 +27,7 @@ from sundog.health.evidence import ClusterView, Evidence, NodeReport
 from sundog.health.problem import Problem, overall_health, sort_worst_first
 from sundog.health.problem_start_times import Onset, Onsets
 from sundog.json_types import Plain
+from sundog.messages import msg
 
 #: An unchanged report is repeated at this interval, and counts as missing after three were lost.
 REFRESH_S = 10.0
@@ -209,7 +210,7 @@ class HealthAggregator:
         """
         now = self._clock()
         unable = {
-            name: "its failfast does not answer"
+            name: msg("its failfast does not answer")
             for name, item in self._reports.items()
             if self._is_current(name, item, now)
             and any(problem.code == "failfast-down" for problem in item.report.problems)

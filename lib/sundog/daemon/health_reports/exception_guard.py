@@ -10,6 +10,7 @@ from typing import Callable, Iterator, NamedTuple
 
 from sundog.errors import SundogError
 from sundog.health.problem import Problem
+from sundog.messages import msg
 
 HEALTH = "health"
 HISTORY = "history"
@@ -55,7 +56,13 @@ class InternalErrors:
         except Exception as error:
             self._record(part, error)
             raise InternalError(
-                f"internal error in the {part} report of {self._node}: {type(error).__name__}", self._remedy()
+                msg(
+                    "internal error in the {part} report of {node}: {name}",
+                    part=part,
+                    node=self._node,
+                    name=type(error).__name__,
+                ),
+                self._remedy(),
             ) from error
 
     def _record(self, part: str, error: Exception) -> None:
@@ -63,7 +70,9 @@ class InternalErrors:
         self._latest[part] = RecordedException(now, type(error).__name__)
         if now >= self._logged_at.get(part, float("-inf")) + _LOG_INTERVAL_S:
             self._logged_at[part] = now
-            self._log(f"internal error ({part}); the coordinator goes on\n{traceback.format_exc()}")
+            self._log(
+                msg("internal error ({part}); the coordinator goes on\n{exc}", part=part, exc=traceback.format_exc())
+            )
 
     def problems(self) -> list[Problem]:
         """Return a problem for each part that has recently raised an exception."""
@@ -81,7 +90,11 @@ class InternalErrors:
                     "health-failed",
                     "sundogd",
                     node,
-                    f"{node} cannot assess or exchange the cluster's health: internal error {recent[HEALTH]}",
+                    msg(
+                        "{node} cannot assess or exchange the cluster's health: internal error {recent}",
+                        node=node,
+                        recent=recent[HEALTH],
+                    ),
                     self._remedy(),
                 )
             )
@@ -91,11 +104,17 @@ class InternalErrors:
                     "history-failed",
                     "sundogd",
                     node,
-                    f"{node} cannot keep its incident history up to date: internal error {recent[HISTORY]}",
+                    msg(
+                        "{node} cannot keep its incident history up to date: internal error {recent}",
+                        node=node,
+                        recent=recent[HISTORY],
+                    ),
                     self._remedy(),
                 )
             )
         return problems
 
     def _remedy(self) -> str:
-        return f"this is a defect of Sundog: please report it, with the coordinator's log on {self._node}"
+        return msg(
+            "this is a defect of Sundog: please report it, with the coordinator's log on {node}", node=self._node
+        )

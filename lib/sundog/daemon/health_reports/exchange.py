@@ -15,6 +15,7 @@ from sundog.daemon.health_reports.aggregator import REFRESH_S, HealthAggregator
 from sundog.daemon.health_reports.exception_guard import HEALTH, InternalErrors
 from sundog.daemon.tasks import Alarm, next_aligned
 from sundog.health import evidence_codec
+from sundog.messages import msg
 from sundog.peer_requests import PeerClient
 from sundog.system import host_speed
 
@@ -174,10 +175,12 @@ class HealthExchange:
     def handle_message(self, peer: str, text: str) -> str:
         """Store the message of a peer, and return this node's message. Raises SundogError."""
         if peer not in self._peers.others():
-            raise BadRequest("the sender is not another node of this cluster", "sundog status lists the nodes")
+            raise BadRequest(
+                msg("the sender is not another node of this cluster"), msg("sundog status lists the nodes")
+            )
         with self._defects.convert(HEALTH):
             if not self._receive(peer, text):
-                raise BadRequest("the message is not a health report")
+                raise BadRequest(msg("the message is not a health report"))
             message = json.dumps(self._aggregator.message())
             self._sent[peer] = SentMessage(self._content(peer), self._refresh_at())
         return message

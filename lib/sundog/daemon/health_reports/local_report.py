@@ -31,6 +31,7 @@ from sundog.health import core_evidence, health_check_problems, replica_problems
 from sundog.health.evidence import FenceTest, NodeReport
 from sundog.health.problem import Problem, sort_worst_first
 from sundog.health.redundancy import find_ping_target_problems
+from sundog.messages import join, msg
 from sundog.solaris.virtual_machine import detect_virtual_machine
 from sundog.system.run import run
 from sundog.text import clean
@@ -142,8 +143,12 @@ class LocalReportBuilder:
                     "report-missing",
                     self._name,
                     self._name,
-                    f"{self._name} has {len(kept) - share} more problems than its report can hold",
-                    f"see 'sundog status --all' on {self._name}",
+                    msg(
+                        "{name} has {count} more problems than its report can hold",
+                        name=self._name,
+                        count=len(kept) - share,
+                    ),
+                    msg("see 'sundog status --all' on {name}", name=self._name),
                 )
             ]
         return tuple(problem._replace(message=clean(problem.message, _MAX_MESSAGE_CHARS)) for problem in kept)
@@ -167,8 +172,10 @@ class LocalReportBuilder:
             if not_online:
                 resources[name] = not_online
             if entry.boot_id != daemon.boot.boot_id:
-                message = f"group {name} is down on {self._name}, which has rebooted"
-                yield Problem("group-down", name, self._name, message, f"see 'sundog explain {name}'", name)
+                message = msg("group {name} is down on {name2}, which has rebooted", name=name, name2=self._name)
+                yield Problem(
+                    "group-down", name, self._name, message, msg("see 'sundog explain {name}'", name=name), name
+                )
                 continue
             outage = daemon.describe_outage(name)
             if track.phase != ACTIVE:
@@ -190,13 +197,15 @@ class LocalReportBuilder:
         The ledger shows it as online.
         """
         name = self._name
-        remedy = f"if this lasts, see 'sundog explain {group}'"
+        remedy = msg("if this lasts, see 'sundog explain {group}'", group=group)
         if has_failed:
             return Problem(
                 "group-unhealthy",
                 group,
                 name,
-                f"group {group} is unhealthy on {name}: a failed resource is being restarted",
+                msg(
+                    "group {group} is unhealthy on {name}: a failed resource is being restarted", group=group, name=name
+                ),
                 remedy,
                 group,
             )
@@ -204,7 +213,7 @@ class LocalReportBuilder:
             "group-in-transition",
             group,
             name,
-            f"resources of group {group} stop or start on {name}",
+            msg("resources of group {group} stop or start on {name}", group=group, name=name),
             remedy,
             group,
             planned=True,
@@ -232,14 +241,14 @@ class LocalReportBuilder:
             *daemon.reservations.start_problems(),
         ]
         if daemon.failfast_settings.state.get("watchdog") == "failing":
-            reasons.append("the watchdog of its management controller does not accept commands")
+            reasons.append(msg("the watchdog of its management controller does not accept commands"))
         if any(reasons):
             yield Problem(
                 "host-unhealthy",
                 name,
                 name,
-                f"{name} is unhealthy: {'; '.join(filter(None, reasons))}",
-                f"see 'sundog log --local' on {name}",
+                msg("{name} is unhealthy: {filter}", name=name, filter=join("; ", filter(None, reasons))),
+                msg("see 'sundog log --local' on {name}", name=name),
             )
         directory = self._space.directory
         if self._space.state == disk_space.FULL:
@@ -247,16 +256,20 @@ class LocalReportBuilder:
                 "state-disk-full",
                 name,
                 name,
-                f"{directory} is full on {name}: the node cannot store its vote, its journal or alerts",
-                f"free space there before its coordinator restarts: 'df -h {directory}'",
+                msg(
+                    "{directory} is full on {name}: the node cannot store its vote, its journal or alerts",
+                    directory=directory,
+                    name=name,
+                ),
+                msg("free space there before its coordinator restarts: 'df -h {directory}'", directory=directory),
             )
         elif self._space.state == disk_space.LOW:
             yield Problem(
                 "state-disk-low",
                 name,
                 name,
-                f"{directory} is nearly full on {name}",
-                f"free space there: 'df -h {directory}'",
+                msg("{directory} is nearly full on {name}", directory=directory, name=name),
+                msg("free space there: 'df -h {directory}'", directory=directory),
             )
 
     def _daemon_problems(self) -> Iterator[Problem]:
@@ -269,7 +282,7 @@ class LocalReportBuilder:
                 "monitord-down",
                 "monitord",
                 name,
-                f"health checks are not running on {name}",
+                msg("health checks are not running on {name}", name=name),
                 self._enable_monitor_remedy(),
             )
         elif liveness.is_hung:
@@ -277,49 +290,78 @@ class LocalReportBuilder:
                 "monitord-hung",
                 "monitord",
                 name,
-                f"monitord on {name} does not respond, so the health of its resources is unknown",
-                f"run '{commands.restart(commands.short_daemon_name('monitor'))}' on {name}",
+                msg("monitord on {name} does not respond, so the health of its resources is unknown", name=name),
+                msg(
+                    "run '{restart}' on {name}",
+                    restart=commands.restart(commands.short_daemon_name("monitor")),
+                    name=name,
+                ),
             )
         if daemon.loop.time() - (daemon.failfast_settings.replied_at or self._started_at) > FAILFAST_TIMEOUT_S:
             yield Problem(
                 "failfast-down",
                 "failfast",
                 name,
-                f"failfast on {name} does not answer, so no group can start there",
-                f"see '{commands.show_processes(commands.short_daemon_name('failfast'))}' on {name}; if it is online, "
-                f"it hangs, and 'kill -9' of those processes makes {platforms.current().manager_name} restart it",
+                msg("failfast on {name} does not answer, so no group can start there", name=name),
+                msg(
+                    "see '{show_processes}' on {name}; if it is online, it hangs, and 'kill -9' of those "
+                    "processes makes {manager_name} restart it",
+                    show_processes=commands.show_processes(commands.short_daemon_name("failfast")),
+                    name=name,
+                    manager_name=platforms.current().manager_name,
+                ),
             )
 
     def _enable_monitor_remedy(self) -> str:
         commands = platforms.current().commands
         monitor = commands.short_daemon_name("monitor")
-        return f"run '{commands.enable(monitor)}' on {self._name}; see '{commands.explain(monitor)}'"
+        return msg(
+            "run '{enable}' on {name}; see '{explain}'",
+            enable=commands.enable(monitor),
+            name=self._name,
+            explain=commands.explain(monitor),
+        )
 
     def _alert_problems(self) -> Iterator[Problem]:
         name = self._name
         summary = self._daemon.alerting.summary()
         if summary["state"] in (status_report.SILENT, status_report.FAILING):
             condition = (
-                f"cannot work: {summary['error']}"
+                msg("cannot work: {error}", error=summary["error"])
                 if summary["state"] == status_report.FAILING
-                else "is absent or hangs"
+                else msg("is absent or hangs")
             )
             # alertd is a process of monitord's service, and a restart does nothing while that is disabled.
             service = platforms.current().commands.short_daemon_name("monitor")
             remedy = (
-                f"see the log of {service} on {name}, and restart that service"
+                msg("see the log of {service} on {name}, and restart that service", service=service, name=name)
                 if self._daemon.health_tracker.liveness.is_connected
                 else self._enable_monitor_remedy()
             )
-            yield Problem("alertd-down", "alertd", name, f"alertd on {name} {condition}", remedy)
+            yield Problem(
+                "alertd-down",
+                "alertd",
+                name,
+                msg("alertd on {name} {condition}", name=name, condition=condition),
+                remedy,
+            )
             return
         for channel in (item for item in summary["channels"] if item["failing"]):
             yield Problem(
                 "alert-channel-failed",
                 channel["alert"],
                 name,
-                f"{name} cannot deliver to alert {channel['alert']}: {channel['error']}",
-                f"check the receiver, then run 'sundog alert test {channel['alert']}' on {name}",
+                msg(
+                    "{name} cannot deliver to alert {alert}: {error}",
+                    name=name,
+                    alert=channel["alert"],
+                    error=channel["error"],
+                ),
+                msg(
+                    "check the receiver, then run 'sundog alert test {alert}' on {name}",
+                    alert=channel["alert"],
+                    name=name,
+                ),
             )
 
     def _fence_tests(self) -> tuple[FenceTest, ...]:

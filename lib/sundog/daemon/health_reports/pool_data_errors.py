@@ -13,6 +13,7 @@ from sundog.config.model import Cluster
 from sundog.daemon.tasks import in_thread, sleep_aligned
 from sundog.errors import SundogError
 from sundog.health.problem import Problem
+from sundog.messages import msg
 from sundog.replication.damage import is_damage_accepted, is_damaged_standby, rebuild_command
 from sundog.solaris.storage.data_errors import list_errors
 from sundog.solaris.storage.pool_status import PoolStatus, read_unhealthy_pools
@@ -78,8 +79,8 @@ class DataErrorMonitor:
                     "standby-pool-degraded",
                     pool,
                     self._node,
-                    f"pool {pool} on standby {self._node} has a disk that does not work",
-                    f"reconnect or replace the device; see 'zpool status {pool}'",
+                    msg("pool {pool} on standby {node} has a disk that does not work", pool=pool, node=self._node),
+                    msg("reconnect or replace the device; see 'zpool status {pool}'", pool=pool),
                     group,
                 )
 
@@ -124,10 +125,19 @@ def describe_damage(node: str, pool: str, group: str, standby_groups: Collection
         "pool-data-errors",
         pool,
         node,
-        f"pool {pool} of group {group} has permanent data errors on {node}",
-        f"run '{commands}', then let 'zpool scrub {pool}' finish twice on {node}"
+        msg("pool {pool} of group {group} has permanent data errors on {node}", pool=pool, group=group, node=node),
+        msg(
+            "run '{commands}', then let 'zpool scrub {pool}' finish twice on {node}",
+            commands=commands,
+            pool=pool,
+            node=node,
+        )
         if commands
-        else f"restore or remove what 'zpool status -v {pool}' lists on {node}, "
-        f"then let 'zpool scrub {pool}' finish twice",
+        else msg(
+            "restore or remove what 'zpool status -v {pool}' lists on {node}, then let 'zpool scrub {pool}' "
+            "finish twice",
+            pool=pool,
+            node=node,
+        ),
         group,
     )

@@ -18,6 +18,7 @@ from sundog.daemon.methods.restart_gate import RestartGate
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.daemon.tasks import next_aligned
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.platforms.hold_files import HoldFiles
 from sundog.platforms.service_manager import StartRecord
 from sundog.resource import by_hook
@@ -143,7 +144,12 @@ class HostServices:
             try:
                 await self._apply_rules(one, track, service, before)
             except (SundogError, OSError) as error:
-                self._daemon.log("SVCADM-FAILED", "error", f"group {one.group}: {error}", group=one.group)
+                self._daemon.log(
+                    "SVCADM-FAILED",
+                    "error",
+                    msg("group {group}: {error}", group=one.group, error=error),
+                    group=one.group,
+                )
             self._readings[one] = ServiceReading(unit, service, self._holds.has(one.name))
 
     def _follow_transition(self, one: HostService, track: GroupStateMachine, status: UnitStatus) -> None:

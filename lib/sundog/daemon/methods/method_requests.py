@@ -11,6 +11,7 @@ from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.daemon.strays.local_scan import StrayScanner
 from sundog.daemon.strays.stop_confirmation import StopConfirmer
 from sundog.json_types import Answer
+from sundog.messages import msg
 from sundog.resource import trait
 
 
@@ -33,8 +34,8 @@ async def grant_permit(daemon: MethodRequestContext, group: str, resource: str) 
             "ok": False,
             "code": "withheld",
             "withheld": True,
-            "error": f"{resource} is not restarted: {withheld}",
-            "remedy": f"see 'sundog status {group}'",
+            "error": msg("{resource} is not restarted: {withheld}", resource=resource, withheld=withheld),
+            "remedy": msg("see 'sundog status {group}'", group=group),
         }
     await daemon.confirmer.before_start(group, resource)
     permit = await daemon.permits.permit(group, resource)
@@ -78,7 +79,12 @@ def record_outcome(
 ) -> bool:
     """Record the result of a method. Return False if a failed method must not be retried."""
     if not ok:
-        daemon.log("METHOD-FAILED", "warning", f"{unit_name}: {method} method: {error}", group=group)
+        daemon.log(
+            "METHOD-FAILED",
+            "warning",
+            msg("{unit_name}: {method} method: {error}", unit_name=unit_name, method=method, error=error),
+            group=group,
+        )
     unit = daemon.execution.find_unit(unit_name)
     if method == "start":
         daemon.health_tracker.reset_checks(group, unit.resource)

@@ -9,6 +9,7 @@ from sundog.daemon.methods.restart_gate import RestartGate, RestartGateContext
 from sundog.daemon.protection.failfast_deadline import DeadlineKeeper
 from sundog.daemon.scsi_reservations import ScsiReservations
 from sundog.errors import NotPermitted
+from sundog.messages import msg
 
 _FAILFAST_TIMEOUT_S = 10.0  # failfast may be restarted while a group starts; a method waits longer than this
 _PERMIT_MAX_AGE_S = 1.0
@@ -43,15 +44,19 @@ class Permits:
             answer = await self._ask_permit(group, resource)  # the reservation took time
         if answer.permit is None or daemon.is_shutting_down:
             raise NotPermitted(
-                f"group {group}: {answer.refusal or 'the coordinator is being stopped on this node'}",
-                f"run 'sundog explain {group}' to see where the group may run",
+                msg(
+                    "group {group}: {refusal}",
+                    group=group,
+                    refusal=answer.refusal or msg("the coordinator is being stopped on this node"),
+                ),
+                msg("run 'sundog explain {group}' to see where the group may run", group=group),
             )
         jumps = self.clock_jumps
         began = daemon.loop.time()
         if not await daemon.deadline.wait_for_acknowledgement(_FAILFAST_TIMEOUT_S) or daemon.deadline.at is None:
             commands = platforms.current().commands
             raise NotPermitted(
-                f"group {group}: failfast does not hold a deadline for this node",
+                msg("group {group}: failfast does not hold a deadline for this node", group=group),
                 commands.explain(commands.daemon_name("failfast")),
             )
         daemon.submit(events.Tick())

@@ -19,6 +19,7 @@ from sundog.daemon.groups.restart_tracking import HAS_STOPPED, RESTARTS_USED_UP
 from sundog.daemon.groups.state_machine import GroupStateMachine
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.errors import NotPermitted, SundogError
+from sundog.messages import msg
 from sundog.platforms.service_manager import StartRecord
 from sundog.resource import by_hook
 from sundog.units import STOPPED, UnitStatus
@@ -66,7 +67,10 @@ class RestartGate:
         reason = self.count_restart(group, name)
         if reason and not self.withhold(track, name, reason):
             command = platforms.current().commands.show_log(unit_name)
-            raise NotPermitted(f"{name} is not restarted: {reason}", f"find out why it stops: {command}")
+            raise NotPermitted(
+                msg("{name} is not restarted: {reason}", name=name, reason=reason),
+                msg("find out why it stops: {command}", command=command),
+            )
         return reason
 
     async def read_starts(self, *names: str) -> Mapping[str, StartRecord]:

@@ -8,6 +8,7 @@ from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import ONLINE, STOPPING, Ledger
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups.execution import GroupExecutor
+from sundog.messages import msg
 from sundog.platforms.hold_files import HoldFiles
 from sundog.platforms.service_manager import ServiceManager
 from sundog.resource import by_hook
@@ -77,7 +78,12 @@ class Suspensions:
             self._daemon.log(
                 "RESOURCE-WARNING",
                 "warning",
-                f"suspension: {manager} may restart a suspended service: {error.filename}: {error.strerror}",
+                msg(
+                    "suspension: {manager} may restart a suspended service: {filename}: {error}",
+                    manager=manager,
+                    filename=error.filename,
+                    error=error.strerror,
+                ),
             )
         self._held = held
 

@@ -14,6 +14,7 @@ from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.platforms.service_manager import ServiceManager
 
 _RETRY_S = 5.0
@@ -70,7 +71,11 @@ class TimeoutMultipliers:
                 if not is_logged:
                     manager = platforms.current().manager_name
                     daemon.log(
-                        "STRETCH-FAILED", "warning", f"cannot change the timeouts of the {manager} methods: {error}"
+                        "STRETCH-FAILED",
+                        "warning",
+                        msg(
+                            "cannot change the timeouts of the {manager} methods: {error}", manager=manager, error=error
+                        ),
                     )
                 is_logged = True
                 await asyncio.sleep(_RETRY_S)

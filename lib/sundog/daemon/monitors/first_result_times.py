@@ -3,6 +3,7 @@
 from typing import Any, Callable, Optional
 
 from sundog.config.model import Group
+from sundog.messages import msg
 
 
 class FirstResultTimer:
@@ -27,9 +28,15 @@ class FirstResultTimer:
             return
         now = good_at[monitor] = self._clock()
         steps = {
-            f"monitor {name}": [round(now - online_at, 3), round(now - at, 3)]
+            msg("monitor {name}", name=name): [round(now - online_at, 3), round(now - at, 3)]
             for name, at in good_at.items()
             if at is not None
         }
         if len(steps) == len(good_at):
-            self._log("GROUP-ANSWERS", "notice", f"group {group} answers on {self._node}", group, more={"steps": steps})
+            self._log(
+                "GROUP-ANSWERS",
+                "notice",
+                msg("group {group} answers on {node}", group=group, node=self._node),
+                group,
+                more={"steps": steps},
+            )

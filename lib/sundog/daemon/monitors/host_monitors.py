@@ -28,6 +28,7 @@ from sundog.daemon.monitors import specs_and_status_rows
 from sundog.daemon.monitors.specs_and_status_rows import WAITING, status_row
 from sundog.incident.entry_fields import check_result_fields
 from sundog.json_types import Plain
+from sundog.messages import msg
 from sundog.scripts.variables import ScriptVariables
 
 
@@ -130,7 +131,7 @@ class HostMonitors:
             self._log(
                 "RESOURCE-WARNING",
                 "warning",
-                f"{name}: {result.warning}",
+                msg("{name}: {warning}", name=name, warning=result.warning),
                 fields=check_result_fields(result.warning, resource=name),
             )
 

@@ -45,13 +45,14 @@ from sundog.errors import SundogError
 from sundog.incident.entry_fields import check_result_fields
 from sundog.json_types import Plain
 from sundog.kinds import MONITORS
+from sundog.messages import msg
 from sundog.monitord.check_fingerprints import monitor_key
 from sundog.peer_requests import PeerClient
 from sundog.resource import trait
 from sundog.resource.parts.group_surroundings import describe_surroundings
 from sundog.system import host_speed
 
-MONITORD_MISSING = "health checks are not running on this node"
+MONITORD_MISSING = msg("health checks are not running on this node")
 #: Delay before a missing monitord is logged. One that was killed, or is not enabled yet, connects sooner.
 MISSING_AFTER_S = 60.0
 _ENABLE_DELAY_S = 1.0
@@ -137,7 +138,7 @@ class HealthTracker:
         self._maintenance: maintenance.MaintenanceRecords = {}
         self._host_monitors: Optional[HostMonitors] = None
         self.verified: Optional[VerifiedMonitors] = None
-        self._tasks = TaskSet(loop, "the recovery for a monitor")
+        self._tasks = TaskSet(loop, msg("the recovery for a monitor"))
         self._comparisons: dict[tuple[str, str], "asyncio.Task[None]"] = {}
 
     def attach(
@@ -402,7 +403,7 @@ class HealthTracker:
         self.liveness.set_connected(bool(self._subscribers))
         if self._subscribers and self._is_missing:
             self._is_missing = False
-            self._log("MONITOR-BACK", "notice", "health checks are running again on this node")
+            self._log("MONITOR-BACK", "notice", msg("health checks are running again on this node"))
         self._update_missing_timer()
 
     def _update_missing_timer(self) -> None:
@@ -673,7 +674,7 @@ class HealthTracker:
             self._log(
                 "RESOURCE-WARNING",
                 "warning",
-                f"{key[1]}: {result.warning}",
+                msg("{key}: {warning}", key=key[1], warning=result.warning),
                 group=key[0],
                 fields=check_result_fields(result.warning, resource=key[1]),
             )
@@ -684,7 +685,7 @@ class HealthTracker:
         return {
             one.name: self._row(group, one.name)
             if one.watch.on
-            else {"state": OFF, "said": "its health check is off", "for_s": 0.0}
+            else {"state": OFF, "said": msg("its health check is off"), "for_s": 0.0}
             for one in group.resources
             if not one.watch.on or group.name in self._online
         }
@@ -692,7 +693,7 @@ class HealthTracker:
     def monitor_rows(self, group: Group) -> Plain:
         """Return the status rows by monitor. `acts` is present, and false, if a bad result causes no recovery."""
         acting = {one.name for one in actionable_monitors(group.monitors, self._maintenance, group.name)}
-        offline_row = {"state": OFF, "said": f"{group.name} is not online here", "for_s": 0.0}
+        offline_row = {"state": OFF, "said": msg("{group} is not online here", group=group.name), "for_s": 0.0}
         return {
             one.name: {
                 "type": one.type,
@@ -742,4 +743,8 @@ async def enable_monitord(loop: asyncio.AbstractEventLoop, enable: Callable[[], 
 
 def _describe_missing_monitord() -> str:
     commands = platforms.current().commands
-    return f"{MONITORD_MISSING}; run '{commands.enable(commands.short_daemon_name('monitor'))}'"
+    return msg(
+        "{monitord_missing}; run '{enable}'",
+        monitord_missing=MONITORD_MISSING,
+        enable=commands.enable(commands.short_daemon_name("monitor")),
+    )

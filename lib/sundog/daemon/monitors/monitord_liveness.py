@@ -8,6 +8,7 @@ from typing import Any, Callable, Iterable, Optional
 
 from sundog.core.messages.check_result import UNKNOWN
 from sundog.daemon.monitors.specs_and_status_rows import OFF
+from sundog.messages import msg
 from sundog.system import host_speed
 
 #: monitord sends a keepalive every 2 s.
@@ -57,7 +58,7 @@ class MonitordLiveness:
         if self.is_hung:
             row.update(
                 state=UNKNOWN,
-                said=f"monitord does not respond; its last result was {row['state']}",
+                said=msg("monitord does not respond; its last result was {state}", state=row["state"]),
                 for_s=round((self.age_s or 0.0) - host_speed.scale(SILENT_AFTER_S), 1),
             )
         return row

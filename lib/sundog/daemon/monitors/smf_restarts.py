@@ -6,6 +6,7 @@ from sundog import platforms
 from sundog.config.model import Group
 from sundog.daemon.groups.state_machine_types import with_dependents
 from sundog.incident.entry_fields import check_result_fields
+from sundog.messages import msg
 
 LOG_INTERVAL_S = 600.0
 
@@ -45,12 +46,14 @@ class SmfRestartLog:
             self._logged[key] = logged_at, skipped + 1
             return
         self._logged[key] = now, 0
-        repeats = f", {skipped + 1} times since the last report" if skipped else ""
-        text = f"{platforms.current().manager_name} is restarting it{repeats}"
+        repeats = msg(", {skipped} times since the last report", skipped=skipped + 1) if skipped else ""
+        text = msg(
+            "{manager_name} is restarting it{repeats}", manager_name=platforms.current().manager_name, repeats=repeats
+        )
         self._log(
             "STARTED-AGAIN",
             "warning",
-            f"{resource}: {text}",
+            msg("{resource}: {text}", resource=resource, text=text),
             group=group.name,
             fields=check_result_fields(text, resource=resource),
         )

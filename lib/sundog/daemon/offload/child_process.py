@@ -13,6 +13,7 @@ from typing import Any
 from sundog import version
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.system.run import CommandResult, run
 
 MAX_RUNNING = 3
@@ -39,7 +40,10 @@ class ChildRunner:
         Raises SundogError, which includes the errors that the function itself raises.
         """
         if self._calls >= MAX_PENDING:
-            raise SundogError(f"the coordinator is already handling {MAX_PENDING} such requests", "try again")
+            raise SundogError(
+                msg("the coordinator is already handling {max_pending} such requests", max_pending=MAX_PENDING),
+                msg("try again"),
+            )
         self._calls += 1
         try:
             async with self._slots:
@@ -51,16 +55,22 @@ class ChildRunner:
             self._calls -= 1
         if process.timed_out or len(process.out) > _MAX_OUTPUT_BYTES:
             raise SundogError(
-                f"the result takes more than {limit_s:g} s or is larger than {_MAX_OUTPUT_BYTES >> 20} MiB",
-                "request less data",
+                msg(
+                    "the result takes more than {limit_s:g} s or is larger than {max_output_bytes} MiB",
+                    limit_s=limit_s,
+                    max_output_bytes=_MAX_OUTPUT_BYTES >> 20,
+                ),
+                msg("request less data"),
             )
         try:
             result: dict[str, Any] = json.loads(process.out)
         except ValueError:
-            raise SundogError(f"{function} ended with status {process.rc}", said=process.last_line) from None
+            raise SundogError(
+                msg("{function} ended with status {rc}", function=function, rc=process.rc), said=process.last_line
+            ) from None
         if not process.ok:
             raise SundogError(
-                result.get("error", "the child process failed"),
+                result.get("error", msg("the child process failed")),
                 result.get("remedy", ""),
                 code=result.get("code", ""),
                 fields=result.get("fields"),

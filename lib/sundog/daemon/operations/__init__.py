@@ -21,6 +21,7 @@ from sundog.daemon.config_changes.version_list_sync import ChangeOrigin
 from sundog.daemon.control_backend import ControlBackend
 from sundog.journal.writer import JournalWriter
 from sundog.json_types import Answer as Answer
+from sundog.messages import msg
 from sundog.text import clean
 
 MAX_NOTE_LENGTH = 1000
@@ -73,13 +74,23 @@ class SharedCall:
 
         support/anonymous/name_finder.py finds user names by the wording of this entry.
         """
-        self.daemon.log("ASKED", "notice", f"{one_line(by) or 'a program'} asks: {one_line(action)}", one_line(group))
+        self.daemon.log(
+            "ASKED",
+            "notice",
+            msg("{one_line} asks: {one_line2}", one_line=one_line(by) or msg("a program"), one_line2=one_line(action)),
+            one_line(group),
+        )
 
     def origin(self, by: str, comment: str) -> ChangeOrigin:
         """Return the author and comment of a new configuration version. Raises BadRequest."""
         if len(comment) > MAX_COMMENT_LENGTH:
             raise BadRequest(
-                f"the comment has {len(comment)} characters; the limit is {MAX_COMMENT_LENGTH}", "shorten it"
+                msg(
+                    "the comment has {count} characters; the limit is {max_comment_length}",
+                    count=len(comment),
+                    max_comment_length=MAX_COMMENT_LENGTH,
+                ),
+                msg("shorten it"),
             )
         return ChangeOrigin(one_line(by) or self.caller.user, one_line(comment))
 

@@ -15,6 +15,7 @@ from sundog.daemon.replication import accept_replica_loss
 from sundog.daemon.status.cluster_status import UnknownGroup, format_utc
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.resource.parts import pool_labels, pool_stale_check
 from sundog.resource.parts.preflight import cache_commands
 from sundog.system.run import Run
@@ -62,7 +63,10 @@ async def accept_loss(call: ClientCall, group: str, node: str, dry_run: bool, by
     daemon = call.daemon
     nodes = _require_group(daemon, group).nodes
     if node and node not in nodes:
-        raise SundogError(f"{node} is not among the nodes of group {group}", f"choose one of {', '.join(nodes)}")
+        raise SundogError(
+            msg("{node} is not among the nodes of group {group}", node=node, group=group),
+            msg("choose one of {nodes}", nodes=", ".join(nodes)),
+        )
     if not dry_run:
         call.log_request(by, f"accept-loss {group} {node}", group)
     await _wait_until(daemon, lambda: _ledger_entry(daemon, group).state in (OFFLINE, ONLINE))
@@ -80,14 +84,19 @@ async def accept_loss(call: ClientCall, group: str, node: str, dry_run: bool, by
         chosen, stale = _choose_least_loss(await _ask_nodes(call, group, (node,) if node else automatic))
     node = chosen if replica_loss is None else node
     if (stale or replica_loss) and not dry_run:
-        tags = {f"pool {pool['pool']}": tuple(pool["tags"]) for pool in stale}
+        tags = {msg("pool {pool}", pool=pool["pool"]): tuple(pool["tags"]) for pool in stale}
         await daemon.request(AcceptDataLoss(group, node, entry.epoch, tags, replica=replica_loss is not None))
         # support/anonymous/name_finder.py finds the user's name by the wording of these entries.
         if replica_loss is not None:
             daemon.log(
                 "LOSS-ACCEPTED",
                 "warning",
-                f"{one_line(by) or 'a program'} accepts the loss of data: group {group} starts on {node} "
+                msg(
+                    "{one_line} accepts the loss of data: group {group} starts on {node} ",
+                    one_line=one_line(by) or msg("a program"),
+                    group=group,
+                    node=node,
+                )
                 + accept_replica_loss.describe_loss(replica_loss),
                 group,
             )
@@ -95,9 +104,16 @@ async def accept_loss(call: ClientCall, group: str, node: str, dry_run: bool, by
             daemon.log(
                 "LOSS-ACCEPTED",
                 "warning",
-                f"{one_line(by) or 'a program'} accepts the loss of data: group "
-                f"{group} starts on {node} with pool {pool['pool']} on stale {', '.join(pool['devices'])}, last "
-                f"written {pool['last_written']}",
+                msg(
+                    "{one_line} accepts the loss of data: group {group} starts on {node} with pool {pool} on "
+                    "stale {devices}, last written {last_written}",
+                    one_line=one_line(by) or msg("a program"),
+                    group=group,
+                    node=node,
+                    pool=pool["pool"],
+                    devices=", ".join(pool["devices"]),
+                    last_written=pool["last_written"],
+                ),
                 group,
             )
         await _wait_until(daemon, lambda: _ledger_entry(daemon, group).epoch != entry.epoch)
@@ -125,8 +141,12 @@ async def _ask_nodes(call: ClientCall, group: str, nodes: tuple[str, ...]) -> di
     for node, reply in replies.items():
         if not reply.get("ok"):
             raise SundogError(
-                f"no data loss was accepted, because {node} did not report which devices it sees: {reply.get('error')}",
-                "repeat the command, or choose another node with --node",
+                msg(
+                    "no data loss was accepted, because {node} did not report which devices it sees: {error}",
+                    node=node,
+                    error=reply.get("error"),
+                ),
+                msg("repeat the command, or choose another node with --node"),
             )
     return {node: replies[node] for node in nodes if node in replies}
 
@@ -144,7 +164,7 @@ def _choose_least_loss(replies: Mapping[str, Answer]) -> tuple[str, list[StalePo
 
 def _require_group(daemon: Daemon, name: str) -> Group:
     if name not in daemon.rollout.cluster.groups:
-        raise UnknownGroup(f"there is no group {name}", "see 'sundog group list'")
+        raise UnknownGroup(msg("there is no group {name}", name=name), msg("see 'sundog group list'"))
     return daemon.rollout.cluster.groups[name]
 
 

@@ -11,6 +11,7 @@ from sundog.alertd.status_report import SILENT, UNUSED
 from sundog.control.operation_table import BadRequest
 from sundog.daemon.operations import Answer, ClientCall, SharedCall
 from sundog.daemon.tasks import in_thread
+from sundog.messages import msg
 
 _TEST_TIMEOUT_S = 120.0
 _PEER_TIMEOUT_S = 3.0
@@ -77,7 +78,7 @@ def _merge_row(row: Answer, other: Answer, node: str) -> None:
 
 async def send_test_alerts(call: ClientCall, alert: str, by: str) -> Answer:
     daemon = call.daemon
-    call.log_request(by, f"test alert {alert}" if alert else "test all alerts")
+    call.log_request(by, msg("test alert {alert}", alert=alert) if alert else msg("test all alerts"))
     return {
         "ok": True,
         **await daemon.child_runner.call(
@@ -116,9 +117,9 @@ async def receive_report(call: SharedCall, report: str) -> Answer:
         parsed = json.loads(report)
         channels = [*parsed["channels"].values(), *parsed.get("deliveries", {}).values()]
     except (ValueError, RecursionError, TypeError, KeyError, AttributeError):
-        raise BadRequest("report is not a JSON object with channels") from None
+        raise BadRequest(msg("report is not a JSON object with channels")) from None
     if not all(isinstance(channel, dict) for channel in channels):
-        raise BadRequest("a channel of the report is not a JSON object")
+        raise BadRequest(msg("a channel of the report is not a JSON object"))
     call.daemon.alerting.receive(parsed)
     return {"ok": True}
 

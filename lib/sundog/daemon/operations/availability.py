@@ -12,6 +12,7 @@ from sundog.core.placement.constraints import NodeConditions
 from sundog.daemon.operations import Answer, ClientCall, SharedCall
 from sundog.errors import NotPermitted
 from sundog.json_types import Plain
+from sundog.messages import msg
 
 _LEADER_TIMEOUT_S = 4.0
 
@@ -37,7 +38,7 @@ async def read_figures(call: SharedCall, groups: list[str], standbys: dict[str, 
 async def report_standby_readiness(call: ClientCall) -> Answer:
     standbys = _assess_as_leader(call)
     if standbys is None:
-        raise NotPermitted("this node is not the leader", "see 'sundog status'")
+        raise NotPermitted(msg("this node is not the leader"), msg("see 'sundog status'"))
     return {"ok": True, "standbys": standbys}
 
 

@@ -7,12 +7,17 @@ from functools import partial
 from sundog.daemon.operations import Answer, ClientCall, one_line
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.resource.parts import first_import_after_restore
 
 
 async def log_backup(call: ClientCall, file: str, by: str) -> Answer:
     # support/anonymous/name_finder.py finds the user's name by this wording.
-    call.daemon.log("BACKUP-WRITTEN", "notice", one_line(f"{by or 'a program'} has written a backup to {file}"))
+    call.daemon.log(
+        "BACKUP-WRITTEN",
+        "notice",
+        one_line(msg("{by} has written a backup to {file}", by=by or msg("a program"), file=file)),
+    )
     return {"ok": True}
 
 
@@ -36,7 +41,9 @@ async def accept_local_pools(call: ClientCall, group: str) -> Answer:
             "changed": await in_thread(call.daemon.loop, partial(first_import_after_restore.release, pools)),
         }
     except OSError as error:
-        raise SundogError(f"{first_import_after_restore.DIRECTORY}: {error.strerror}") from None
+        raise SundogError(
+            msg("{directory}: {error}", directory=first_import_after_restore.DIRECTORY, error=error.strerror)
+        ) from None
 
 
 HANDLERS = {"backup-written": log_backup, "accept-restored": accept_local_pools}

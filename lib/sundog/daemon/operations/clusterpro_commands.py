@@ -4,6 +4,7 @@ from sundog.config.fields import quoted
 from sundog.control.operation_table import BadRequest
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.status.clusterpro_names import describe_objects
+from sundog.messages import msg
 
 _STATUS_TIMEOUT_S = 3.0
 
@@ -20,7 +21,7 @@ async def gather_statuses(call: ClientCall, nodes: list[str]) -> Answer:
     up = [node for node in set(nodes) if status["nodes"].get(node, {"state": ""})["state"] == "up"]
     replies = await daemon.peers.ask_all({"op": "status"}, up, _STATUS_TIMEOUT_S)
     statuses = {daemon.name: status, **{node: reply["status"] for node, reply in replies.items() if reply.get("ok")}}
-    unreached = {node: replies.get(node, {}).get("error", "it is down") for node in nodes if node not in statuses}
+    unreached = {node: replies.get(node, {}).get("error", msg("it is down")) for node in nodes if node not in statuses}
     return {"ok": True, "statuses": statuses, "unreached": unreached}
 
 
@@ -40,14 +41,14 @@ async def shut_down_host(call: ClientCall, node: str, reboot: bool, step: str, b
 
 
 async def shut_down_cluster(call: ClientCall, reboot: bool, by: str) -> Answer:
-    call.log_request(by, f"stop the cluster, and {'reboot' if reboot else 'power off'} all nodes")
+    call.log_request(by, msg("stop the cluster, and {value} all nodes", value="reboot" if reboot else msg("power off")))
     await call.daemon.host_shutdown.shut_down_cluster(reboot, by)
     return {"ok": True}
 
 
 def _require_node(call: ClientCall, node: str) -> None:
     if node not in call.daemon.rollout.cluster.nodes:
-        raise BadRequest(f"there is no node {quoted(node)}", "see 'sundog node list'")
+        raise BadRequest(msg("there is no node {quoted}", quoted=quoted(node)), msg("see 'sundog node list'"))
 
 
 HANDLERS = {

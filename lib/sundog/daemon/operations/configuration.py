@@ -15,6 +15,7 @@ from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.operations.method_logs import collect_output
 from sundog.daemon.tasks import in_thread
 from sundog.errors import ConfigProblem, SundogError
+from sundog.messages import msg
 
 _REMOVAL_POLL_S = 0.2
 
@@ -89,7 +90,7 @@ async def apply_config(
     by: str,
     comment: str,
     rollback: bool,
-    what: str = "apply a configuration",
+    what: str = msg("apply a configuration"),
 ) -> Answer:
     origin = call.origin(by, comment)
     if source != call.control.unfinished_source:
@@ -105,7 +106,7 @@ async def roll_back_config(
 ) -> Answer:
     base = call.daemon.node.ledger.config_version if base_version is None else base_version
     if not version and base < 2:
-        raise SundogError("there is no earlier configuration: the first one is active")
+        raise SundogError(msg("there is no earlier configuration: the first one is active"))
     stored = await past_versions_and_durations.get_configuration(
         call.daemon, await past_versions_and_durations.rollback_target(call.daemon, version, base)
     )
@@ -119,7 +120,7 @@ async def roll_back_config(
         by,
         comment,
         False,
-        f"roll back to configuration {stored['version']}",
+        msg("roll back to configuration {version}", version=stored["version"]),
     )
     return {**reply, "restored": stored["version"]}
 
@@ -140,7 +141,7 @@ async def _apply(
     new = await rollout.parse_config(source, files)
     refusal = node_checks.format_errors(await node_checks.check_all_nodes(daemon, new)) if check else ""
     if refusal:
-        raise ConfigProblem(f"nothing was applied: {refusal}")
+        raise ConfigProblem(msg("nothing was applied: {refusal}", refusal=refusal))
     plan = make_plan(rollout, rollout.cluster, new, base)
     deadline = RemovalDeadline(daemon, plan.diff.going)
     while True:
@@ -165,7 +166,7 @@ async def _execute_plan(
                 raise plan.refusal
             leaving = await removal.evacuate(plan.groups_to_stop, stop, deadline)
             if leaving:
-                return {"ok": True, "text": "nothing was applied", "version": plan.base, "leaving": leaving}
+                return {"ok": True, "text": msg("nothing was applied"), "version": plan.base, "leaving": leaving}
             plan = plan.updated(daemon.rollout)
         change = ConfigChange(daemon, plan, stop, removal.in_steps)
         if undoes:

@@ -7,6 +7,7 @@ from sundog.daemon.drills.controller import require_drill_support
 from sundog.daemon.operations import Answer, ClientCall, one_line
 from sundog.daemon.operations.replicas import require_replica
 from sundog.errors import NotPermitted, SundogError
+from sundog.messages import msg
 
 _FORWARDING_TIMEOUT_S = 15.0
 
@@ -17,7 +18,7 @@ async def begin_drill(call: ClientCall, group: str, node: str, by: str) -> Answe
     if node != call.daemon.name:
         return await _forward(call, node)
     drill = call.daemon.drills.begin(configured)
-    call.log_request(by, f"drill {group}", group)
+    call.log_request(by, msg("drill {group}", group=group), group)
     return dict(drill.as_reply())
 
 
@@ -27,8 +28,8 @@ async def show_progress(call: ClientCall, group: str, node: str, id: str) -> Ans
     drill = call.daemon.drills.latest.get(group)
     if drill is None or id not in ("", drill.id):
         raise SundogError(
-            "the drill is not known: the coordinator has restarted, or a later drill has begun",
-            f"see 'sundog status {one_line(group)}'",
+            msg("the drill is not known: the coordinator has restarted, or a later drill has begun"),
+            msg("see 'sundog status {one_line}'", one_line=one_line(group)),
         )
     return dict(drill.as_reply())
 
@@ -36,9 +37,9 @@ async def show_progress(call: ClientCall, group: str, node: str, id: str) -> Ans
 async def abort_drill(call: ClientCall, group: str, node: str, by: str) -> Answer:
     configured = _require_group(call, group, node)
     changed = False
-    if node in ("", call.daemon.name) and call.daemon.drills.abort(group, "an operator has ended it"):
+    if node in ("", call.daemon.name) and call.daemon.drills.abort(group, msg("an operator has ended it")):
         changed = True
-        call.log_request(by, f"drill {group} --abort", group)
+        call.log_request(by, msg("drill {group} --abort", group=group), group)
     return {"ok": True, "changed": await _change_others(call, configured, node) or changed}
 
 
@@ -49,7 +50,7 @@ async def clear_result(call: ClientCall, group: str, node: str, by: str) -> Answ
     if node in ("", call.daemon.name) and group in stored.results:
         del stored.results[group]
         changed = True
-        call.log_request(by, f"drill {group} --clear", group)
+        call.log_request(by, msg("drill {group} --clear", group=group), group)
         await stored.save()
     return {"ok": True, "changed": await _change_others(call, configured, node) or changed}
 
@@ -58,7 +59,8 @@ def _require_group(call: ClientCall, name: str, node: str) -> Group:
     group, _ = require_replica(call.daemon, name)
     if node and node not in group.nodes:
         raise BadRequest(
-            f"{quoted(node)} is not among the nodes of group {name}", f"choose one of {', '.join(group.nodes)}"
+            msg("{quoted} is not among the nodes of group {name}", quoted=quoted(node), name=name),
+            msg("choose one of {nodes}", nodes=", ".join(group.nodes)),
         )
     require_drill_support(call.daemon.node.ledger)
     return group
@@ -69,7 +71,10 @@ def _choose_standby(call: ClientCall, group: Group) -> str:
     copies = call.daemon.replication.status(group.name)["copies"]
     standbys = [node for node in copies if copies[node]["role"] == "standby" and node in call.daemon.members()]
     if not standbys:
-        raise NotPermitted(f"group {group.name} has no standby that is up", f"see 'sundog replica list {group.name}'")
+        raise NotPermitted(
+            msg("group {group} has no standby that is up", group=group.name),
+            msg("see 'sundog replica list {group}'", group=group.name),
+        )
     in_step = [node for node in standbys if copies[node]["in_step"]]
     complete = [node for node in standbys if copies[node]["state"] == "complete"]
     return (in_step or complete or standbys)[0]
@@ -84,7 +89,10 @@ async def _change_others(call: ClientCall, group: Group, node: str) -> bool:
 
 async def _forward(call: ClientCall, node: str) -> Answer:
     if node not in call.daemon.peers.up():
-        raise NotPermitted(f"{one_line(node)}, which has to carry out the request, is down", "see 'sundog status'")
+        raise NotPermitted(
+            msg("{one_line}, which has to carry out the request, is down", one_line=one_line(node)),
+            msg("see 'sundog status'"),
+        )
     return await call.daemon.peers.ask(node, {**call.params, "op": call.name, "node": node}, _FORWARDING_TIMEOUT_S)
 
 

@@ -20,6 +20,7 @@ from sundog.core.vote import voters
 from sundog.daemon.components import Daemon
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.errors import NotPermitted
+from sundog.messages import msg
 from sundog.net import codec
 from sundog.text import clean
 
@@ -43,16 +44,22 @@ async def force_quorum(call: ClientCall, dry_run: bool, lost: Optional[list[str]
     lost_now = forced_quorum.lost_nodes(daemon.cluster, forced_quorum.newest_ledger(survivors)[0], survivors)
     if not dry_run:
         call.log_request(
-            by, "quorum force" + (f" without {', '.join(lost_now)}" if lost_now and objection is None else "")
+            by,
+            msg("quorum force")
+            + (msg(" without {lost_now}", lost_now=", ".join(lost_now)) if lost_now and objection is None else ""),
         )
     if objection is not None:
         raise _refusal_error(objection, lost_now)
     if lost is not None and sorted(lost) != list(lost_now):
         raise NotPermitted(
-            f"the lost nodes are now {_join_names(lost_now)}, but you confirmed {_join_names(lost)}",
-            "run 'sundog quorum force' again",
+            msg(
+                "the lost nodes are now {join_names}, but you confirmed {join_names2}",
+                join_names=_join_names(lost_now),
+                join_names2=_join_names(lost),
+            ),
+            msg("run 'sundog quorum force' again"),
         )
-    operator = clean(by, _MAX_NAME_LENGTH) or "a program"
+    operator = clean(by, _MAX_NAME_LENGTH) or msg("a program")
     ledger = forced_quorum.build_first_ledger(
         daemon.cluster, survivors, int(runtime.current().time() * 1_000_000), operator
     )
@@ -61,7 +68,8 @@ async def force_quorum(call: ClientCall, dry_run: bool, lost: Optional[list[str]
         daemon.submit(events.QuorumForced(ledger))
         if daemon.node.ledger.generation != ledger.generation:
             raise NotPermitted(
-                f"the coordinator of {daemon.name} is shutting down", "run the command again when it is back"
+                msg("the coordinator of {daemon} is shutting down", daemon=daemon.name),
+                msg("run the command again when it is back"),
             )
     return {"ok": True, "force": plan, "changed": not dry_run}
 
@@ -81,14 +89,19 @@ async def _query_survivors(daemon: Daemon) -> list[Survivor]:
 def _unpack_report(node: str, reply: Answer) -> Survivor:
     """Decode a node's report. Raises NotPermitted if the node cannot take part."""
     if reply.get("unreachable") and not reply.get("older"):
-        raise NotPermitted(f"{node} responded a moment ago, but no longer does", "run the command again")
+        raise NotPermitted(
+            msg("{node} responded a moment ago, but no longer does", node=node), msg("run the command again")
+        )
     try:
         report: Survivor = codec.unpack(Survivor, base64.b64decode(reply["survivor"]))
     except (KeyError, ValueError, codec.FrameError):
         raise NotPermitted(
-            f"{node} responds, but cannot take part in a forced quorum: it has a different Sundog version or cluster "
-            "key, or no openssl",
-            f"give {node} the same version and key as this node, or power it off",
+            msg(
+                "{node} responds, but cannot take part in a forced quorum: it has a different Sundog version "
+                "or cluster key, or no openssl",
+                node=node,
+            ),
+            msg("give {node} the same version and key as this node, or power it off", node=node),
         ) from None
     return report
 
@@ -97,26 +110,37 @@ def _refusal_error(objection: ForceRefusal, lost: Sequence[str]) -> NotPermitted
     node = objection.node
     if objection.cause == forced_quorum.HAS_QUORUM:
         return NotPermitted(
-            f"the cluster has quorum: {node} is its leader",
-            "there is no need to force quorum; 'sundog fence confirm NODE' releases groups that wait for fencing, and "
-            "'sundog quorum remove NAME' removes a lost quorum disk",
+            msg("the cluster has quorum: {node} is its leader", node=node),
+            msg(
+                "there is no need to force quorum; 'sundog fence confirm NODE' releases groups that wait for "
+                "fencing, and 'sundog quorum remove NAME' removes a lost quorum disk"
+            ),
         )
     if objection.cause == forced_quorum.STILL_HEARD:
         return NotPermitted(
-            f"{node} is not lost: {objection.seen_by} still receives its heartbeats on link {objection.link}",
-            f"repair the network to {node}, or power it off and run the command again",
+            msg(
+                "{node} is not lost: {seen_by} still receives its heartbeats on link {link}",
+                node=node,
+                seen_by=objection.seen_by,
+                link=objection.link,
+            ),
+            msg("repair the network to {node}, or power it off and run the command again", node=node),
         )
     if objection.cause == forced_quorum.HOLDS_LEASE:
         return NotPermitted(
-            f"{node} still holds a lease, for {math.ceil(objection.seconds)} s",
-            "run the command again when the lease has ended",
+            msg("{node} still holds a lease, for {ceil} s", node=node, ceil=math.ceil(objection.seconds)),
+            msg("run the command again when the lease has ended"),
         )
     return NotPermitted(
-        "not every node is known to run a Sundog version that supports forced quorum: "
-        f"{_join_names(lost, ' or ')} could "
-        "return and start groups that also run on the survivors",
-        "bring back enough votes for a majority, or begin a new cluster with a new key: "
-        "docs/reference/quorum.md, 'Begin a new cluster'",
+        msg(
+            "not every node is known to run a Sundog version that supports forced quorum: {join_names} could "
+            "return and start groups that also run on the survivors",
+            join_names=_join_names(lost, msg(" or ")),
+        ),
+        msg(
+            "bring back enough votes for a majority, or begin a new cluster with a new key: "
+            "docs/reference/quorum.md, 'Begin a new cluster'"
+        ),
     )
 
 

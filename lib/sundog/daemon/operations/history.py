@@ -12,6 +12,7 @@ from sundog.errors import SundogError
 from sundog.incident import journal_entries, journal_order
 from sundog.incident.journal_entries import MAX_LINES, EntryFilter
 from sundog.journal.writer import Entry
+from sundog.messages import msg
 
 #: The limit on the entries of all nodes that the coordinator merges for one reply.
 MAX_MERGED_ENTRIES = 30000
@@ -261,13 +262,13 @@ def _begins_before(recent: list[Entry], since: str) -> bool:
 
 def _split_names(text: str) -> list[str]:
     if text.count(",") >= MAX_FILTER_NAMES:
-        raise BadRequest(f"a filter has more than {MAX_FILTER_NAMES} names")
+        raise BadRequest(msg("a filter has more than {max_filter_names} names", max_filter_names=MAX_FILTER_NAMES))
     return [name.strip() for name in text.split(",") if name.strip()]
 
 
 def _check_range(name: str, number: int, minimum: int, maximum: int) -> None:
     if not minimum <= number <= maximum:
-        raise BadRequest(f"{name} must be from {minimum} to {maximum}")
+        raise BadRequest(msg("{name} must be from {minimum} to {maximum}", name=name, minimum=minimum, maximum=maximum))
 
 
 def _journal_directory(call: SharedCall) -> str:

@@ -1,6 +1,7 @@
 """Operations that examine one host, for an operator who has no shell there."""
 
 from sundog.daemon.operations import Answer, ClientCall
+from sundog.messages import msg
 
 TIMEOUT_S = 300.0
 _TRANSFER_TIMEOUT_S = 30.0
@@ -15,7 +16,7 @@ async def check_host(call: ClientCall, node: str) -> Answer:
 async def collect_bundle(call: ClientCall, node: str, anonymous: bool, by: str) -> Answer:
     if node not in ("", call.daemon.name):
         return await _forward(call, node)
-    call.log_request(by, f"collect the logs of {call.daemon.name}")
+    call.log_request(by, msg("collect the logs of {daemon}", daemon=call.daemon.name))
     return {
         "ok": True,
         **await call.daemon.child_runner.call(

@@ -7,11 +7,12 @@ from sundog.core.cause import legacy
 from sundog.daemon.components import Daemon
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.errors import SundogError
+from sundog.messages import msg
 
 #: `zpool import` reads every disk of a host, and may take a minute.
 TIMEOUT_S = 90.0
 _TRANSFER_TIMEOUT_S = 10.0
-_NOT_JOINED = {"ok": False, "error": "it is not up", "unreachable": True}
+_NOT_JOINED = {"ok": False, "error": msg("it is not up"), "unreachable": True}
 
 
 async def take_inventory(call: ClientCall, here: bool) -> Answer:

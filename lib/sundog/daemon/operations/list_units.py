@@ -6,6 +6,7 @@ from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.units import STOPPED
 
 
@@ -13,7 +14,7 @@ async def list_instances(call: ClientCall, group: str, here: bool) -> Answer:
     daemon = call.daemon
     configured = daemon.rollout.cluster.groups.get(group)
     if configured is None:
-        raise UnknownGroup(f"there is no group {group}", "see 'sundog group list'")
+        raise UnknownGroup(msg("there is no group {group}", group=group), msg("see 'sundog group list'"))
     entry = daemon.node.ledger.groups.get(group)
     hosts = [daemon.name] if here else [*configured.nodes, *([entry.owner] if entry and entry.owner else [])]
     states = daemon.execution.states(group)
@@ -38,7 +39,7 @@ async def list_instances(call: ClientCall, group: str, here: bool) -> Answer:
         "ok": True,
         "instances": {node: by_node[node] for node in hosts if node in by_node},
         "missing": {
-            node: replies.get(node, {}).get("error", "it is not in the cluster now")
+            node: replies.get(node, {}).get("error", msg("it is not in the cluster now"))
             for node in hosts
             if node not in by_node
         },

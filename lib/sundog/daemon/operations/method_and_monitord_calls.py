@@ -8,6 +8,7 @@ from typing import Any
 
 from sundog.core.messages import check_result
 from sundog.daemon.operations import Answer, ClientCall
+from sundog.messages import msg
 
 
 async def grant_permit(call: ClientCall, group: str, resource: str) -> Answer:
@@ -43,7 +44,12 @@ async def receive_outcome(
     if ok and method == "start":
         await call.daemon.record_devices(group, fmri)
     may_retry = call.daemon.record_outcome(
-        fmri, group, method, ok, f"{error}; {remedy}" if error and remedy else error, refused
+        fmri,
+        group,
+        method,
+        ok,
+        msg("{error}; {remedy}", error=error, remedy=remedy) if error and remedy else error,
+        refused,
     )
     return {"ok": True, **({"again": False} if may_retry is False else {})}
 

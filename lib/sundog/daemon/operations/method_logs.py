@@ -17,6 +17,7 @@ from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.platforms.service_manager import FailedRun, ServiceManager
 from sundog.resource import by_hook
 from sundog.secret import redaction
@@ -43,7 +44,7 @@ async def get_method_logs(call: ClientCall, group: str, here: bool) -> Answer:
 async def _gather_logs(daemon: Daemon, group: str, here: bool) -> Answer:
     configured = daemon.rollout.cluster.groups.get(group)
     if configured is None:
-        raise UnknownGroup(f"there is no group {group}", "see 'sundog group list'")
+        raise UnknownGroup(msg("there is no group {group}", group=group), msg("see 'sundog group list'"))
     entry = daemon.node.ledger.groups.get(group, GroupEntry())
     failed_on = [failure.node for failure in entry.failures]
     # The owner may have a failure that it is still recovering from, or a failed stop.
@@ -67,12 +68,14 @@ async def _gather_logs(daemon: Daemon, group: str, here: bool) -> Answer:
         except SundogError as error:
             replies[daemon.name] = {"error": str(error)}
         except OSError as error:
-            replies[daemon.name] = {"error": f"{error.filename} cannot be read: {error.strerror}"}
+            replies[daemon.name] = {
+                "error": msg("{filename} cannot be read: {error}", filename=error.filename, error=error.strerror)
+            }
     return {
         "ok": True,
         "logs": [log for node in nodes for log in replies.get(node, {}).get("logs", ())],
         "missing": {
-            node: replies.get(node, {}).get("error", "it is not in the cluster now")
+            node: replies.get(node, {}).get("error", msg("it is not in the cluster now"))
             for node in expected
             if "logs" not in replies.get(node, {})
         },

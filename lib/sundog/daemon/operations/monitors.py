@@ -24,6 +24,7 @@ from sundog.daemon.offload.monitor_history_and_tests import EXTRA_TIME_S
 from sundog.daemon.operations import Answer, ClientCall, one_line
 from sundog.daemon.operations.suspension_wait import await_owners
 from sundog.daemon.status.cluster_status import UnknownGroup
+from sundog.messages import join, msg
 from sundog.monitord import result_replay, single_check
 
 YEAR_S = 366 * 86400
@@ -34,7 +35,7 @@ LIST_TIMEOUT_S = 5.0
 def _configured_monitors(call: ClientCall, group: str) -> Sequence[Monitor]:
     cluster = call.daemon.rollout.cluster
     if group and group not in cluster.groups:
-        raise UnknownGroup(f"there is no group {quoted(group)}", "see 'sundog group list'")
+        raise UnknownGroup(msg("there is no group {quoted}", quoted=quoted(group)), msg("see 'sundog group list'"))
     return cluster.groups[group].monitors if group else cluster.monitors
 
 
@@ -42,15 +43,22 @@ def _require_monitor(call: ClientCall, group: str, name: str) -> Monitor:
     configured = next((monitor for monitor in _configured_monitors(call, group) if monitor.name == name), None)
     if configured is None:
         raise BadRequest(
-            f"{f'group {group}' if group else 'the host'} has no monitor {quoted(name)}",
-            "see 'sundog monitor list'",
+            msg(
+                "{value} has no monitor {quoted}",
+                value=msg("group {group}", group=group) if group else msg("the host"),
+                quoted=quoted(name),
+            ),
+            msg("see 'sundog monitor list'"),
         )
     return configured
 
 
 def _check_range(name: str, value: float, minimum: float, maximum: float) -> None:
     if not minimum <= value <= maximum:
-        raise BadRequest(f"{name} is out of range", f"use a value from {minimum:.0f} to {maximum:.0f}")
+        raise BadRequest(
+            msg("{name} is out of range", name=name),
+            msg("use a value from {minimum:.0f} to {maximum:.0f}", minimum=minimum, maximum=maximum),
+        )
 
 
 async def _gather_replies(
@@ -66,7 +74,7 @@ async def _gather_replies(
     )
     replies = {daemon.name: local_reply, **{node: item for node, item in peer_replies.items() if item.get("ok")}}
     return replies, {
-        node: str(peer_replies.get(node, {}).get("error", "it is down")) for node in others if node not in replies
+        node: str(peer_replies.get(node, {}).get("error", msg("it is down"))) for node in others if node not in replies
     }
 
 
@@ -121,9 +129,9 @@ async def list_monitors(call: ClientCall, group: str, here: bool) -> Answer:
     for row in (row for row in rows.values() if row["node"] is None):
         owner = owners.get(row["group"])
         row.update(
-            {"state": UNKNOWN, "said": f"{owner} does not respond"}
+            {"state": UNKNOWN, "said": msg("{owner} does not respond", owner=owner)}
             if owner in unreached
-            else {"said": f"{row['group']} is not online"}
+            else {"said": msg("{group} is not online", group=row["group"])}
         )
     return {"ok": True, "monitors": list(rows.values()), "unreached": unreached}
 
@@ -133,8 +141,8 @@ def _result_location(call: ClientCall, group: str, monitor: Monitor, since_s: in
     _check_range("since_s", since_s, 1, YEAR_S)
     if monitor.members:
         raise BadRequest(
-            f"{monitor.name} only combines other monitors, and has no check results of its own",
-            f"ask for {' or '.join(monitor.members)}",
+            msg("{monitor} only combines other monitors, and has no check results of its own", monitor=monitor.name),
+            msg("ask for {members}", members=join(msg(" or "), monitor.members)),
         )
     return {
         "folder": os.path.join(os.path.dirname(call.daemon.journal.path), "answers"),
@@ -244,12 +252,13 @@ async def run_monitor_test(call: ClientCall, group: str, monitor: str, node: str
     configured = _require_monitor(call, group, monitor)
     if standby:
         if not configured.compared:
-            raise BadRequest(f"a monitor of type {configured.type} is not compared with standbys")
+            raise BadRequest(msg("a monitor of type {type} is not compared with standbys", type=configured.type))
         return {"ok": True, **await daemon.monitor_queries.test(replace(configured, zone=""))}
     members = [_require_monitor(call, group, name) for name in configured.members] or [configured]
     if node and node not in _monitor_nodes(call, group):
         raise BadRequest(
-            f"{monitor} does not run on {quoted(node)}", f"name one of {', '.join(_monitor_nodes(call, group))}"
+            msg("{monitor} does not run on {quoted}", monitor=monitor, quoted=quoted(node)),
+            msg("name one of {monitor_nodes}", monitor_nodes=", ".join(_monitor_nodes(call, group))),
         )
     entry = daemon.node.ledger.groups.get(group)
     node = node or (entry and entry.owner) or daemon.name
@@ -281,13 +290,29 @@ async def change_suspension(
 ) -> Answer:
     _configured_monitors(call, group)
     if f"{group}.{name}" not in call.daemon.rollout.cluster.parts:
-        raise BadRequest(f"{f'group {group}' if group else 'the host'} has no resource or monitor {quoted(name)}")
+        raise BadRequest(
+            msg(
+                "{value} has no resource or monitor {quoted}",
+                value=msg("group {group}", group=group) if group else msg("the host"),
+                quoted=quoted(name),
+            )
+        )
     _check_range("for_s", for_s, request == "suspend", YEAR_S)
     if request == "suspend" and not one_line(reason):
-        raise BadRequest("the reason is missing", "give a reason, which the status shows during the suspension")
-    call.log_request(by, f"{request} {maintenance.describe_subject(maintenance.record_key(f'{group}.{name}'))}", group)
+        raise BadRequest(
+            msg("the reason is missing"), msg("give a reason, which the status shows during the suspension")
+        )
+    call.log_request(
+        by,
+        msg(
+            "{request} {subject}",
+            request=request,
+            subject=maintenance.describe_subject(maintenance.record_key(f"{group}.{name}")),
+        ),
+        group,
+    )
     now = int(runtime.current().time())
-    entry = maintenance.MaintenanceRecord(one_line(reason), one_line(by) or "a program", now, now + for_s)
+    entry = maintenance.MaintenanceRecord(one_line(reason), one_line(by) or msg("a program"), now, now + for_s)
     if group:
         await call.daemon.check_strays_before(request, group)
     if request == "resume":
@@ -306,7 +331,7 @@ async def receive_timings(call: ClientCall, took: dict[str, str]) -> Answer:
             name: (float(last), float(slowest)) for name, (last, slowest) in pairs.items()
         }
     except ValueError:
-        raise BadRequest("took must have two numbers for each monitor") from None
+        raise BadRequest(msg("took must have two numbers for each monitor")) from None
     return {"ok": True}
 
 

@@ -7,6 +7,7 @@ from sundog.daemon.config_changes import version_list_sync
 from sundog.daemon.config_changes.node_removal import has_current_leader
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.errors import SundogError
+from sundog.messages import msg
 
 _LEDGER_TIMEOUT_S = 8.0
 _POLL_S = 0.05
@@ -16,21 +17,27 @@ async def replace_node(call: ClientCall, node: str, dry_run: bool, by: str, comm
     daemon = call.daemon
     origin = call.origin(by, comment)
     if node not in daemon.rollout.cluster.nodes:
-        raise SundogError(f"there is no node {node}", "'sundog node list' shows the nodes; 'sundog invite' adds one")
+        raise SundogError(
+            msg("there is no node {node}", node=node),
+            msg("'sundog node list' shows the nodes; 'sundog invite' adds one"),
+        )
     if not dry_run:
-        call.log_request(by, f"replace node {node}")
+        call.log_request(by, msg("replace node {node}", node=node))
         await daemon.rollout.save_to_history()
     version = daemon.node.ledger.config_version
     try:
         if not await has_current_leader(daemon):
             raise SundogError(
-                f"the leader, {daemon.node.leader}, runs an earlier version of Sundog, which cannot replace a node",
-                "upgrade it first",
+                msg(
+                    "the leader, {leader}, runs an earlier version of Sundog, which cannot replace a node",
+                    leader=daemon.node.leader,
+                ),
+                msg("upgrade it first"),
             )
         reply = await daemon.request(ReplaceNode(node, version, dry_run))
     except SundogError as error:
         if daemon.node.leader is None:
-            error.remedy = "a replacement needs quorum; if the other votes are lost too, see 'sundog quorum force'"
+            error.remedy = msg("a replacement needs quorum; if the other votes are lost too, see 'sundog quorum force'")
         raise
     if dry_run:
         return {**reply, "version": version}
@@ -38,7 +45,7 @@ async def replace_node(call: ClientCall, node: str, dry_run: bool, by: str, comm
     while daemon.node.ledger.config_version == version and daemon.loop.time() < deadline:
         await asyncio.sleep(_POLL_S)
     await version_list_sync.record_version(
-        daemon, version + 1, daemon.rollout.cluster.digest, f"node replaced: {node}", origin
+        daemon, version + 1, daemon.rollout.cluster.digest, msg("node replaced: {node}", node=node), origin
     )
     await daemon.rollout.save_to_history()
     return {**reply, "version": version + 1}

@@ -11,12 +11,13 @@ from sundog.daemon.fence_devices.delegation import is_order_current
 from sundog.daemon.operations import Answer, ClientCall, SharedCall, one_line
 from sundog.daemon.operations.backup_and_restore_support import accept_pools_on_all_nodes
 from sundog.daemon.operations.suspension_wait import await_owners
+from sundog.messages import msg
 
 
 async def write_note(call: SharedCall, text: str, severity: str, group: str, by: str) -> Answer:
     if not one_line(text):
-        raise BadRequest("there is no text to write")
-    message = f"{one_line(by) or 'a program'}: {one_line(text)}"
+        raise BadRequest(msg("there is no text to write"))
+    message = msg("{one_line}: {one_line2}", one_line=one_line(by) or msg("a program"), one_line2=one_line(text))
     call.daemon.log("NOTE", severity, message, one_line(group))
     return {"ok": True, "text": message}
 
@@ -43,7 +44,7 @@ async def change_maintenance(
     call.log_request(by, f"{verb} {f'node {node}' if node else group or 'the cluster'}", group)
     now = int(runtime.current().time())
     entry = MaintenanceRecord(
-        one_line(reason), one_line(by) or "a program", now, now + for_s if for_s else 0, fail_over
+        one_line(reason), one_line(by) or msg("a program"), now, now + for_s if for_s else 0, fail_over
     )
     note = await call.daemon.check_strays_before(request, group)
     if request == "resume":

@@ -17,6 +17,7 @@ from sundog.daemon.config_changes import group_request_preview
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.status import drain_progress
 from sundog.errors import NotPermitted, SundogError
+from sundog.messages import msg
 
 _MAX_VOTE_WAIT_S = 4.0
 _VOTE_POLL_S = 0.5
@@ -56,7 +57,7 @@ async def preview_drain(call: ClientCall, node: str) -> Answer:
 async def get_drain_status(call: ClientCall, node: str) -> Answer:
     daemon = call.daemon
     if node not in daemon.cluster.nodes:
-        raise SundogError(f"there is no node {node}", "sundog node list")
+        raise SundogError(msg("there is no node {node}", node=node), "sundog node list")
     nodes = await _query_node_readiness(call)
     present = await _query_current_faults(call)
     cluster = daemon.rollout.cluster
@@ -101,12 +102,13 @@ async def _query_node_readiness(call: ClientCall) -> NodeConditions:
     daemon = call.daemon
     if daemon.node.leader is None:
         raise NotPermitted(
-            "there is no leader, and only the leader knows which nodes can run a group",
-            "see 'sundog status'; 'sundog simulate --config FILE' works without a cluster",
+            msg("there is no leader, and only the leader knows which nodes can run a group"),
+            msg("see 'sundog status'; 'sundog simulate --config FILE' works without a cluster"),
         )
     if daemon.node.ledger.format < formats.SECOND:
         raise NotPermitted(
-            "not every node is known to run a Sundog version that supports forecasts", maintenance.VERSION_REFUSAL[1]
+            msg("not every node is known to run a Sundog version that supports forecasts"),
+            maintenance.VERSION_REFUSAL[1],
         )
     reply = await daemon.request(QueryFitness())
     return NodeConditions(

@@ -8,6 +8,7 @@ from sundog.daemon.config_changes import group_request_preview, node_checks, pas
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.errors import SundogError
+from sundog.messages import msg
 
 REHEARSAL_TIMEOUT_S = 50.0
 
@@ -33,7 +34,7 @@ async def run_preflight(call: ClientCall, groups: list[str], node: str, here: bo
     if here:
         return {"ok": True, "preflight": await preflight.run_local_preflight(daemon, names)}
     if node and node not in cluster.nodes:
-        raise SundogError(f"there is no node {node}", "see 'sundog node list'")
+        raise SundogError(msg("there is no node {node}", node=node), msg("see 'sundog node list'"))
     wanted = [(name, host) for name in names for host in _require_group(call, name).nodes if node in ("", host)]
     hosts = {host for _, host in wanted}
     local, replies = await asyncio.gather(
@@ -49,12 +50,12 @@ async def run_preflight(call: ClientCall, groups: list[str], node: str, here: bo
         for rows in (local, *(peer_reply.get("preflight", ()) for peer_reply in replies.values()))
         for row in rows
     }
-    errors = {host: reply.get("error", "it has a different configuration") for host, reply in replies.items()}
+    errors = {host: reply.get("error", msg("it has a different configuration")) for host, reply in replies.items()}
     return {
         "ok": True,
         "preflight": [
             results.get((name, host))
-            or preflight.make_row(name, host, preflight.UNKNOWN, [errors.get(host, "it is not up")])
+            or preflight.make_row(name, host, preflight.UNKNOWN, [errors.get(host, msg("it is not up"))])
             for name, host in wanted
         ],
     }
@@ -64,7 +65,7 @@ async def run_rehearsal(call: ClientCall, faults: int) -> Answer:
     daemon = call.daemon
     cluster = call.daemon.rollout.cluster
     if faults < 1:
-        raise BadRequest("faults must be at least 1")
+        raise BadRequest(msg("faults must be at least 1"))
     return {
         "ok": True,
         "rehearsal": await daemon.child_runner.call(
@@ -82,7 +83,7 @@ async def run_rehearsal(call: ClientCall, faults: int) -> Answer:
 def _require_group(call: ClientCall, name: str) -> Group:
     groups = call.daemon.rollout.cluster.groups
     if name not in groups:
-        raise UnknownGroup(f"there is no group {name}", "see 'sundog group list'")
+        raise UnknownGroup(msg("there is no group {name}", name=name), msg("see 'sundog group list'"))
     return groups[name]
 
 

@@ -7,6 +7,7 @@ from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.remote_events.event_store import EventRecord
 from sundog.daemon.remote_events.outbox import MAX_WAITING
 from sundog.daemon.remote_events.protocol import ID_PATTERN
+from sundog.messages import msg
 from sundog.text import shorten
 
 
@@ -27,18 +28,27 @@ async def send_event(call: ClientCall, link: str, event: str, id: str, by: str) 
     reachable = [name for name, remote in daemon.cluster.cluster_links.items() if remote.addresses]
     if link not in reachable:
         raise BadRequest(
-            f"there is no remote cluster {shorten(link, 40)!r} with addresses",
-            f"choose one of {', '.join(reachable)}" if reachable else "add one under cluster_links",
+            msg("there is no remote cluster {link!r} with addresses", link=shorten(link, 40)),
+            msg("choose one of {reachable}", reachable=", ".join(reachable))
+            if reachable
+            else msg("add one under cluster_links"),
         )
     if Name.objection(event):
-        raise BadRequest(f"{shorten(event, 40)!r} is not a valid event name: {Name.objection(event)}")
+        raise BadRequest(
+            msg(
+                "{event!r} is not a valid event name: {objection}",
+                event=shorten(event, 40),
+                objection=Name.objection(event),
+            )
+        )
     if id and not ID_PATTERN.fullmatch(id):
-        raise BadRequest("an ID has at most 160 characters: letters, digits and _.:-")
+        raise BadRequest(msg("an ID has at most 160 characters: letters, digits and _.:-"))
     if len(outbox.waiting(link)) >= MAX_WAITING:
         raise BadRequest(
-            f"{MAX_WAITING} events are already waiting for cluster {link}", "run 'sundog event list' to see why"
+            msg("{max_waiting} events are already waiting for cluster {link}", max_waiting=MAX_WAITING, link=link),
+            msg("run 'sundog event list' to see why"),
         )
-    call.log_request(by, f"send event {event} to cluster {link}")
+    call.log_request(by, msg("send event {event} to cluster {link}", event=event, link=link))
     record = EventRecord(link, event, id or runtime.current().random_bytes(8).hex(), "", runtime.current().time())
     is_new = outbox.records.find(record) is None
     await outbox.add(record, at_once=True)

@@ -15,6 +15,7 @@ from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.replication.replica_status import describe_fault_on, silent_service_fault
 from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.errors import NotPermitted, SundogError
+from sundog.messages import join, msg
 from sundog.replication.duties import DutyList, ReplicaTask, TaskKind, TaskResult, encode_message
 
 #: The time that another node's reply may take in addition to the requested wait.
@@ -31,9 +32,11 @@ class NotReplicated(SundogError):
 def require_replica(daemon: Daemon, name: str) -> tuple[Group, ReplicaSpec]:
     group = daemon.rollout.cluster.groups.get(name)
     if group is None:
-        raise UnknownGroup(f"there is no group {quoted(name)}", "see 'sundog group list'")
+        raise UnknownGroup(msg("there is no group {quoted}", quoted=quoted(name)), msg("see 'sundog group list'"))
     if group.replica is None:
-        raise NotReplicated(f"group {name} has no resource of type zfs-replica", "see 'sundog replica list'")
+        raise NotReplicated(
+            msg("group {name} has no resource of type zfs-replica", name=name), msg("see 'sundog replica list'")
+        )
     return group, group.replica
 
 
@@ -61,15 +64,20 @@ async def run_on_source(
     _check_request(configured, node, wait_s)
     record = daemon.node.ledger.groups.get(group, NEW_ENTRY).replica
     if record is None or not record.source:
-        raise NotPermitted(f"no node is known to have the data of group {group}", f"see 'sundog explain {group}'")
+        raise NotPermitted(
+            msg("no node is known to have the data of group {group}", group=group),
+            msg("see 'sundog explain {group}'", group=group),
+        )
     node = record.keeper_of(node)
     standbys = tuple(
         other for other in record.copy_nodes(configured.nodes) if other != record.source and node in ("", other)
     )
     if not standbys:
         raise BadRequest(
-            f"{node} is the source of group {group}, not a standby" if node else f"group {group} has no standby",
-            f"see 'sundog replica list {group}'",
+            msg("{node} is the source of group {group}, not a standby", node=node, group=group)
+            if node
+            else msg("group {group} has no standby", group=group),
+            msg("see 'sundog replica list {group}'", group=group),
         )
     if record.source != daemon.name:
         return await _forward(call, record.source)
@@ -80,9 +88,11 @@ async def run_on_source(
 async def rebuild_copy(call: ClientCall, group: str, node: str, kept: str, wait_s: int, here: bool, by: str) -> Answer:
     """The two services decide whether the copy may go, from their pools as they are at that moment."""
     if not node:
-        raise BadRequest("name the standby whose copy is to be dropped")
+        raise BadRequest(msg("name the standby whose copy is to be dropped"))
     if call.daemon.node.ledger.format < formats.FOURTH:
-        raise NotPermitted("a copy cannot be rebuilt until every node has been upgraded", "see 'sundog status'")
+        raise NotPermitted(
+            msg("a copy cannot be rebuilt until every node has been upgraded"), msg("see 'sundog status'")
+        )
     names = tuple(filter(None, kept.split(",")))
     return await run_on_source(TaskKind.REBUILD, call, group, node, wait_s, here, by, names)
 
@@ -99,25 +109,35 @@ async def discard_kept(call: ClientCall, group: str, name: str, node: str, wait_
         if any(kept.name == name for kept in daemon.replication.knowledge(group, keeper).copy.kept)
     ]
     if not keepers:
-        silent = "".join(f"; {other} did not reply" for other in unreached)
+        silent = "".join(msg("; {other} did not reply", other=other) for other in unreached)
         raise BadRequest(
-            f"{quoted(name)} is not a kept dataset of group {group}{f' on {node}' if node else ''}{silent}",
-            f"'sundog replica list {group}' shows them",
+            msg(
+                "{quoted} is not a kept dataset of group {group}{value}{silent}",
+                quoted=quoted(name),
+                group=group,
+                value=msg(" on {node}", node=node) if node else "",
+                silent=silent,
+            ),
+            msg("'sundog replica list {group}' shows them", group=group),
         )
     if len(keepers) > 1:
-        raise BadRequest(f"{' and '.join(keepers)} each keep a dataset {name}", "name one of these nodes")
+        raise BadRequest(
+            msg("{keepers} each keep a dataset {name}", keepers=join(msg(" and "), keepers), name=name),
+            msg("name one of these nodes"),
+        )
     if keepers != [daemon.name]:
         return await _forward(call, keepers[0], node=keepers[0])
     task = ReplicaTask("", TaskKind.DISCARD, group, spec.dataset, name=name)
-    return await _run_task(call, task, f"replica discard {group} {name}")
+    return await _run_task(call, task, msg("replica discard {group} {name}", group=group, name=name))
 
 
 def _check_request(group: Group, node: str, wait_s: int) -> None:
     if not 0 <= wait_s <= MAX_RESTART_WAIT_S:
-        raise BadRequest(f"wait_s must be from 0 to {MAX_RESTART_WAIT_S}")
+        raise BadRequest(msg("wait_s must be from 0 to {max_restart_wait_s}", max_restart_wait_s=MAX_RESTART_WAIT_S))
     if node and node not in group.nodes:
         raise BadRequest(
-            f"{quoted(node)} is not among the nodes of group {group.name}", f"choose one of {', '.join(group.nodes)}"
+            msg("{quoted} is not among the nodes of group {group}", quoted=quoted(node), group=group.name),
+            msg("choose one of {nodes}", nodes=", ".join(group.nodes)),
         )
 
 
@@ -125,9 +145,12 @@ async def _forward(call: ClientCall, target: str, **changes: str) -> Answer:
     daemon = call.daemon
     group = call.params["group"]
     if call.params["here"]:
-        raise NotPermitted(f"the source of group {group} has just changed", "repeat the command")
+        raise NotPermitted(msg("the source of group {group} has just changed", group=group), msg("repeat the command"))
     if target not in daemon.peers.up():
-        raise NotPermitted(f"{target}, which has to carry out the request, is down", f"see 'sundog status {group}'")
+        raise NotPermitted(
+            msg("{target}, which has to carry out the request, is down", target=target),
+            msg("see 'sundog status {group}'", group=group),
+        )
     request = {**call.params, **changes, "op": call.name, "here": True}
     return await daemon.peers.ask(target, request, within_s=call.params["wait_s"] + _FORWARDING_MARGIN_S)
 
@@ -172,13 +195,18 @@ def _require_service(daemon: Daemon) -> None:
 
 def _log_discard(daemon: Daemon, task: ReplicaTask, by: str, result: "asyncio.Future[TaskResult]") -> None:
     if not result.cancelled() and not any(outcome.fault for outcome in result.result().outcomes):
-        daemon.log("KEPT-DATA-DISCARDED", "notice", f"{task.name} was destroyed on {daemon.name}", task.group)
+        daemon.log(
+            "KEPT-DATA-DISCARDED",
+            "notice",
+            msg("{task} was destroyed on {daemon}", task=task.name, daemon=daemon.name),
+            task.group,
+        )
 
 
 async def set_paused(paused: bool, call: ClientCall, group: str, by: str) -> Answer:
     daemon = call.daemon
     require_replica(daemon, group)
-    call.log_request(by, f"replica {'pause' if paused else 'resume'} {group}", group)
+    call.log_request(by, msg("replica {value} {group}", value="pause" if paused else "resume", group=group), group)
     record = daemon.node.ledger.groups.get(group, NEW_ENTRY).replica
     await daemon.request(PauseReplica(group, paused))
     return {"ok": True, "changed": paused != (record is not None and record.paused)}

@@ -22,6 +22,7 @@ from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.daemon.status.resource_settings import public_settings
 from sundog.errors import NotPermitted
+from sundog.messages import join, msg
 from sundog.system import host_speed
 
 #: The time that the owner's reply may take in addition to the requested wait.
@@ -42,7 +43,7 @@ async def list_resources(call: ClientCall, group: str) -> Answer:
     others = {owner for owner in owners.values() if owner is not None} - {daemon.name}
     replies = await daemon.peers.ask_all({"op": "status"}, nodes=others.intersection(daemon.peers.up()))
     reported = {node: reply["status"]["groups"] for node, reply in replies.items() if reply.get("ok")}
-    unreached = {node: replies.get(node, {}).get("error", "it is down") for node in sorted(others - set(reported))}
+    unreached = {node: replies.get(node, {}).get("error", msg("it is down")) for node in sorted(others - set(reported))}
     rows: list[Answer] = []
     for configured in groups:
         owner = owners.get(configured.name)
@@ -87,7 +88,7 @@ def _resource_rows(daemon: Daemon, group: Group, owner: Optional[str], group_sta
 async def restart_resource(call: ClientCall, group: str, resource: str, wait_s: int, here: bool, by: str) -> Answer:
     daemon = call.daemon
     if not 0 <= wait_s <= MAX_RESTART_WAIT_S:
-        raise BadRequest(f"wait_s must be from 0 to {MAX_RESTART_WAIT_S}")
+        raise BadRequest(msg("wait_s must be from 0 to {max_restart_wait_s}", max_restart_wait_s=MAX_RESTART_WAIT_S))
     owner = _owner_for_restart(daemon, group, resource)
     if owner != daemon.name and not here:
         return await _forward(
@@ -101,13 +102,18 @@ async def restart_resource(call: ClientCall, group: str, resource: str, wait_s: 
     blockers = await group_request_preview.local_blockers(daemon, affected)
     if blockers:
         raise NotPermitted(
-            f"{group}.{resource} is in use, and was not restarted: {'; '.join(blockers)}",
-            "end the blocking processes, then repeat the command",
+            msg(
+                "{group}.{resource} is in use, and was not restarted: {blockers}",
+                group=group,
+                resource=resource,
+                blockers=join("; ", blockers),
+            ),
+            msg("end the blocking processes, then repeat the command"),
         )
     _require_idle_here(daemon, group, resource)  # The search for blocking processes has taken time.
-    call.log_request(by, f"restart resource {group}.{resource}", group)
+    call.log_request(by, msg("restart resource {group}.{resource}", group=group, resource=resource), group)
     epoch = daemon.node.ledger.groups[group].epoch
-    ended = daemon.requested_restarts.begin(group, epoch, resource, "requested by an operator")
+    ended = daemon.requested_restarts.begin(group, epoch, resource, msg("requested by an operator"))
     return await _await_result(daemon, ended, affected, wait_s)
 
 
@@ -116,7 +122,8 @@ def _refuse_pool_in_use(daemon: Daemon, affected: Group) -> None:
     users = [name for name in _require_group(daemon, affected.name).pool_users if name in daemon.execution.active()]
     if users and affected.pools:
         raise NotPermitted(
-            f"group {users[0]} runs on the pool of group {affected.name}", f"sundog group offline {users[0]}"
+            msg("group {users} runs on the pool of group {affected}", users=users[0], affected=affected.name),
+            f"sundog group offline {users[0]}",
         )
 
 
@@ -126,7 +133,7 @@ async def switch_resource(
     """Stop or start a suspended resource. The suspension keeps the cluster from recovering it while it is stopped."""
     daemon = call.daemon
     if not 0 <= wait_s <= MAX_RESTART_WAIT_S:
-        raise BadRequest(f"wait_s must be from 0 to {MAX_RESTART_WAIT_S}")
+        raise BadRequest(msg("wait_s must be from 0 to {max_restart_wait_s}", max_restart_wait_s=MAX_RESTART_WAIT_S))
     owner = _owner_of_online_group(daemon, group, resource)
     if owner != daemon.name and not here:
         return await daemon.peers.ask(
@@ -145,12 +152,23 @@ async def switch_resource(
     for member in members:
         if member.name not in track.starts.suspended and states.get(member.name) != "disabled":
             raise NotPermitted(
-                f"{group}.{member.name} is not suspended", f"first run 'sundog resource suspend {group}.{member.name}'"
+                msg("{group}.{member} is not suspended", group=group, member=member.name),
+                msg("first run 'sundog resource suspend {group}.{member}'", group=group, member=member.name),
             )
     stopped = [] if is_stop else [name for name in members[0].needs if states.get(name) != "online"]
     if stopped:
-        raise NotPermitted(f"{group}.{resource} needs {stopped[0]}, which is not online", f"start {stopped[0]} first")
-    call.log_request(by, f"{request} resource {group}.{resource}", group)
+        raise NotPermitted(
+            msg(
+                "{group}.{resource} needs {stopped}, which is not online",
+                group=group,
+                resource=resource,
+                stopped=stopped[0],
+            ),
+            msg("start {stopped} first", stopped=stopped[0]),
+        )
+    call.log_request(
+        by, msg("{request} resource {group}.{resource}", request=request, group=group, resource=resource), group
+    )
     ended = daemon.requested_restarts.begin_switch(group, daemon.node.ledger.groups[group].epoch, resource, is_stop)
 
     def end_failure(done: "asyncio.Future[str]") -> None:
@@ -194,7 +212,7 @@ async def _await_result(daemon: Daemon, ended: "asyncio.Future[str]", affected: 
 def _require_group(daemon: Daemon, name: str) -> Group:
     group = daemon.rollout.cluster.groups.get(name)
     if group is None:
-        raise UnknownGroup(f"there is no group {quoted(name)}", "see 'sundog group list'")
+        raise UnknownGroup(msg("there is no group {quoted}", quoted=quoted(name)), msg("see 'sundog group list'"))
     return group
 
 
@@ -209,14 +227,21 @@ def _owner_of_online_group(daemon: Daemon, group: str, resource: str) -> str:
     configured = _require_group(daemon, group)
     ledger = daemon.node.ledger
     if all(member.name != resource for member in configured.resources):
-        raise BadRequest(f"group {group} has no resource {quoted(resource)}", f"see 'sundog resource list {group}'")
+        raise BadRequest(
+            msg("group {group} has no resource {quoted}", group=group, quoted=quoted(resource)),
+            msg("see 'sundog resource list {group}'", group=group),
+        )
     if not daemon.node.leader:
         raise NotPermitted(
-            f"{daemon.name} has no quorum, so the resource could not start again", "see 'sundog quorum status'"
+            msg("{daemon} has no quorum, so the resource could not start again", daemon=daemon.name),
+            msg("see 'sundog quorum status'"),
         )
     entry = ledger.groups.get(group, GroupEntry())
     if entry.state != ONLINE or not entry.owner:
-        raise NotPermitted(f"group {group} is {entry.state}, not online", f"see 'sundog explain {group}'")
+        raise NotPermitted(
+            msg("group {group} is {state}, not online", group=group, state=entry.state),
+            msg("see 'sundog explain {group}'", group=group),
+        )
     return entry.owner
 
 
@@ -226,14 +251,17 @@ def _owner_for_restart(daemon: Daemon, group: str, resource: str) -> str:
     configured = _require_group(daemon, group)
     ledger = daemon.node.ledger
     if maintenance.find_suspension(ledger.maintenance, group) is not None:
-        raise NotPermitted(f"group {group} is suspended", f"see 'sundog status {group}', and resume it first")
+        raise NotPermitted(
+            msg("group {group} is suspended", group=group),
+            msg("see 'sundog status {group}', and resume it first", group=group),
+        )
     suspended = sorted(
         with_dependents(configured, resource).intersection(maintenance.suspended_parts(ledger.maintenance, group))
     )
     if suspended:
         raise NotPermitted(
-            f"the restart would stop {group}.{suspended[0]}, which is suspended",
-            f"first run 'sundog resource resume {group}.{suspended[0]}'",
+            msg("the restart would stop {group}.{suspended}, which is suspended", group=group, suspended=suspended[0]),
+            msg("first run 'sundog resource resume {group}.{suspended}'", group=group, suspended=suspended[0]),
         )
     return owner
 
@@ -244,12 +272,12 @@ def _require_idle_here(daemon: Daemon, group: str, resource: str) -> None:
 
 
 def _require_settled_here(daemon: Daemon, group: str, owner: str) -> None:
-    remedy = f"see 'sundog status {group}', then repeat the command"
+    remedy = msg("see 'sundog status {group}', then repeat the command", group=group)
     if owner != daemon.name or daemon.is_shutting_down:
-        raise NotPermitted(f"group {group} is leaving {daemon.name}", remedy)
+        raise NotPermitted(msg("group {group} is leaving {daemon}", group=group, daemon=daemon.name), remedy)
     track = daemon.execution.tracks.get(group)
     if track is None or track.phase != ACTIVE or daemon.requested_restarts.is_restarting(group):
-        raise NotPermitted(f"a resource of group {group} is starting or stopping", remedy)
+        raise NotPermitted(msg("a resource of group {group} is starting or stopping", group=group), remedy)
 
 
 async def _forward(daemon: Daemon, owner: str, request: Answer) -> Answer:
@@ -259,8 +287,8 @@ async def _forward(daemon: Daemon, owner: str, request: Answer) -> Answer:
         if legacy.refusal_code(refused.code, refused.what) != codes.UNKNOWN_OP:
             raise
         raise NotPermitted(
-            f"{owner} runs an earlier version of Sundog, which cannot restart a single resource",
-            f"upgrade it, or run 'sundog group restart {request['group']}'",
+            msg("{owner} runs an earlier version of Sundog, which cannot restart a single resource", owner=owner),
+            msg("upgrade it, or run 'sundog group restart {group}'", group=request["group"]),
         ) from refused
 
 

@@ -6,6 +6,7 @@ from typing import Any, Optional
 
 from sundog.control.operation_table import BadRequest
 from sundog.daemon.operations import Answer, ClientCall, one_line
+from sundog.messages import msg
 from sundog.secret import credential_files, validation
 from sundog.secret.store import MISSING, REMOVED, SecretVersion, parse_updates, parse_versions
 
@@ -17,7 +18,7 @@ States = dict[str, tuple[SecretVersion, str]]
 
 
 async def set_secret(call: ClientCall, name: str, value: str, dry_run: bool, by: str) -> Answer:
-    text = validation.normalise(value.encode(errors="surrogatepass"), "the value")
+    text = validation.normalise(value.encode(errors="surrogatepass"), msg("the value"))
     return await _change_secret(call, name, text, False, dry_run, by)
 
 
@@ -37,9 +38,9 @@ async def _change_secret(
     errors = {node: unreached.get(node, "") for node in daemon.peers.others()}
     changed = False
     if not dry_run:
-        call.log_request(by, f"{'remove' if value is None else 'set'} secret {name}")
+        call.log_request(by, msg("{value} secret {name}", value="remove" if value is None else "set", name=name))
         newest = max((node_states[name][0] for node_states in states.values() if name in node_states), default=None)
-        changed = await secrets.call(secrets.store.change, name, value, one_line(by) or "a program", newest)
+        changed = await secrets.call(secrets.store.change, name, value, one_line(by) or msg("a program"), newest)
         errors = await secrets.send_to_all()
     up = daemon.members()
     hosts = {node: {"error": error, "up": node in up} for node, error in errors.items()}
@@ -116,7 +117,7 @@ def _parse_json(text: str) -> Any:
     try:
         return json.loads(text)
     except (ValueError, RecursionError):
-        raise BadRequest("the list of secrets is not JSON") from None
+        raise BadRequest(msg("the list of secrets is not JSON")) from None
 
 
 HANDLERS = {

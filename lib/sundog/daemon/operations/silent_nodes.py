@@ -10,6 +10,7 @@ from sundog.control.operation_table import MAX_SILENCE_WAIT_S, BadRequest
 from sundog.daemon.components import Daemon
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.status.silent_nodes import digest_of, find_silent_nodes
+from sundog.messages import msg
 
 _POLL_S = 0.25
 _FORWARDING_MARGIN_S = 10.0
@@ -17,7 +18,7 @@ _FORWARDING_MARGIN_S = 10.0
 
 async def get_silent_nodes(call: ClientCall, digest: str, wait_s: int, here: bool) -> Answer:
     if not 0 <= wait_s <= MAX_SILENCE_WAIT_S:
-        raise BadRequest(f"wait_s must be from 0 to {MAX_SILENCE_WAIT_S}")
+        raise BadRequest(msg("wait_s must be from 0 to {max_silence_wait_s}", max_silence_wait_s=MAX_SILENCE_WAIT_S))
     reply: Answer = await call.await_while_connected(_await_change(call.daemon, digest, wait_s, here))
     return reply
 

@@ -21,6 +21,7 @@ from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.replication.translation import copies_for_core
 from sundog.daemon.status.cluster_status import format_utc
 from sundog.errors import NotPermitted, SundogError
+from sundog.messages import join, msg
 from sundog.replication.duties import CopyReport, decode_message, encode_message
 
 #: The time that a replication service gets to read its copies, for which it may have to import a pool.
@@ -41,13 +42,13 @@ async def switch_site_over(call: ClientCall, site: str, nodes: Mapping[str, str]
     """All moves are one change of the ledger. The leader therefore orders them, and needs no client to finish them."""
     daemon = call.daemon
     _require_site(daemon, site)
-    call.log_request(by, f"site switchover {site}")
+    call.log_request(by, msg("site switchover {site}", site=site))
     rows = (await call.await_while_connected(_plan_switchover(daemon, site)))["groups"]
     targets = {row["group"]: row["target"] for row in rows if row["action"] in (MOVE, START)}
     if targets != nodes or any(row["action"] == BLOCKED for row in rows):
         raise NotPermitted(
-            "the cluster has changed since the plan was made, so nothing was moved",
-            "repeat the command",
+            msg("the cluster has changed since the plan was made, so nothing was moved"),
+            msg("repeat the command"),
             code="site-blocked",
         )
     return {"ok": True, "refused": sorted((await daemon.request(OnlineGroups(targets)))["verdicts"])}
@@ -59,8 +60,12 @@ async def report_for_site(call: ClientCall, request: str) -> Answer:
 
 def _require_site(daemon: Daemon, site: str) -> None:
     if site not in daemon.cluster.sites:
-        remedy = f"sites are {', '.join(daemon.cluster.sites)}" if daemon.cluster.sites else "no sites are configured"
-        raise SundogError(f"there is no site {quoted(site)}", remedy, code="unknown-site")
+        remedy = (
+            msg("sites are {sites}", sites=", ".join(daemon.cluster.sites))
+            if daemon.cluster.sites
+            else msg("no sites are configured")
+        )
+        raise SundogError(msg("there is no site {quoted}", quoted=quoted(site)), remedy, code="unknown-site")
 
 
 # ---- the nodes' reports
@@ -77,7 +82,7 @@ async def _build_report(daemon: Daemon, request: str) -> Answer:
     active = daemon.execution.active()
     groups = [group for group in cluster.groups.values() if daemon.name in group.nodes and group.name not in active]
     problems = await node_checks.dry_start(daemon, cluster, groups)
-    not_ready = {name: "; ".join(each) for name, each in problems.items() if each}
+    not_ready = {name: join("; ", each) for name, each in problems.items() if each}
     return {"ok": True, "not_ready": not_ready, "copies": {}, "source_clocks": {}}
 
 
@@ -94,7 +99,7 @@ async def _gather_conditions(daemon: Daemon, replies: Mapping[str, Answer], asks
     """Return what these nodes and the leader know. All other nodes count as down."""
     fitness = await daemon.request(QueryFitness()) if asks_leader else {"verdicts": {}, "unfit": {}}
     cluster = daemon.cluster
-    down = {name: "it is not in the cluster now" for name in cluster.nodes if name not in replies}
+    down = {name: msg("it is not in the cluster now") for name in cluster.nodes if name not in replies}
     down.update(maintenance.unavailable_nodes(daemon.node.ledger, cluster.nodes))
     not_ready = {}
     reports: dict[str, dict[str, CopyReport]] = {}
@@ -119,8 +124,8 @@ async def _gather_conditions(daemon: Daemon, replies: Mapping[str, Answer], asks
 async def _plan_switchover(daemon: Daemon, site: str) -> SitePlan:
     if daemon.node.leader is None:
         raise NotPermitted(
-            "a switchover needs quorum",
-            f"if the other site is lost, run 'sundog site takeover {site}'",
+            msg("a switchover needs quorum"),
+            msg("if the other site is lost, run 'sundog site takeover {site}'", site=site),
             code="no-leader",
         )
     members = daemon.cluster.sites[site]
@@ -152,7 +157,9 @@ async def _plan_takeover(daemon: Daemon, site: str) -> SitePlan:
     lost = [name for name in cluster.nodes if name not in answering]
     lost_sites = [name for name, members in cluster.sites.items() if not answering.intersection(members)]
     if site in lost_sites:
-        raise NotPermitted(f"no node of site {site} answers", "name the site that has survived", code="site-down")
+        raise NotPermitted(
+            msg("no node of site {site} answers", site=site), msg("name the site that has survived"), code="site-down"
+        )
     has_quorum = daemon.node.leader is not None
     # Without a lost site nothing starts, so no reply is awaited from nodes that may be heard but not reached.
     replies = await _gather_reports(daemon, "takeover", sorted(answering)) if lost_sites else {}
@@ -163,10 +170,13 @@ async def _plan_takeover(daemon: Daemon, site: str) -> SitePlan:
     is_done = has_quorum and actions <= {RUNS}
     if actions == {STAYS} or not (lost_sites or is_done):
         raise NotPermitted(
-            f"a takeover is only for a lost site, but these nodes answer: {', '.join(sorted(answering))}",
-            f"to move the groups without any loss, run 'sundog site switchover {site}'"
+            msg(
+                "a takeover is only for a lost site, but these nodes answer: {answering}",
+                answering=", ".join(sorted(answering)),
+            ),
+            msg("to move the groups without any loss, run 'sundog site switchover {site}'", site=site)
             if has_quorum
-            else "to continue with these nodes, run 'sundog quorum force'",
+            else msg("to continue with these nodes, run 'sundog quorum force'"),
             code="site-answers",
         )
     return _describe_plan(daemon, site, _describe_steps(daemon, steps, replies), lost, needs_force=not has_quorum)

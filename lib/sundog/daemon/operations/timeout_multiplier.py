@@ -9,6 +9,7 @@ from sundog.core.messages.requests import ResetTimeouts, StretchTimeouts
 from sundog.daemon.operations import Answer, ClientCall, one_line
 from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.errors import NotPermitted
+from sundog.messages import msg
 
 _MAX_DURATION_S = 366 * 86400
 
@@ -17,20 +18,28 @@ async def set_timeout_multiplier(
     call: ClientCall, factor: float, for_s: int, group: str, reason: str, by: str
 ) -> Answer:
     if not 1 <= factor <= MAX_MULTIPLIER:
-        raise BadRequest(f"factor must be from 1 to {MAX_MULTIPLIER}")
+        raise BadRequest(msg("factor must be from 1 to {max_multiplier}", max_multiplier=MAX_MULTIPLIER))
     if factor > 1 and not 1 <= for_s <= _MAX_DURATION_S:
-        raise BadRequest("for_s must be from one second to one year")
+        raise BadRequest(msg("for_s must be from one second to one year"))
     if group and group not in call.daemon.cluster.groups:
-        raise UnknownGroup(f"there is no group {one_line(group)}", "see 'sundog group list'")
+        raise UnknownGroup(
+            msg("there is no group {one_line}", one_line=one_line(group)), msg("see 'sundog group list'")
+        )
     if call.daemon.node.ledger.format < formats.SECOND:
         raise NotPermitted(*VERSION_REFUSAL)
-    subject = f"timeouts of {group}" if group else "timeouts"
-    call.log_request(by, f"reset {subject}" if factor == 1 else f"stretch {subject} {factor:g} times", group)
+    subject = msg("timeouts of {group}", group=group) if group else "timeouts"
+    call.log_request(
+        by,
+        msg("reset {subject}", subject=subject)
+        if factor == 1
+        else msg("stretch {subject} {factor:g} times", subject=subject, factor=factor),
+        group,
+    )
     if factor == 1:
         return await call.daemon.request(ResetTimeouts(group))
     now = int(runtime.current().time())
     multiplier = TimeoutMultiplier(
-        float(factor), one_line(reason) or "no reason given", one_line(by) or "a program", now, now + for_s
+        float(factor), one_line(reason) or msg("no reason given"), one_line(by) or msg("a program"), now, now + for_s
     )
     return await call.daemon.request(StretchTimeouts(multiplier, group))
 

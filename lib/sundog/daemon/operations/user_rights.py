@@ -9,6 +9,7 @@ from sundog.daemon.operations import Answer, SharedCall
 from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.solaris import rbac
 from sundog.system.run import run
 from sundog.text import clean, shorten
@@ -25,12 +26,14 @@ async def change_rights(
 ) -> Answer:
     daemon = call.daemon
     if not rbac.is_user_name(user):
-        raise BadRequest(f"{shorten(user, 80)!r} is not a valid user name")
+        raise BadRequest(msg("{user!r} is not a valid user name", user=shorten(user, 80)))
     if set(rights) - set(AUTHORISATIONS):
-        raise BadRequest(f"valid rights are {', '.join(AUTHORISATIONS)}")
+        raise BadRequest(msg("valid rights are {authorisations}", authorisations=", ".join(AUTHORISATIONS)))
     unknown = [name for name in groups if name not in call.control.group_names()]
     if unknown and not remove:
-        raise UnknownGroup(f"there is no group {clean(unknown[0], 80)}", "see 'sundog group list'")
+        raise UnknownGroup(
+            msg("there is no group {unknown}", unknown=clean(unknown[0], 80)), msg("see 'sundog group list'")
+        )
     names = [*(AUTHORISATIONS[item] for item in rights), *(f"{AUTHORISATIONS[MANAGE]}/{item}" for item in groups)]
     if names:
         # support/anonymous/name_finder.py finds the user's name by this wording.
@@ -61,7 +64,7 @@ async def _change_local_rights(call: SharedCall, user: str, names: list[str], re
         try:
             pwd.getpwnam(user)
         except KeyError:
-            raise SundogError(f"there is no user {user}", f"useradd {user}") from None
+            raise SundogError(msg("there is no user {user}", user=user), msg("useradd {user}", user=user)) from None
         return bool(names) and platforms.current().accounts.assign_authorisations(run, user, names, remove)
 
     callers = call.control.callers

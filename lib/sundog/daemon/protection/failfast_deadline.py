@@ -6,6 +6,7 @@ from typing import Callable, Optional
 from sundog import platforms, runtime
 from sundog.failfast import sockets
 from sundog.failfast.host_reset import reset_host
+from sundog.messages import msg
 from sundog.system import host_speed
 from sundog.system.async_wait import wait_for
 
@@ -143,7 +144,11 @@ class DeadlineKeeper:
         # The message is repeated if its reply is lost or late.
         if self._retry is None:
             self._retry = self.loop.call_later(_RETRY_S, self._retry_if_unacknowledged)
-        message = f"disarm {self._id}" if self.at in (None, float("inf")) else f"arm {self._id} {self.at:.6f}"
+        message = (
+            msg("disarm {id}", id=self._id)
+            if self.at in (None, float("inf"))
+            else msg("arm {id} {at:.6f}", id=self._id, at=self.at)
+        )
         try:
             self._sock.sendto(message.encode(), self.peer)
         except OSError as error:
@@ -154,7 +159,7 @@ class DeadlineKeeper:
         self._read_replies()
         if not self.acknowledged:
             self._send()
-            self._log_silence("no answer")
+            self._log_silence(msg("no answer"))
 
     def _log_silence(self, reason: str) -> None:
         now = self.loop.time()
@@ -166,8 +171,11 @@ class DeadlineKeeper:
             self.log(
                 "FAILFAST-SILENT",
                 "error",
-                f"failfast does not answer ({reason}): no resource can start on this node until it does; "
-                f"{commands.explain(commands.daemon_name('failfast'))}",
+                msg(
+                    "failfast does not answer ({reason}): no resource can start on this node until it does; {explain}",
+                    reason=reason,
+                    explain=commands.explain(commands.daemon_name("failfast")),
+                ),
             )
 
     def _listen(self) -> None:
@@ -196,7 +204,7 @@ class DeadlineKeeper:
         self._unanswered_since = None
         if self._silent:
             self._silent = False
-            self.log("FAILFAST-BACK", "notice", "failfast answers again")
+            self.log("FAILFAST-BACK", "notice", msg("failfast answers again"))
         for answer in self._waiting:
             if not answer.done():
                 answer.set_result(True)

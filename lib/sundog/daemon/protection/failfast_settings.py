@@ -10,6 +10,7 @@ from typing import Callable, Optional
 from sundog import platforms
 from sundog.config.model import Protection, Watchdog
 from sundog.daemon.tasks import next_aligned
+from sundog.messages import msg
 from sundog.solaris.ipmitool import INTERRUPTS, watchdog_command
 
 POLL_INTERVAL_S = 2.0
@@ -128,8 +129,11 @@ class FailfastSettings:
             self.log(
                 "FAILFAST-OLD",
                 "warning",
-                "failfast is of an earlier version: it holds the lease deadline, but does not support panic, the "
-                f"watchdog or a shutdown timeout; run '{restart}'",
+                msg(
+                    "failfast is of an earlier version: it holds the lease deadline, but does not support "
+                    "panic, the watchdog or a shutdown timeout; run '{restart}'",
+                    restart=restart,
+                ),
             )
 
     def _handle_state(self, state: dict[str, str]) -> None:
@@ -149,8 +153,12 @@ class FailfastSettings:
             self.log(
                 "WATCHDOG-FAILED",
                 "error",
-                "the controller's watchdog does not accept commands: ipmitool fails; if the watchdog is already "
-                "running, it resets this host when it expires; check protection.watchdog",
+                msg(
+                    "the controller's watchdog does not accept commands: ipmitool fails; if the watchdog is "
+                    "already running, it resets this host when it expires; check protection.watchdog"
+                ),
             )
         elif was == "failing" and now != "failing":
-            self.log("WATCHDOG-BACK", "notice", f"the controller's watchdog accepts commands again: it is {now}")
+            self.log(
+                "WATCHDOG-BACK", "notice", msg("the controller's watchdog accepts commands again: it is {now}", now=now)
+            )

@@ -17,6 +17,7 @@ from sundog.daemon.protection.host_probes import (
     check_process_start,
 )
 from sundog.daemon.tasks import TaskSet, next_aligned
+from sundog.messages import join, msg
 from sundog.system import host_speed
 
 #: The number of times that a probe runs within its `within` period.
@@ -81,7 +82,7 @@ class HostHealth:
         }
         self.problems = {name: HostProblem(name) for name in checks}
         self._probers = {name: ProbeThread(loop, name, check) for name, check in checks.items()}
-        self._tasks = TaskSet(loop, "a probe of this host")
+        self._tasks = TaskSet(loop, msg("a probe of this host"))
         self._condemned = False
 
     def start(self) -> None:
@@ -96,7 +97,7 @@ class HostHealth:
     @property
     def unready_reason(self) -> str:
         """The reason why no group should be placed here, or ""."""
-        return "; ".join(self.problem_texts())
+        return join("; ", self.problem_texts())
 
     def problem_texts(self) -> list[str]:
         """Return the current problems, except those of probes whose action is `ignore`."""
@@ -128,7 +129,9 @@ class HostHealth:
     def _handle_result(self, name: str, began_at: float, error: Optional[str]) -> None:
         problem = self.problems[name]
         spec = self._spec(name)
-        changed = problem.record_result(began_at, f"{name}: the host does not respond" if error is None else error)
+        changed = problem.record_result(
+            began_at, msg("{name}: the host does not respond", name=name) if error is None else error
+        )
         if (
             spec.action == "reset"
             and not isinstance(error, PersistentProblem)
@@ -143,7 +146,11 @@ class HostHealth:
     def _log_change(self, problem: HostProblem) -> None:
         if not problem.text:
             lasted_s = self.loop.time() - problem.since
-            self.log("HOST-WELL", "notice", f"{problem.name}: healthy again after {lasted_s:.0f} s")
+            self.log(
+                "HOST-WELL",
+                "notice",
+                msg("{problem}: healthy again after {lasted_s:.0f} s", problem=problem.name, lasted_s=lasted_s),
+            )
         elif problem.name != ROOT_DISK or isinstance(problem.text, PersistentProblem):
             # The journal is on the root disk, so writing to it would hang as well.
             self.log("HOST-SICK", "warning", problem.text)
@@ -154,7 +161,11 @@ class HostHealth:
             self.log(
                 "HOST-RESET",
                 "error",
-                f"{problem.text}, for {self.loop.time() - problem.since:.0f} s: this host resets itself",
+                msg(
+                    "{text}, for {time:.0f} s: this host resets itself",
+                    text=problem.text,
+                    time=self.loop.time() - problem.since,
+                ),
             )
         self.condemn()
         self._condemned = True

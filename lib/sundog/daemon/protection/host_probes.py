@@ -12,6 +12,7 @@ import queue
 from typing import Callable, Optional
 
 from sundog import platforms, runtime
+from sundog.messages import msg
 from sundog.system import process
 
 TRUE = "/usr/bin/true"
@@ -30,7 +31,7 @@ def check_process_start(program: str = TRUE) -> str:
     try:
         pid = process.start([program], {}, (None, 1, 2))
     except OSError as error:
-        return f"no process can be started: {error.strerror}"
+        return msg("no process can be started: {error}", error=error.strerror)
     process.wait(pid)
     return ""
 
@@ -50,7 +51,11 @@ def check_memory(size: int) -> str:
             for at in range(0, min(size, _TOUCHED), mmap.PAGESIZE):
                 memory[at] = 1
     except (OSError, MemoryError) as error:
-        return f"{size >> 20} MiB of memory cannot be allocated: {getattr(error, 'strerror', None) or 'no memory'}"
+        return msg(
+            "{size} MiB of memory cannot be allocated: {getattr}",
+            size=size >> 20,
+            getattr=getattr(error, "strerror", None) or msg("no memory"),
+        )
     return ""
 
 
@@ -67,8 +72,8 @@ def check_disk_write(path: str) -> str:
             os.close(fd)
     except OSError as error:
         kind = PersistentProblem if error.errno in (errno.ENOSPC, errno.EDQUOT) else str
-        return kind(f"{path} cannot be written: {error.strerror}")
-    return "" if same else f"{path} does not hold what was written to it"
+        return kind(msg("{path} cannot be written: {error}", path=path, error=error.strerror))
+    return "" if same else msg("{path} does not hold what was written to it", path=path)
 
 
 class ProbeThread:

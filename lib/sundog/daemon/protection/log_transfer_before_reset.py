@@ -14,6 +14,7 @@ from sundog.daemon.tasks import sleep_aligned
 from sundog.incident.journal_entries import LAST_WORDS, LONGEST_LAST_WORDS
 from sundog.journal.audit_journal import AuditedJournal
 from sundog.journal.writer import Entry, JournalWriter, make_entry
+from sundog.messages import msg
 from sundog.net.codec import MAX_PAYLOAD_BYTES
 from sundog.net.heartbeat_links import HeartbeatLinks
 from sundog.text import shorten_message
@@ -55,7 +56,7 @@ class FinalLog:
 
         def announced() -> None:
             try:
-                self._announce(f"{self._lan.name} resets itself: {reason()}")
+                self._announce(msg("{lan} resets itself: {reason}", lan=self._lan.name, reason=reason()))
             finally:
                 condemn()
 
@@ -73,7 +74,11 @@ class FinalLog:
                     await (sleep_aligned(timeout_s / 2) if due_in_s > timeout_s / 2 else asyncio.sleep(due_in_s))
                     continue
                 self._announce(
-                    f"{self._lan.name} resets itself in {max(left_s, 0):.2f} s unless a leader renews its lease",
+                    msg(
+                        "{lan} resets itself in {left_s:.2f} s unless a leader renews its lease",
+                        lan=self._lan.name,
+                        left_s=max(left_s, 0),
+                    ),
                     final=False,
                 )
                 await asyncio.sleep(timeout_s)

@@ -23,6 +23,7 @@ from sundog.daemon.tasks import in_thread, sleep_aligned
 from sundog.errors import NoThread
 from sundog.incident import history_files
 from sundog.journal.writer import Entry, JournalWriter, make_entry
+from sundog.messages import msg
 from sundog.system import host_speed
 
 FILE = "reset-reason"
@@ -59,8 +60,11 @@ class ResetReasonRecorder:
             while True:
                 timing = self._cluster().timing
                 due_at, reason = min(
-                    ((self._deadline.enforced_at or _NEVER) - timing.beat_s, "no leader renewed its lease"),
-                    ((shutdown_deadline() or _NEVER) - WRITE_TIMEOUT_S, "its shutdown exceeded protection.shutdown"),
+                    ((self._deadline.enforced_at or _NEVER) - timing.beat_s, msg("no leader renewed its lease")),
+                    (
+                        (shutdown_deadline() or _NEVER) - WRITE_TIMEOUT_S,
+                        msg("its shutdown exceeded protection.shutdown"),
+                    ),
                 )
                 now = self._loop.time()
                 wanted = reason if now >= due_at else ""
@@ -85,7 +89,12 @@ class ResetReasonRecorder:
                 time = record["time"]
                 reason = record["text"]
                 fields = {"reset_at": time, "single": self._cluster().single}
-                log("HOST-WAS-RESET", "error", f"this host reset itself at {time}: {reason}", fields=fields)
+                log(
+                    "HOST-WAS-RESET",
+                    "error",
+                    msg("this host reset itself at {time}: {reason}", time=time, reason=reason),
+                    fields=fields,
+                )
         await self._run_in_thread(self._discard)
 
     def _follow(self, entry: Entry) -> None:

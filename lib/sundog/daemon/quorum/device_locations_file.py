@@ -12,6 +12,7 @@ from typing import Any, Iterable, Mapping
 from sundog.config.install import write_atomically
 from sundog.config.model import Cluster, DiskHolder, PassiveHolder, WitnessHolder, ZooKeeperHolder
 from sundog.errors import ConfigProblem
+from sundog.messages import msg
 
 _DEVICE_CLASSES: Mapping[str, Any] = {known.kind: known for known in (DiskHolder, WitnessHolder, ZooKeeperHolder)}
 _NEWER_FIELDS = ("devices", "certificate", "client_certificate")
@@ -29,7 +30,10 @@ class QuorumDeviceRegistry:
         except FileNotFoundError:
             pass
         except (ValueError, AttributeError, TypeError, KeyError):
-            raise ConfigProblem(f"{path}: damaged", f"remove {path}: it is recreated from the configuration") from None
+            raise ConfigProblem(
+                msg("{path}: damaged", path=path),
+                msg("remove {path}: it is recreated from the configuration", path=path),
+            ) from None
 
     def with_retired(self, cluster: Cluster) -> Cluster:
         """Return the configuration that this node starts with, with the devices of earlier configurations

@@ -20,13 +20,14 @@ from sundog.core.messages.frames import Block
 from sundog.core.vote import paxos
 from sundog.daemon.quorum.duplicate_devices import DuplicateDeviceGuard
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.quorum.device import QuorumDeviceClient, QuorumDeviceRefused
 
 ResultCallback = Callable[[DiskReplied], None]
 LogFunction = Callable[[str, str, str], None]  # code, severity, text
 ExchangeOutcome = tuple[Optional[tuple[Block, ...]], Optional[SundogError]]
 
-_TITLES = {"disk": "quorum disk", "witness": "witness", "zookeeper": "ZooKeeper ensemble"}
+_TITLES = {"disk": msg("quorum disk"), "witness": "witness", "zookeeper": msg("ZooKeeper ensemble")}
 
 
 class QuorumDeviceWorker:
@@ -80,7 +81,7 @@ class QuorumDeviceWorker:
             superseded = self._next
             self._next = order
             if superseded is not None:
-                self._report_failure(superseded, f"slow {self.kind}: overtaken by a newer write")
+                self._report_failure(superseded, msg("slow {kind}: overtaken by a newer write", kind=self.kind))
             return
         self._running = order
         self._timed_out = False
@@ -146,7 +147,7 @@ class QuorumDeviceWorker:
 
     def _on_timeout(self, order: WriteDisk) -> None:
         self._timed_out = True
-        error = SundogError(f"no answer for {self.timeout_s:g} s")
+        error = SundogError(msg("no answer for {timeout_s:g} s", timeout_s=self.timeout_s))
         self._log_state_change(error)
         waiting = self._next
         self._next = None
@@ -182,10 +183,12 @@ class QuorumDeviceWorker:
             self.log(
                 "HOLDER-REFUSED" if refused else f"{code}-FAILED",
                 "error",
-                f"{self._title} {self.device}: {message}",
+                msg("{title} {device}: {message}", title=self._title, device=self.device, message=message),
             )
         elif self._last_error and not message:
-            self.log(f"{code}-BACK", "notice", f"{self._title} {self.device} works again")
+            self.log(
+                f"{code}-BACK", "notice", msg("{title} {device} works again", title=self._title, device=self.device)
+            )
         self._last_error = message
 
     def _check_store_id(self, store_id: str) -> None:
@@ -193,8 +196,13 @@ class QuorumDeviceWorker:
             self.log(
                 "HOLDER-FORGOT",
                 "warning",
-                f"{self._title} {self.device} has a new store ID ({store_id}, was {self._store_id}): its files "
-                "were lost "
-                "or replaced, and with them the writes that it had acknowledged",
+                msg(
+                    "{title} {device} has a new store ID ({store_id}, was {store_id2}): its files were lost or "
+                    "replaced, and with them the writes that it had acknowledged",
+                    title=self._title,
+                    device=self.device,
+                    store_id=store_id,
+                    store_id2=self._store_id,
+                ),
             )
         self._store_id = store_id or self._store_id

@@ -10,6 +10,7 @@ from contextlib import contextmanager
 from typing import Iterator
 
 from sundog.daemon.quorum.device_locations_file import QuorumDeviceRegistry
+from sundog.messages import msg
 from sundog.quorum.device import QuorumDeviceFailed, QuorumDeviceRefused
 
 
@@ -32,11 +33,13 @@ class DuplicateDeviceGuard:
             first = next((name for name in self._registry.devices if self._store_ids.get(name) == store_id), device)
             if first != device:
                 raise QuorumDeviceRefused(
-                    f"it is the same store as quorum device {first}, and has only one vote",
-                    f"run 'sundog quorum remove {device}'; another vote needs another disk or host",
+                    msg("it is the same store as quorum device {first}, and has only one vote", first=first),
+                    msg("run 'sundog quorum remove {device}'; another vote needs another disk or host", device=device),
                 )
             if store_id in self._writing.values():
-                raise QuorumDeviceFailed("a write under its other name has not finished", "it is retried automatically")
+                raise QuorumDeviceFailed(
+                    msg("a write under its other name has not finished"), msg("it is retried automatically")
+                )
             self._writing[device] = store_id
         try:
             yield

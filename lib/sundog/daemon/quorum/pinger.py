@@ -17,6 +17,7 @@ from sundog.config.fields import Cidr
 from sundog.config.model import Cluster
 from sundog.control.replies.status import ArbiterStatus
 from sundog.core.messages.events import PingTargetsReached
+from sundog.messages import msg
 
 _ROUNDS = 8  # rounds whose replies still count
 _ANSWERED_BEATS = 5  # an address counts as responding for this many heartbeat intervals after its last reply
@@ -160,7 +161,9 @@ class Pinger:
             if str(error) != self._last_error:
                 self._last_error = str(error)
                 self.log(
-                    "ARBITER-NO-SOCKET", "error", f"cannot open a socket to reach the ping targets: {error.strerror}"
+                    "ARBITER-NO-SOCKET",
+                    "error",
+                    msg("cannot open a socket to reach the ping targets: {error}", error=error.strerror),
                 )
             return None
         sock.setblocking(False)
@@ -178,12 +181,18 @@ class Pinger:
                 self.log(
                     "TARGETS-LOST",
                     "warning",
-                    f"too few ping targets answer ({self.describe_targets()}): if the other node is lost now, "
-                    "this node "
-                    "resets itself",
+                    msg(
+                        "too few ping targets answer ({targets}): if the other node is lost now, this node "
+                        "resets itself",
+                        targets=self.describe_targets(),
+                    ),
                 )
             else:
-                self.log("TARGETS-REACHED", "notice", f"the ping targets answer again: {self.describe_targets()}")
+                self.log(
+                    "TARGETS-REACHED",
+                    "notice",
+                    msg("the ping targets answer again: {targets}", targets=self.describe_targets()),
+                )
 
     # ---- receiving
 

@@ -16,6 +16,7 @@ from sundog.config.install import write_atomically
 from sundog.daemon.remote_events.protocol import WAITING
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
+from sundog.messages import msg
 
 #: Longer than a sender keeps trying, so that a repeated event is recognised.
 RETENTION_S = 3 * 86400.0
@@ -69,7 +70,10 @@ class EventStore:
             try:
                 await in_thread(asyncio.get_running_loop(), partial(self._write, record, sorted(expired)))
             except OSError as error:
-                raise SundogError(f"{self._directory}: {error.strerror}", "check the free space with 'df -h'") from None
+                raise SundogError(
+                    msg("{directory}: {error}", directory=self._directory, error=error.strerror),
+                    msg("check the free space with 'df -h'"),
+                ) from None
             for key in expired:
                 del self._records[key]
             self._records[record.key] = record

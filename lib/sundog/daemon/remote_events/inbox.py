@@ -22,6 +22,7 @@ from sundog.daemon.remote_events.protocol import ACTION_TIMEOUT_S, DONE, FAILED,
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.json_types import Answer
+from sundog.messages import join, msg
 from sundog.peer_requests import PeerClient
 from sundog.system.run import CommandResult, run
 from sundog.text import clean, shorten_message
@@ -47,7 +48,13 @@ class EventInbox:
         reaction = self._reaction(event.sender, event.name)
         if reaction is None:
             return EventResult(
-                FAILED, f"cluster {event.to} has no {event.name} under cluster_links.{event.sender}.receive"
+                FAILED,
+                msg(
+                    "cluster {to} has no {event} under cluster_links.{sender}.receive",
+                    to=event.to,
+                    event=event.name,
+                    sender=event.sender,
+                ),
             )
         results = await asyncio.gather(
             *(
@@ -58,7 +65,7 @@ class EventInbox:
         state = next(state for state in (WAITING, FAILED, DONE) if any(result.state == state for result in results))
         return EventResult(
             state,
-            shorten_message("; ".join(result.text for result in results if result.state == state), 1000),
+            shorten_message(join("; ", (result.text for result in results if result.state == state)), 1000),
             all(result.repeated for result in results),
         )
 
@@ -79,17 +86,21 @@ class EventInbox:
             try:
                 existing = self.records.find(record) or await self._find_on_peers(record)
                 if existing is not None and existing.state == BEGUN:
-                    return EventResult(FAILED, f"{existing.text}, but interrupted; it is not repeated")
+                    return EventResult(FAILED, msg("{text}, but interrupted; it is not repeated", text=existing.text))
                 if existing is not None:
                     return EventResult(existing.state, existing.text, repeated=True)
                 reaction = self._check_ready(record)
-                begun = record._replace(state=BEGUN, text=f"begun for {record.group} on {self._daemon.name}")
+                begun = record._replace(
+                    state=BEGUN, text=msg("begun for {group} on {daemon}", group=record.group, daemon=self._daemon.name)
+                )
                 await self.records.put(begun)
             except SundogError as error:
                 return EventResult(WAITING, str(error))
             await self._replicate(begun)
             result = await self._run_action(record, reaction)
-            message = f"event {record.event} of cluster {record.link}: {result.text}"
+            message = msg(
+                "event {event} of cluster {link}: {text}", event=record.event, link=record.link, text=result.text
+            )
             if result.state == DONE:
                 self._daemon.log("EVENT-DONE", "notice", message, record.group)
             else:
@@ -119,17 +130,17 @@ class EventInbox:
         track = daemon.execution.tracks.get(group)
         reaction = self._reaction(record.link, record.event)
         if reaction is None or group not in reaction.groups:
-            raise SundogError(f"{daemon.name} has a different configuration")
+            raise SundogError(msg("{daemon} has a different configuration", daemon=daemon.name))
         if daemon.is_shutting_down or not daemon.node.leader or self._responsible_node(group) != daemon.name:
-            raise SundogError(f"{daemon.name} cannot act for group {group} now")
+            raise SundogError(msg("{daemon} cannot act for group {group} now", daemon=daemon.name, group=group))
         if entry.state != OFFLINE and find_suspension(daemon.node.ledger.maintenance, group):
-            raise SundogError(f"group {group} is suspended")
+            raise SundogError(msg("group {group} is suspended", group=group))
         if entry.state != OFFLINE and reaction.restart in suspended_parts(daemon.node.ledger.maintenance, group):
-            raise SundogError(f"{group}.{reaction.restart} is suspended")
+            raise SundogError(msg("{group}.{restart} is suspended", group=group, restart=reaction.restart))
         if entry.state != OFFLINE and (entry.state != ONLINE or track is None or track.phase != ACTIVE):
-            raise SundogError(f"group {group} is starting or stopping")
+            raise SundogError(msg("group {group} is starting or stopping", group=group))
         if entry.state != OFFLINE and daemon.requested_restarts.is_restarting(group):
-            raise SundogError(f"a resource of group {group} is restarting")
+            raise SundogError(msg("a resource of group {group} is restarting", group=group))
         return reaction
 
     async def _find_on_peers(self, record: EventRecord) -> Optional[EventRecord]:
@@ -152,14 +163,14 @@ class EventInbox:
 
     async def _run_action(self, record: EventRecord, reaction: Reaction) -> EventResult:
         action = (
-            f"the restart of {record.group}.{reaction.restart}"
+            msg("the restart of {group}.{restart}", group=record.group, restart=reaction.restart)
             if reaction.restart
-            else f"the command for {record.group}"
+            else msg("the command for {group}", group=record.group)
         )
         try:
             self._check_ready(record)  # Check again, because recording the event took time.
             if self._entry(record.group).state == OFFLINE:
-                return EventResult(DONE, f"group {record.group} is offline: nothing to do")
+                return EventResult(DONE, msg("group {group} is offline: nothing to do", group=record.group))
             failure = await (
                 self._restart_resource(record, reaction.restart)
                 if reaction.restart
@@ -168,9 +179,12 @@ class EventInbox:
         except SundogError as error:
             failure = str(error)
         return (
-            EventResult(FAILED, f"{action} failed on {self._daemon.name}: {failure}")
+            EventResult(
+                FAILED,
+                msg("{action} failed on {daemon}: {failure}", action=action, daemon=self._daemon.name, failure=failure),
+            )
             if failure
-            else EventResult(DONE, f"{action} is done on {self._daemon.name}")
+            else EventResult(DONE, msg("{action} is done on {daemon}", action=action, daemon=self._daemon.name))
         )
 
     async def _run_command(self, record: EventRecord, command: str) -> str:
@@ -186,15 +200,26 @@ class EventInbox:
             self._daemon.loop, partial(run, argv, timeout_s=ACTION_TIMEOUT_S, most=1 << 20)
         )
         if result.timed_out:
-            return f"it did not finish within {ACTION_TIMEOUT_S:g} s"
-        return "" if result.ok else clean(f"status {result.rc} {result.last_line or ''}", 300)
+            return msg("it did not finish within {action_timeout_s:g} s", action_timeout_s=ACTION_TIMEOUT_S)
+        return (
+            ""
+            if result.ok
+            else clean(msg("status {rc} {last_line}", rc=result.rc, last_line=result.last_line or ""), 300)
+        )
 
     async def _restart_resource(self, record: EventRecord, resource: str) -> str:
         ended = self._daemon.requested_restarts.begin(
-            record.group, self._entry(record.group).epoch, resource, f"event {record.event} of cluster {record.link}"
+            record.group,
+            self._entry(record.group).epoch,
+            resource,
+            msg("event {event} of cluster {link}", event=record.event, link=record.link),
         )
         await asyncio.wait([ended], timeout=ACTION_TIMEOUT_S)
-        return ended.result() if ended.done() else f"it did not finish within {ACTION_TIMEOUT_S:g} s"
+        return (
+            ended.result()
+            if ended.done()
+            else msg("it did not finish within {action_timeout_s:g} s", action_timeout_s=ACTION_TIMEOUT_S)
+        )
 
 
 def _step_request(step: str, record: EventRecord) -> Answer:

@@ -7,6 +7,7 @@ from typing import Awaitable, Callable, Optional
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.remote_events import protocol
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.net.key_files import load_key
 from sundog.net.tcp.connection_limits import HandshakeLimiter, peer_address
 
@@ -69,7 +70,13 @@ class EventListener:
         except OSError as error:
             # An address that is missing here belongs to another node, or is configured later.
             if error.errno in (errno.EADDRINUSE, errno.EACCES):
-                self._warn_once(f"cannot listen for events on port {endpoint[1]}: {error.strerror}")
+                self._warn_once(
+                    msg(
+                        "cannot listen for events on port {endpoint}: {error}",
+                        endpoint=endpoint[1],
+                        error=error.strerror,
+                    )
+                )
 
     async def _serve_client(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         address = peer_address(writer)
@@ -84,7 +91,7 @@ class EventListener:
             key = self._verify_signature(event, greeting, line)
             writer.write(protocol.sign_message(key, line, (await self._on_event(event))._asdict()))
         except SundogError as error:
-            self._warn_once(f"an event from {address} is refused: {error}")
+            self._warn_once(msg("an event from {address} is refused: {error}", address=address, error=error))
         except (OSError, ValueError, asyncio.TimeoutError):
             pass  # A port scan or a broken connection; a sender tries again.
         finally:
@@ -95,10 +102,12 @@ class EventListener:
         """Check the event's signature, and return the key of its sender. Raises SundogError."""
         link = self._daemon.cluster.cluster_links.get(event.sender)
         if link is None or event.to != self._daemon.cluster.name:
-            raise SundogError(f"there is no link from cluster {event.sender} to {event.to} here")
+            raise SundogError(
+                msg("there is no link from cluster {sender} to {to} here", sender=event.sender, to=event.to)
+            )
         key = load_key(link.key_file)
         if not protocol.is_signed(key, greeting, line):
-            raise SundogError(f"it is not signed with the key in {link.key_file}")
+            raise SundogError(msg("it is not signed with the key in {key_file}", key_file=link.key_file))
         return key
 
     def _warn_once(self, text: str) -> None:

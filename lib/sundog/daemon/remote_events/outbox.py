@@ -15,6 +15,7 @@ from sundog.daemon.remote_events import protocol
 from sundog.daemon.remote_events.event_store import EventRecord, EventStore
 from sundog.daemon.remote_events.protocol import DONE, FAILED, WAITING, EventResult
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.net.key_files import load_key
 
 STANDBY_DELAY_S = 15.0
@@ -87,7 +88,9 @@ class EventOutbox:
         result = await self._deliver(record, self._daemon.cluster.cluster_links.get(record.link))
         if result[:2] != (record.state, record.text):
             await self.records.put_best_effort(record._replace(state=result.state, text=result.text))
-        message = f"event {record.event} for cluster {record.link}: {result.text}"
+        message = msg(
+            "event {event} for cluster {link}: {text}", event=record.event, link=record.link, text=result.text
+        )
         if result.state == WAITING:
             if not record.text and record.key not in self._deferred_until:
                 self._daemon.log("EVENT-WAITS", "warning", message)
@@ -101,9 +104,9 @@ class EventOutbox:
 
     async def _deliver(self, record: EventRecord, link: Optional[ClusterLink]) -> EventResult:
         if link is None or not link.addresses:
-            return EventResult(FAILED, "the link was removed from the configuration")
+            return EventResult(FAILED, msg("the link was removed from the configuration"))
         if runtime.current().time() - record.time > GIVE_UP_AFTER_S:
-            return EventResult(FAILED, f"given up after a day: {record.text}")
+            return EventResult(FAILED, msg("given up after a day: {text}", text=record.text))
         event = protocol.RemoteEvent(self._daemon.cluster.name, link.name, record.event, record.id)
         deferred = None
         error = ""

@@ -14,6 +14,7 @@ from typing import Any, Mapping, NamedTuple
 
 from sundog import runtime
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.net.key_files import accepted_keys
 from sundog.system.async_wait import wait_for
 from sundog.text import clean
@@ -65,7 +66,7 @@ def parse_event(line: bytes) -> RemoteEvent:
     """Parse the event in a line, without checking its signature. Raises ValueError."""
     body = _parse_body(line)
     if not all(isinstance(body.get(key), str) and ID_PATTERN.fullmatch(body[key]) for key in RemoteEvent._fields):
-        raise ValueError("the message is not an event")
+        raise ValueError(msg("the message is not an event"))
     return RemoteEvent(*(body[key] for key in RemoteEvent._fields))
 
 
@@ -73,7 +74,7 @@ def _parse_body(line: bytes) -> dict[str, Any]:
     try:
         return dict(json.loads(line.partition(b" ")[2]))
     except (TypeError, RecursionError):
-        raise ValueError("the message is not a JSON object") from None
+        raise ValueError(msg("the message is not a JSON object")) from None
 
 
 async def send_event(address: str, port: int, key: bytes, event: RemoteEvent) -> EventResult:
@@ -87,11 +88,19 @@ async def send_event(address: str, port: int, key: bytes, event: RemoteEvent) ->
         finally:
             writer.close()
         if not is_signed(key, line, reply):
-            raise ValueError(f"no signed answer; is it cluster {event.to}, with a link {event.sender} of the same key?")
+            raise ValueError(
+                msg(
+                    "no signed answer; is it cluster {to}, with a link {sender} of the same key?",
+                    to=event.to,
+                    sender=event.sender,
+                )
+            )
         body = _parse_body(reply)
     except (OSError, ValueError, asyncio.TimeoutError) as error:
-        reason = os.strerror(error.errno) if isinstance(error, OSError) and error.errno else str(error) or "no answer"
-        raise SundogError(f"{address} port {port}: {reason}") from None
+        reason = (
+            os.strerror(error.errno) if isinstance(error, OSError) and error.errno else str(error) or msg("no answer")
+        )
+        raise SundogError(msg("{address} port {port}: {reason}", address=address, port=port, reason=reason)) from None
     text = clean(str(body.get("text")))
     return EventResult(
         body["state"] if body.get("state") in (DONE, FAILED) else WAITING, text, bool(body.get("repeated"))
@@ -103,7 +112,7 @@ async def _exchange(
 ) -> tuple[bytes, bytes]:
     greeted = await wait_for(reader.readline(), _CONNECT_TIMEOUT_S)
     if not greeted.startswith(_GREETING):
-        raise ValueError("the service on that port is not a Sundog cluster link")
+        raise ValueError(msg("the service on that port is not a Sundog cluster link"))
     line = sign_message(key, greeted, {**event._asdict(), "nonce": runtime.current().random_bytes(16).hex()})
     writer.write(line)
     return line, await wait_for(reader.readline(), ACTION_TIMEOUT_S + 60)

@@ -15,6 +15,7 @@ from sundog.daemon.replication.component import ReplicationComponent
 from sundog.daemon.replication.copy_histories import compare_copies
 from sundog.daemon.replication.translation import copies_for_core
 from sundog.errors import NotPermitted
+from sundog.messages import join, msg
 from sundog.replication.duties import CopyReport, CopyState
 
 
@@ -59,8 +60,12 @@ def without_manual_standbys(group: Group, entry: GroupEntry, copies: Mapping[str
     newest = copy_order.newest_nodes(copies_for_core(copies))
     if newest and automatic.keys().isdisjoint(newest):
         raise NotPermitted(
-            f"the newest available copy is on {newest[0]}, which takes over only on request",
-            f"to start it there, run 'sundog group online {group.name} --node {newest[0]} --accept-loss'",
+            msg("the newest available copy is on {newest}, which takes over only on request", newest=newest[0]),
+            msg(
+                "to start it there, run 'sundog group online {group} --node {newest} --accept-loss'",
+                group=group.name,
+                newest=newest[0],
+            ),
         )
     return automatic
 
@@ -83,12 +88,23 @@ def choose_copy(group: str, record: ReplicaRecord, copies: Mapping[str, CopyRepo
         if is_named:
             return originals[0]
         raise NotPermitted(
-            f"dataset {record.dataset} on {' and '.join(originals)} has never been replicated",
-            f"name the node that has the right data: sundog group online {group} --accept-loss --node NODE",
+            msg(
+                "dataset {dataset} on {originals} has never been replicated",
+                dataset=record.dataset,
+                originals=join(msg(" and "), originals),
+            ),
+            msg(
+                "name the node that has the right data: sundog group online {group} --accept-loss --node NODE",
+                group=group,
+            ),
         )
     raise NotPermitted(
-        f"no complete copy of dataset {record.dataset} is on {' or '.join(copies) or 'a node that replies'}",
-        f"see 'sundog replica list {group}', and start the node that has the data",
+        msg(
+            "no complete copy of dataset {dataset} is on {copies}",
+            dataset=record.dataset,
+            copies=join(msg(" or "), copies) or msg("a node that replies"),
+        ),
+        msg("see 'sundog replica list {group}', and start the node that has the data", group=group),
     )
 
 
@@ -97,22 +113,28 @@ def _choose_newest(group: str, dataset: str, reports: Mapping[str, CopyReport], 
     newest = copy_order.newest_nodes(copies)
     if newest and not unrecorded and not copy_order.unordered_nodes(copies):
         return newest[0]
-    problem = f"the copies of {dataset} cannot be ordered, and each may have writes of its own"
+    problem = msg("the copies of {dataset} cannot be ordered, and each may have writes of its own", dataset=dataset)
     raise NotPermitted(
-        "; ".join([problem, *(_describe_use(node, reports[node]) for node in (*newest, *unrecorded))]),
-        f"name the node that has the right data: sundog group online {group} --accept-loss --node NODE",
+        join("; ", [problem, *(_describe_use(node, reports[node]) for node in (*newest, *unrecorded))]),
+        msg(
+            "name the node that has the right data: sundog group online {group} --accept-loss --node NODE", group=group
+        ),
     )
 
 
 def _describe_use(node: str, copy: CopyReport) -> str:
     seconds = max(copy.created, copy.started)
     if not seconds:
-        return f"the copy on {node} is of unknown age"
+        return msg("the copy on {node} is of unknown age", node=node)
     if copy.was_source:
-        return f"the copy on {node} was in use until {format_utc(seconds)} or later"
-    return f"the copy on {node} has the round of {format_utc(seconds)}"
+        return msg("the copy on {node} was in use until {utc} or later", node=node, utc=format_utc(seconds))
+    return msg("the copy on {node} has the round of {utc}", node=node, utc=format_utc(seconds))
 
 
 def describe_loss(loss: ReplicaLoss) -> str:
-    bound = "" if loss["at_most_s"] is None else f", which lacks at most the last {loss['at_most_s']:.0f} s of writes"
-    return f"with its copy of {loss['dataset']}{bound}"
+    bound = (
+        ""
+        if loss["at_most_s"] is None
+        else msg(", which lacks at most the last {at_most_s:.0f} s of writes", at_most_s=loss["at_most_s"])
+    )
+    return msg("with its copy of {dataset}{bound}", dataset=loss["dataset"], bound=bound)

@@ -12,6 +12,7 @@ from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.replication.service_bridge import ReplicationBridge
 from sundog.daemon.tasks import sleep_aligned
+from sundog.messages import msg
 from sundog.peer_requests import PeerClient
 from sundog.records import dataclass
 from sundog.replication.duties import ReplicaReport, decode_message, encode_message
@@ -140,7 +141,7 @@ class ReplicaReportExchange:
         """Fetch new messages from these nodes. Return the error for each node that did not reply."""
         others = set(nodes) - {self._daemon.name}
         up = others.intersection(self._peers.up())
-        return {**dict.fromkeys(sorted(others - up), "it is down"), **await self._exchange_with(sorted(up))}
+        return {**dict.fromkeys(sorted(others - up), msg("it is down")), **await self._exchange_with(sorted(up))}
 
     async def _exchange_with(self, nodes: list[str]) -> dict[str, str]:
         summary = self._summary()
@@ -148,16 +149,18 @@ class ReplicaReportExchange:
         errors = {}
         for peer, reply in (await self._peers.ask_all(request, nodes)).items():
             if not reply.get("ok") or not self._store(peer, reply.get("message")):
-                errors[peer] = str(reply.get("error", "its reply is malformed"))
+                errors[peer] = str(reply.get("error", msg("its reply is malformed")))
             self._sent[peer] = (None if peer in errors else self._content_for(peer, summary), self._daemon.loop.time())
         return errors
 
     def handle_message(self, peer: str, text: str) -> str:
         """Store the message of a peer, and return this node's. Raises BadRequest."""
         if peer not in self._peers.others():
-            raise BadRequest("the sender is not another node of this cluster", "sundog status lists the nodes")
+            raise BadRequest(
+                msg("the sender is not another node of this cluster"), msg("sundog status lists the nodes")
+            )
         if not self._store(peer, text):
-            raise BadRequest("the message is not a report on replicas")
+            raise BadRequest(msg("the message is not a report on replicas"))
         self._sent[peer] = (self._content_for(peer, self._summary()), self._daemon.loop.time())
         return self._encode_own()
 

@@ -12,6 +12,7 @@ from sundog.core.placement.manual_standbys import is_manual_standby
 from sundog.daemon.replication.copy_histories import compare_copies
 from sundog.daemon.replication.peer_reports import NodeReplicas
 from sundog.daemon.replication.service_bridge import SILENT_AFTER_S
+from sundog.messages import msg
 from sundog.replication.damage import rebuild_command
 from sundog.replication.duties import (
     SERVICE_FMRI,
@@ -172,8 +173,8 @@ def describe_fault_on(node: str, fault: Optional[ReplicationFault]) -> Optional[
 def silent_service_fault(node: str) -> ReplicaFaultInfo:
     return {
         "code": "no-service",
-        "detail": f"the replication service on {node} does not report",
-        "remedy": f"run 'svcs -x {SERVICE_FMRI}' there",
+        "detail": msg("the replication service on {node} does not report", node=node),
+        "remedy": msg("run 'svcs -x {service_fmri}' there", service_fmri=SERVICE_FMRI),
     }
 
 
@@ -181,8 +182,8 @@ def _damage_fault(group: str, node: str) -> ReplicaFaultInfo:
     command = rebuild_command(group, node)
     return {
         "code": "damaged",
-        "detail": "the copy may have data errors",
-        "remedy": f"to drop the old copy, run '{command}'",
+        "detail": msg("the copy may have data errors"),
+        "remedy": msg("to drop the old copy, run '{command}'", command=command),
     }
 
 

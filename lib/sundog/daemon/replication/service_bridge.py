@@ -21,6 +21,7 @@ from sundog.daemon.replication import translation
 from sundog.daemon.replication.datasets_file import RemovalTimesFile, ReplicatedDatasetsFile
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.replication.duties import (
     RETENTION_S,
     CopyReport,
@@ -110,7 +111,7 @@ class ReplicationBridge:
         try:
             self.report = decode_message(ServiceReport, json.loads(text))
         except (ValueError, RecursionError) as error:
-            raise BadRequest(f"the report is malformed: {error}") from error
+            raise BadRequest(msg("the report is malformed: {error}", error=error)) from error
         self.reported_at = self._daemon.loop.time()
         rounds = [(report.group, report.copy.created) for report in self.report.replicas if report.copy.created]
         self._round_seen_at = {key: self._round_seen_at.get(key, self.reported_at) for key in rounds}
@@ -223,7 +224,11 @@ class ReplicationBridge:
                 if self._removals.has_changes:
                     await in_thread(self._daemon.loop, partial(self._removals.save, dict(self._removals.times)))
             except (SundogError, OSError) as error:
-                self._daemon.log("REPLICATION-SETUP-FAILED", "error", f"cannot set up the replication service: {error}")
+                self._daemon.log(
+                    "REPLICATION-SETUP-FAILED",
+                    "error",
+                    msg("cannot set up the replication service: {error}", error=error),
+                )
                 self._daemon.loop.call_later(_RETRY_S, self._needs_upkeep.set)
             await self._needs_upkeep.wait()
 
@@ -284,8 +289,12 @@ class ReplicationBridge:
             self._daemon.log(
                 "REPLICA-RELEASED",
                 "notice",
-                f"dataset {dataset} is no longer replicated: Sundog's snapshots and holds are removed on "
-                f"{self._daemon.name}, and the data stays",
+                msg(
+                    "dataset {dataset} is no longer replicated: Sundog's snapshots and holds are removed on "
+                    "{daemon}, and the data stays",
+                    dataset=dataset,
+                    daemon=self._daemon.name,
+                ),
             )
         self._datasets.names.discard(dataset)
         self._needs_upkeep.set()
@@ -294,6 +303,11 @@ class ReplicationBridge:
         self._daemon.log(
             "REPLICA-NOT-RELEASED",
             "warning",
-            f"dataset {dataset} is no longer replicated, but Sundog's snapshots could not be removed from it on "
-            f"{self._daemon.name}: {fault.detail}",
+            msg(
+                "dataset {dataset} is no longer replicated, but Sundog's snapshots could not be removed from "
+                "it on {daemon}: {detail}",
+                dataset=dataset,
+                daemon=self._daemon.name,
+                detail=fault.detail,
+            ),
         )

@@ -7,6 +7,7 @@ from sundog.core.cause import codes, legacy
 from sundog.core.messages import effects, events, request_codec
 from sundog.core.messages.requests import LeaderRequest
 from sundog.errors import NotPermitted
+from sundog.messages import msg
 from sundog.system.async_wait import wait_for
 
 _REPLY_TIMEOUT_S = 18.0
@@ -39,8 +40,11 @@ class LeaderClient:
             reply = await wait_for(future, _REPLY_TIMEOUT_S)
         except asyncio.TimeoutError:
             raise NotPermitted(
-                f"no leader replied within {_REPLY_TIMEOUT_S:g} s; the request may still be carried out",
-                "run 'sundog status' to see whether the cluster has quorum",
+                msg(
+                    "no leader replied within {reply_timeout_s:g} s; the request may still be carried out",
+                    reply_timeout_s=_REPLY_TIMEOUT_S,
+                ),
+                msg("run 'sundog status' to see whether the cluster has quorum"),
                 code=codes.NO_LEADER,
             ) from None
         finally:

@@ -8,6 +8,7 @@ from sundog import peer_requests
 from sundog.control.operation_table import METHOD, MONITOR, OPERATIONS
 from sundog.errors import SundogError
 from sundog.json_types import Answer
+from sundog.messages import msg
 from sundog.net.tcp.node_tls import TlsStream
 from sundog.system.async_wait import wait_for
 
@@ -45,11 +46,13 @@ class PeerRelay:
 
     def _refusal_reason(self, request: Answer) -> str:
         if self._active_requests > MAX_CONCURRENT:
-            return f"the node is already handling {MAX_CONCURRENT} requests from other nodes"
+            return msg(
+                "the node is already handling {max_concurrent} requests from other nodes", max_concurrent=MAX_CONCURRENT
+            )
         name = str(request.get("op"))
         operation = OPERATIONS.get(name)
         if operation is not None and (operation.who in (METHOD, MONITOR) or operation.follows or name == "log"):
-            return f"op {name!r} is only for local clients"
+            return msg("op {name!r} is only for local clients", name=name)
         return ""
 
     async def _forward(self, request: Answer) -> Answer:

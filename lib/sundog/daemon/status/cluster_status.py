@@ -44,6 +44,7 @@ from sundog.errors import NotPermitted, SundogError
 from sundog.health import group_problems
 from sundog.health.assessment import Assessment
 from sundog.health.evidence import Evidence, NodeReport
+from sundog.messages import msg
 from sundog.net.heartbeat_links import HeartbeatLinks
 
 
@@ -289,7 +290,7 @@ async def explain_group(daemon: StatusContext, group: str, reports: Mapping[str,
     Only the leader knows which nodes are alive and ready. Without a leader, this node's copy of the ledger is used.
     """
     if group not in daemon.rollout.cluster.groups:
-        raise UnknownGroup(f"there is no group {group}", "see 'sundog group list'")
+        raise UnknownGroup(msg("there is no group {group}", group=group), msg("see 'sundog group list'"))
     seen_by = daemon.node.leader
     verdicts = daemon.node.explain(daemon.loop.time(), group).verdicts
     if seen_by not in (None, daemon.name):

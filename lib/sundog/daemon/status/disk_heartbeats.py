@@ -16,6 +16,7 @@ from sundog.config.model import Cluster
 from sundog.config.sections import heartbeat_links
 from sundog.core.member.membership import NEVER
 from sundog.core.node import Node
+from sundog.messages import msg
 
 #: The prefix of a partition's name in the list of links.
 DISK_PREFIX = "disk:"
@@ -97,7 +98,12 @@ class DiskHeartbeatWatch:
             self.log(
                 "LINK-BACK",
                 "notice",
-                f"{self.node.name} sees the disk heartbeat of {peer_link[0]} on link {peer_link[1]} again",
+                msg(
+                    "{node} sees the disk heartbeat of {peer_link} on link {peer_link2} again",
+                    node=self.node.name,
+                    peer_link=peer_link[0],
+                    peer_link2=peer_link[1],
+                ),
                 "",
                 peer_link[0],
             )
@@ -108,13 +114,19 @@ class DiskHeartbeatWatch:
         if peer_link in self._lost or now - since <= patience_s:
             return
         self._lost.add(peer_link)
-        silent = f"for {now - at:.1f} s" if at > NEVER else "since this daemon started"
+        silent = msg("for {now:.1f} s", now=now - at) if at > NEVER else msg("since this daemon started")
         self.log(
             "LINK-LOST",
             "warning",
-            f"{self.node.name} has not seen the disk heartbeat of {peer} on link {link} {silent}, but another link "
-            f"still works; look for DISK-FAILED in 'sundog log' on {peer}, and check that both nodes use the same "
-            "partition",
+            msg(
+                "{node} has not seen the disk heartbeat of {peer} on link {link} {silent}, but another link "
+                "still works; look for DISK-FAILED in 'sundog log' on {peer}, and check that both nodes use "
+                "the same partition",
+                node=self.node.name,
+                peer=peer,
+                link=link,
+                silent=silent,
+            ),
             "",
             peer,
         )

@@ -9,6 +9,7 @@ from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, G
 from sundog.core.ledger.maintenance import find_drain, find_suspension
 from sundog.core.placement import survivor_forecast
 from sundog.core.placement.constraints import NodeConditions, node_objection
+from sundog.messages import join, msg
 
 BLOCKED = "blocked"
 MOVING = "moving"
@@ -72,12 +73,14 @@ def _find_obstacle(
     if entry.state != ONLINE or entry.owner != node:
         return None
     if find_suspension(ledger.maintenance, group.name) is not None:
-        return "suspended", "it is suspended"
+        return "suspended", msg("it is suspended")
     if entry.cause.code == codes.STOP_ABORTED:
         return "in-use", entry.reason
     objections = {other: node_objection(group, other, nodes, ledger) for other in group.nodes if other != node}
     if all(objections.values()):
-        return "no-node", "; ".join(f"{other}: {text}" for other, text in objections.items()) or "it has no other node"
+        return "no-node", join(
+            "; ", (msg("{other}: {text}", other=other, text=text) for other, text in objections.items())
+        ) or msg("it has no other node")
     return None
 
 
@@ -91,22 +94,22 @@ def find_hazards(
     """Return every reason against cutting the node's power now."""
     hazards = []
     if find_drain(ledger.maintenance, node) is None:
-        text = f"groups may start on {node} at any time"
-        hazards.append(_hazard("not-drained", text, f"run 'sundog node drain {node} --reason TEXT'"))
+        text = msg("groups may start on {node} at any time", node=node)
+        hazards.append(_hazard("not-drained", text, msg("run 'sundog node drain {node} --reason TEXT'", node=node)))
     left = [row["group"] for row in groups if row["step"] != DONE]
     # The ledger may have groups that this node's configuration has no longer, or not yet.
     left += [name for name, entry in ledger.groups.items() if name not in cluster.groups and _is_on(entry, node)]
     if left:
-        text = f"not yet online on another node: {', '.join(left)}"
-        hazards.append(_hazard("groups-left", text, "see 'sundog status'"))
+        text = msg("not yet online on another node: {left}", left=", ".join(left))
+        hazards.append(_hazard("groups-left", text, msg("see 'sundog status'")))
     for name, group in cluster.groups.items():
         entry = ledger.groups.get(name, NEW_ENTRY)
         if any(stray.node == node for stray in entry.strays):
-            text = f"resources of {name} are active outside the cluster on {node}"
-            hazards.append(_hazard("stray", text, f"see 'sundog explain {name}'"))
+            text = msg("resources of {name} are active outside the cluster on {node}", name=name, node=node)
+            hazards.append(_hazard("stray", text, msg("see 'sundog explain {name}'", name=name)))
         if name not in left and _needs_copy_on(group, entry, node):
-            text = f"no other node is known to have the newest data of {name}"
-            hazards.append(_hazard("replica-source", text, "see 'sundog replica list'"))
+            text = msg("no other node is known to have the newest data of {name}", name=name)
+            hazards.append(_hazard("replica-source", text, msg("see 'sundog replica list'")))
     return [*hazards, *_quorum_hazards(cluster, ledger, present, node)]
 
 
@@ -127,25 +130,33 @@ def _needs_copy_on(group: Group, entry: GroupEntry, node: str) -> bool:
 def _quorum_hazards(
     cluster: Cluster, ledger: Ledger, present: survivor_forecast.ClusterCondition, node: str
 ) -> Iterator[SwitchOffHazard]:
-    remedy = "bring back the missing nodes or quorum devices; see 'sundog quorum status'"
+    remedy = msg("bring back the missing nodes or quorum devices; see 'sundog quorum status'")
     if ledger.next_voters:
-        yield _hazard("voters-changing", "the voters are changing", "see 'sundog quorum status'")
+        yield _hazard("voters-changing", msg("the voters are changing"), msg("see 'sundog quorum status'"))
     after = survivor_forecast.forecast_outage(cluster, ledger, present, [node])
     cut_off = [name for name, state in after.states.items() if state == survivor_forecast.CUT_OFF]
     if after.votes < after.needed:
-        text = f"quorum needs {node}: {after.votes} of {after.total} votes would be left, {after.needed} needed"
+        text = msg(
+            "quorum needs {node}: {votes} of {total} votes would be left, {needed} needed",
+            node=node,
+            votes=after.votes,
+            total=after.total,
+            needed=after.needed,
+        )
         yield _hazard("vote-needed", text, remedy)
     elif cut_off:
         yield _hazard(
-            "cut-off", f"cut off from the leader without {node}: {', '.join(cut_off)}", "see 'sundog link list'"
+            "cut-off",
+            msg("cut off from the leader without {node}: {cut_off}", node=node, cut_off=", ".join(cut_off)),
+            msg("see 'sundog link list'"),
         )
     else:
         # Each drained node may be switched off on its own verdict, so the verdicts must hold together.
         drained = [name for name in cluster.nodes if name == node or find_drain(ledger.maintenance, name)]
         together = survivor_forecast.forecast_outage(cluster, ledger, present, drained)
         if together.votes < together.needed:
-            text = f"quorum would be lost if all drained nodes were off: {', '.join(drained)}"
-            yield _hazard("other-drains", text, "run 'sundog node resume NODE' for a node that stays on")
+            text = msg("quorum would be lost if all drained nodes were off: {drained}", drained=", ".join(drained))
+            yield _hazard("other-drains", text, msg("run 'sundog node resume NODE' for a node that stays on"))
 
 
 def _hazard(code: str, message: str, remedy: str) -> SwitchOffHazard:

@@ -8,6 +8,7 @@ from sundog.control.replies.status import ActiveTimeouts, MaintenanceEntry, Main
 from sundog.core.ledger import maintenance as ledger_maintenance
 from sundog.core.ledger.ledger import OFFLINE, Ledger
 from sundog.core.ledger.timeouts import describe_subject
+from sundog.messages import msg
 from sundog.version import VERSION
 
 
@@ -51,7 +52,7 @@ def multiplier_rows(ledger: Ledger) -> list[MaintenanceEntry]:
     return [
         {
             "what": describe_subject(group),
-            "done": f"stretched {multiplier.factor:g} times",
+            "done": msg("stretched {factor:g} times", factor=multiplier.factor),
             "reason": multiplier.reason,
             "by": multiplier.by,
             "since": multiplier.since,

@@ -7,12 +7,13 @@ from sundog import runtime
 from sundog.control.replies.groups import GroupProgress
 from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.state_machine import ACTIVATING, DEACTIVATING, RESTARTING, RETURNING
+from sundog.messages import join, msg
 
 _PHASE_LABELS: Mapping[str, str] = {
     ACTIVATING: "starting",
     DEACTIVATING: "stopping",
     RESTARTING: "restarting",
-    RETURNING: "starting again",
+    RETURNING: msg("starting again"),
 }
 
 
@@ -26,5 +27,12 @@ def describe_progress(execution: GroupExecutor, group: str) -> GroupProgress:
         killed_at = track.killed_at(name)
         if killed_at is not None:
             clock = time.localtime(runtime.current().time() + killed_at - execution.loop.time())
-            waits.append(f"{processes} of {name} still running, to be killed at {time.strftime('%H:%M:%S', clock)}")
-    return {"doing": _PHASE_LABELS[track.phase], "waits_for": "; ".join(filter(None, waits))}
+            waits.append(
+                msg(
+                    "{processes} of {name} still running, to be killed at {strftime}",
+                    processes=processes,
+                    name=name,
+                    strftime=time.strftime("%H:%M:%S", clock),
+                )
+            )
+    return {"doing": _PHASE_LABELS[track.phase], "waits_for": join("; ", filter(None, waits))}

@@ -14,8 +14,9 @@ from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.quorum.pinger import Pinger
 from sundog.daemon.quorum.worker_manager import QuorumDevices
 from sundog.errors import NotPermitted
+from sundog.messages import msg
 
-_OUTDATED_STORE = "cannot vote: its stored data is older than the data that it acknowledged"
+_OUTDATED_STORE = msg("cannot vote: its stored data is older than the data that it acknowledged")
 
 
 class QuorumContext(Coordinator, Protocol):
@@ -90,20 +91,21 @@ def explain_no_leader(daemon: QuorumContext) -> str:
         return _explain_missing_votes(daemon)
     answered = {daemon.name, voters.ARBITER, *daemon.node.voting.store_ids.by_voter}
     silent = [name for name in voters.configured_names(daemon.cluster) if name not in answered]
-    reason = "a new cluster starts when all voters have responded"
+    reason = msg("a new cluster starts when all voters have responded")
     if not silent:
         return reason
-    return (
-        f"{reason}; no response yet from {', '.join(silent)}; bring each one up, or remove it from cluster.yaml on "
-        "every node"
+    return msg(
+        "{reason}; no response yet from {silent}; bring each one up, or remove it from cluster.yaml on every node",
+        reason=reason,
+        silent=", ".join(silent),
     )
 
 
 def explain_election(daemon: QuorumContext) -> str:
     """Explain why there is no leader although no voting node is silent."""
     if daemon.node.ledger.written_off:
-        return "quorum was forced, and the surviving nodes have not elected a leader yet"
-    return "no voting node is silent, but no election has won a majority; see 'sundog quorum status'"
+        return msg("quorum was forced, and the surviving nodes have not elected a leader yet")
+    return msg("no voting node is silent, but no election has won a majority; see 'sundog quorum status'")
 
 
 def _is_heard(daemon: QuorumContext, node: str) -> bool:
@@ -117,9 +119,11 @@ def _explain_missing_votes(daemon: QuorumContext) -> str:
     silent = [name for name in votes if name in daemon.cluster.nodes and not _is_heard(daemon, name)]
     if not silent:
         return ""
-    return (
-        f"a leader needs {voters.majority(votes)} of {len(votes)} votes, but there is no heartbeat from "
-        f"{', '.join(silent)}"
+    return msg(
+        "a leader needs {majority} of {count} votes, but there is no heartbeat from {silent}",
+        majority=voters.majority(votes),
+        count=len(votes),
+        silent=", ".join(silent),
     )
 
 
@@ -169,15 +173,18 @@ def _outdated_store_remedy(daemon: QuorumContext, name: str) -> str:
         command = f"sundog quorum init-disk {device.on(node)} --force sundog"
         return command if node == daemon.name else f"{node}: {command}"
     if isinstance(device, WitnessHolder):
-        return (
-            f"stop the witness at {device.address}, remove {cluster} from its directory ({DIRECTORY}/{cluster} by "
-            "default) and start it again"
+        return msg(
+            "stop the witness at {address}, remove {cluster} from its directory ({directory}/{cluster} by "
+            "default) and start it again",
+            address=device.address,
+            cluster=cluster,
+            directory=DIRECTORY,
         )
     if isinstance(device, ZooKeeperHolder):
-        return f"remove {device.path} from the ensemble, and run 'sundog quorum force'"
-    return (
-        "remove /var/sundog/ledger there and restart its coordinator. "
-        "After 'sundog node replace', only join and start the new installation"
+        return msg("remove {path} from the ensemble, and run 'sundog quorum force'", path=device.path)
+    return msg(
+        "remove /var/sundog/ledger there and restart its coordinator. After 'sundog node replace', only "
+        "join and start the new installation"
     )
 
 
@@ -185,15 +192,20 @@ def _tie_breaker_state(daemon: QuorumContext) -> tuple[bool, str]:
     """Return whether the tie-breaker can vote on this node, and its state. Each node casts that vote for itself."""
     # A console of an earlier version takes a state that begins with "stands by:" or "votes" as a working vote.
     if not daemon.pinger.state().get("reached"):
-        return False, f"too few ping targets respond on this node: {daemon.pinger.describe_targets()}"
+        return False, msg(
+            "too few ping targets respond on this node: {targets}", targets=daemon.pinger.describe_targets()
+        )
     other = daemon.node.voting.arbiter.other
     if not daemon.node.voting.alone.has_current_timeout:
         return False, (
-            f"stands by until {other} has answered: timing.timeout was changed, and {other} might not know of it"
+            msg(
+                "stands by until {other} has answered: timing.timeout was changed, and {other} might not know of it",
+                other=other,
+            )
         )
     if daemon.node.voting.arbiter.absent:
-        return True, f"votes in place of {other}"
-    return True, f"stands by: {daemon.pinger.describe_targets()}"
+        return True, msg("votes in place of {other}", other=other)
+    return True, msg("stands by: {targets}", targets=daemon.pinger.describe_targets())
 
 
 def _voter_state(
@@ -215,19 +227,28 @@ def _voter_state(
         or name == daemon.name
         and daemon.node.voting.roll.distrust
     ):
-        return False, f"{_OUTDATED_STORE}; {_outdated_store_remedy(daemon, name)}"
+        return False, msg(
+            "{outdated_store}; {outdated_store_remedy}",
+            outdated_store=_OUTDATED_STORE,
+            outdated_store_remedy=_outdated_store_remedy(daemon, name),
+        )
     if seen_store_id and ledger_store_id and seen_store_id != ledger_store_id:
-        return False, f"has a new store ID ({seen_store_id}), and cannot vote until the other voters have readmitted it"
+        return False, msg(
+            "has a new store ID ({seen_store_id}), and cannot vote until the other voters have readmitted it",
+            seen_store_id=seen_store_id,
+        )
     if name == voters.ARBITER:
         return _tie_breaker_state(daemon)
     if name not in ledger.voters and name not in ledger.next_voters:
-        return False, "is to be added"
+        return False, msg("is to be added")
     if leader is None and name in daemon.cluster.nodes and ledger_store_id != voters.NO_STORE:
         return (True, "answers") if _is_heard(daemon, name) else (False, "silent")
     if leader is None:
-        return False, "unknown: no leader"
+        return False, msg("unknown: no leader")
     if ledger_store_id == voters.NO_STORE or heard is None:
-        return False, "has not answered yet"
+        return False, msg("has not answered yet")
     is_responding = heard[0] <= daemon.cluster.timing.timeout_s
     state = "answers" if is_responding else "silent"
-    return is_responding, state if name in voters.configured_names(daemon.cluster) else f"{state}; is to be removed"
+    return is_responding, state if name in voters.configured_names(daemon.cluster) else msg(
+        "{state}; is to be removed", state=state
+    )

@@ -8,6 +8,7 @@ from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.strays.local_scan import StrayScanner
+from sundog.messages import msg
 from sundog.peer_requests import PeerClient
 
 #: Including the leader's reply, this stays within the 30 s that a client waits.
@@ -61,7 +62,7 @@ class StraySurvey:
         until = daemon.loop.time() + _RECORD_TIMEOUT_S
         while not self._is_recorded(replies) and daemon.loop.time() < until:
             await asyncio.sleep(_POLL_S)
-        return "".join(f"; {note}" for note in self._notes(replies))
+        return "".join(msg("; {note}", note=note) for note in self._notes(replies))
 
     def _is_recorded(self, replies: Mapping[str, Mapping[str, Any]]) -> bool:
         """Return whether, for each stray found, the ledger names its node or at least two nodes."""
@@ -77,16 +78,30 @@ class StraySurvey:
         entries = self._daemon.node.ledger.groups
         members = self._daemon.members()
         groups = sorted({name for reply in replies.values() for name in reply.get("strays", ())})
-        notes = [f"group {name} is {stray}" for name in groups for stray in entries.get(name, NEW_ENTRY).strays]
+        notes = [
+            msg("group {name} is {stray}", name=name, stray=stray)
+            for name in groups
+            for stray in entries.get(name, NEW_ENTRY).strays
+        ]
         unchecked = sorted(node for node, reply in replies.items() if node in members and not reply.get("complete"))
         if unchecked:
-            notes.append(f"no fresh check of {', '.join(unchecked)} came in time, so the last report counts")
+            notes.append(
+                msg(
+                    "no fresh check of {unchecked} came in time, so the last report counts",
+                    unchecked=", ".join(unchecked),
+                )
+            )
         for node, reply in sorted(replies.items()):
             failed = reply.get("failed", ())
             if failed:
-                more = f" and {len(failed) - _MAX_LISTED} more" if len(failed) > _MAX_LISTED else ""
+                more = msg(" and {count} more", count=len(failed) - _MAX_LISTED) if len(failed) > _MAX_LISTED else ""
                 notes.append(
-                    f"the check of {', '.join(failed[:_MAX_LISTED])}{more} failed on {node}, so a copy that was "
-                    "started there by hand may go unnoticed"
+                    msg(
+                        "the check of {failed}{more} failed on {node}, so a copy that was started there by "
+                        "hand may go unnoticed",
+                        failed=", ".join(failed[:_MAX_LISTED]),
+                        more=more,
+                        node=node,
+                    )
                 )
         return notes

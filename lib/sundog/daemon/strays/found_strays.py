@@ -14,6 +14,7 @@ from sundog.core.ledger.ledger import truncate_reason
 from sundog.core.messages.frames import StrayReport
 from sundog.daemon.groups.state_machine_types import stop_order
 from sundog.kinds import Activity
+from sundog.messages import msg
 from sundog.system import host_speed
 
 #: A stray that no check has confirmed for this long no longer blocks its group, unless it is writable storage: a pool
@@ -41,11 +42,13 @@ class Sighting(NamedTuple):
 
     def __str__(self) -> str:
         if self.overlapped:
-            return (
-                f"{self.activity.what}; if another host has written to it since, reset this one at once with "
-                f"'uadmin 5 1', else: {self.activity.remedy}"
+            return msg(
+                "{what}; if another host has written to it since, reset this one at once with 'uadmin 5 "
+                "1', else: {remedy}",
+                what=self.activity.what,
+                remedy=self.activity.remedy,
             )
-        return f"{self.activity.what}; to stop it there: {self.activity.remedy}"
+        return msg("{what}; to stop it there: {remedy}", what=self.activity.what, remedy=self.activity.remedy)
 
 
 class StrayRegister:
@@ -72,7 +75,14 @@ class StrayRegister:
         before = self.sightings.get(key)
         if activity is None:
             if self.sightings.pop(key, None) is not None:
-                self._log("STRAY-GONE", "notice", f"{name} of group {group} is no longer active on {self._node}", group)
+                self._log(
+                    "STRAY-GONE",
+                    "notice",
+                    msg(
+                        "{name} of group {group} is no longer active on {node}", name=name, group=group, node=self._node
+                    ),
+                    group,
+                )
             return
         overlapped = (activity.writes and is_contested) or (before is not None and before.overlapped)
         sighting = self.sightings[key] = Sighting(activity, now, overlapped)
@@ -80,8 +90,14 @@ class StrayRegister:
             self._log(
                 "STRAY-ACTIVE",
                 "error",
-                f"{name} of group {group} is active outside the cluster on "
-                f"{self._node}, which blocks a start elsewhere: {sighting}",
+                msg(
+                    "{name} of group {group} is active outside the cluster on {node}, which blocks a start "
+                    "elsewhere: {sighting}",
+                    name=name,
+                    group=group,
+                    node=self._node,
+                    sighting=sighting,
+                ),
                 group,
             )
 
@@ -92,8 +108,15 @@ class StrayRegister:
                 self._log(
                     "STRAY-EXPIRED",
                     "warning",
-                    f"{self._node} has been unable to check {name} for "
-                    f"{host_speed.scale(UNCONFIRMED_S):g} s, so it no longer blocks group {group}; last seen: {one}",
+                    msg(
+                        "{node} has been unable to check {name} for {scale:g} s, so it no longer blocks group "
+                        "{group}; last seen: {one}",
+                        node=self._node,
+                        name=name,
+                        scale=host_speed.scale(UNCONFIRMED_S),
+                        group=group,
+                        one=one,
+                    ),
                     group,
                 )
 
@@ -104,7 +127,13 @@ class StrayRegister:
             self._log(
                 "STRAY-ADOPTED",
                 "notice",
-                f"group {key[0]} starts on {self._node} and adopts {key[1]}: {one.activity.what}",
+                msg(
+                    "group {key} starts on {node} and adopts {key2}: {what}",
+                    key=key[0],
+                    node=self._node,
+                    key2=key[1],
+                    what=one.activity.what,
+                ),
                 key[0],
             )
 

@@ -28,6 +28,7 @@ from sundog.daemon.strays.probe_trust import probe_key
 from sundog.daemon.tasks import in_thread, sleep_aligned
 from sundog.errors import SundogError
 from sundog.kinds import Activity
+from sundog.messages import msg
 from sundog.resource import trait
 from sundog.resource.parts.activity_checks import has_activity_check, probe_command
 from sundog.system import host_speed
@@ -114,7 +115,9 @@ class StrayScanner:
                 self.changed()
 
     def record_probe(self, group: str, one: Resource, runs: bool) -> None:
-        activity = Activity(f"the probe of {one.name} reports that it runs", "end its processes by hand")
+        activity = Activity(
+            msg("the probe of {name} reports that it runs", name=one.name), msg("end its processes by hand")
+        )
         self.register.record(self._daemon.loop.time(), (group, one.name), activity if runs else None)
 
     # ---- what is due

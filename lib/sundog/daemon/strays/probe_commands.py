@@ -19,6 +19,7 @@ from sundog.daemon.groups.state_machine import ACTIVE
 from sundog.daemon.strays.probe_trust import LOCAL, ProbeTrust, is_file_test_probe, mentions_floating_address, probe_key
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.peer_requests import PeerClient
 from sundog.resource.parts.activity_checks import probe_command
 
@@ -26,14 +27,14 @@ _MAX_PARALLEL = 8
 _EXCHANGE_INTERVAL_S = 60.0
 _SPARE_S = 5.0
 _SAVE_TIMEOUT_S = 1.0
-UNTRUSTED_WARNING = (
-    "its probe succeeds on a node where it is stopped, so Sundog cannot use the probe to find a second copy or "
-    "to confirm a stop; make the probe check only its own host, or set 'watch: {standby: off}'"
+UNTRUSTED_WARNING = msg(
+    "its probe succeeds on a node where it is stopped, so Sundog cannot use the probe to find a second "
+    "copy or to confirm a stop; make the probe check only its own host, or set 'watch: {standby: off}'"
 )
-LINGERING_WARNING = (
-    "its probe still succeeds on this node after the resource has stopped, perhaps because of a leftover file, "
-    "so Sundog ignores the probe here until it fails; make sure that the server has exited, and make the probe query "
-    "the server itself"
+LINGERING_WARNING = msg(
+    "its probe still succeeds on this node after the resource has stopped, perhaps because of a leftover "
+    "file, so Sundog ignores the probe here until it fails; make sure that the server has exited, and make "
+    "the probe query the server itself"
 )
 
 
@@ -159,7 +160,12 @@ class StandbyProbes:
         if key not in self._warned:
             self._warned.add(key)
             text = LINGERING_WARNING if self.trust.lingers(key) else UNTRUSTED_WARNING
-            self._daemon.log("PROBE-UNTRUSTED", "warning", f"{one.name} of group {group}: {text}", group)
+            self._daemon.log(
+                "PROBE-UNTRUSTED",
+                "warning",
+                msg("{name} of group {group}: {text}", name=one.name, group=group, text=text),
+                group,
+            )
 
     async def answer_standby(self, group: str, key: str, facts: Iterable[str], run: bool) -> dict[str, Any]:
         """Exchange facts with a standby and, on request, run the probe here on the owner."""

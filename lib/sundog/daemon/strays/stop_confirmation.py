@@ -17,6 +17,7 @@ from sundog.daemon.groups.state_machine import IDLE
 from sundog.daemon.strays.local_scan import StrayScanner
 from sundog.daemon.strays.probe_trust import probe_key
 from sundog.errors import NotPermitted
+from sundog.messages import join, msg
 from sundog.resource import trait
 from sundog.resource.parts.activity_checks import probe_command
 from sundog.system.async_wait import wait_for
@@ -79,8 +80,10 @@ class StopConfirmer:
         self._scanner.report()
         if runs:
             raise NotPermitted(
-                f"{name} is not started a second time: its probe reports that it runs outside the cluster",
-                "end its processes by hand",
+                msg(
+                    "{name} is not started a second time: its probe reports that it runs outside the cluster", name=name
+                ),
+                msg("end its processes by hand"),
             )
         track = self._daemon.execution.tracks.get(group)
         if one is not None and probe_command(one) and track is not None and track.phase != IDLE:
@@ -94,7 +97,7 @@ class StopConfirmer:
         checked = self._scanner.check([(group, one) for one in missed], _CHECK_S)
         confirmed = asyncio.gather(*(self._await_negative_probe(group, one, gentle) for one in probed))
         _, failures = await asyncio.gather(checked, confirmed)
-        return "; ".join(failure for failure in failures if failure)
+        return join("; ", (failure for failure in failures if failure))
 
     async def _await_negative_probe(self, group: str, one: Resource, gentle: bool) -> str:
         """Wait until the probe is negative, and return an error text if it stays positive.
@@ -115,7 +118,10 @@ class StopConfirmer:
         self._scanner.report()
         while key in self._scanner.register.sightings:  # the scanner keeps probing
             if loop.time() >= began_at + self._limit_s(group, one, gentle):
-                return f"{one.name}: its probe reports that it still runs after its stop; end its processes by hand"
+                return msg(
+                    "{name}: its probe reports that it still runs after its stop; end its processes by hand",
+                    name=one.name,
+                )
             await asyncio.sleep(_RETRY_S)
         return ""
 

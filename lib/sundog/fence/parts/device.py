@@ -6,6 +6,7 @@ from typing import Optional
 from sundog.config.model import FenceLevel
 from sundog.config.sections.fencing import level_label
 from sundog.errors import ConfigProblem, SundogError
+from sundog.messages import msg
 from sundog.net.key_files import read_password as password_of
 
 ON = "on"
@@ -46,9 +47,9 @@ class Device:
     resumes = False  # True if OFF may mean suspended, so that the node resumes when it is powered on
     #: If not empty, OFF is proof only after a power-off, and a power-on could boot a second copy. This is the remedy.
     unproven_off_remedy = ""
-    found = "reports that the node was already off"
-    done = "switched the node off and confirmed it"
-    unsaid = "query the device by hand: it must report on or off"  # the remedy for the state UNKNOWN
+    found = msg("reports that the node was already off")
+    done = msg("switched the node off and confirmed it")
+    unsaid = msg("query the device by hand: it must report on or off")  # the remedy for the state UNKNOWN
 
     def __init__(self, level: FenceLevel, node: str) -> None:
         self.level = level

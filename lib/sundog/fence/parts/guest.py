@@ -9,6 +9,7 @@ import re
 from sundog.config.fields import AbsPath, Field, quoted
 from sundog.config.monitor_fields import ServerHost
 from sundog.fence.parts.device import FenceFailed
+from sundog.messages import msg
 
 
 class GuestNotFound(FenceFailed):
@@ -33,11 +34,11 @@ class HypervisorHost(ServerHost):
     @classmethod
     def objection(cls, text: str) -> str:
         if "://" in text:
-            return "it is a URL"
+            return msg("it is a URL")
         if "@" in text:
-            return "it includes a user name"
+            return msg("it includes a user name")
         if re.fullmatch(r"([^:]+|\[.+\]):\d+", text):
-            return "the port belongs in the key 'port'"
+            return msg("the port belongs in the key 'port'")
         return super().objection(text)
 
 
@@ -46,7 +47,7 @@ class CertificateFile(AbsPath):
 
     @classmethod
     def objection(cls, text: str) -> str:
-        return "a hypervisor's certificate is always verified" if text == "unchecked" else super().objection(text)
+        return msg("a hypervisor's certificate is always verified") if text == "unchecked" else super().objection(text)
 
 
 class GuestUuid(Field):
@@ -63,7 +64,7 @@ class GuestUuid(Field):
     @classmethod
     def objection(cls, text: str) -> str:
         is_valid = re.fullmatch(r"[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}", text)
-        return "" if is_valid else "it does not have groups of 8, 4, 4, 4 and 12 hexadecimal digits"
+        return "" if is_valid else msg("it does not have groups of 8, 4, 4, 4 and 12 hexadecimal digits")
 
     @property
     def identity(self) -> str:

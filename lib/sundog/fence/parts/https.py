@@ -10,6 +10,7 @@ from concurrent import futures
 from typing import Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.fence.parts.device import FenceFailed, NoAnswer
+from sundog.messages import msg
 from sundog.net import pinned_tls
 
 MAX_RESPONSE_BYTES = 16 << 20
@@ -45,8 +46,8 @@ class HttpsServer(NamedTuple):
             return pinned_tls.create_modern_client_context(self.certificate)
         except OSError as error:
             raise FenceFailed(
-                f"certificate {self.certificate}: {error.strerror or error}",
-                "write the certificate of the hypervisor or of its issuer into it, as PEM",
+                msg("certificate {certificate}: {error}", certificate=self.certificate, error=error.strerror or error),
+                msg("write the certificate of the hypervisor or of its issuer into it, as PEM"),
             ) from None
 
     def request(
@@ -72,18 +73,31 @@ class HttpsServer(NamedTuple):
             raise self._certificate_error(error) from None
         except (OSError, RuntimeError, UnicodeError, http.client.HTTPException) as error:  # RuntimeError: no thread
             raise NoAnswer(
-                f"{self.name}: {self.authority} does not answer",
-                "check the hypervisor and the network to it",
+                msg("{name}: {authority} does not answer", name=self.name, authority=self.authority),
+                msg("check the hypervisor and the network to it"),
                 str(error),
             ) from None
         if len(response.body) > MAX_RESPONSE_BYTES:
-            raise FenceFailed(f"{self.name}: {self.authority} sends a reply of over {MAX_RESPONSE_BYTES >> 20} MiB", "")
+            raise FenceFailed(
+                msg(
+                    "{name}: {authority} sends a reply of over {max_response_bytes} MiB",
+                    name=self.name,
+                    authority=self.authority,
+                    max_response_bytes=MAX_RESPONSE_BYTES >> 20,
+                ),
+                "",
+            )
         return response
 
     def _certificate_error(self, error: ssl.SSLCertVerificationError) -> FenceFailed:
         return FenceFailed(
-            f"{self.name}: {self.authority} presents a certificate that does not match {self.certificate}",
-            "use the host name that is in the certificate, or add the server's own certificate to the file",
+            msg(
+                "{name}: {authority} presents a certificate that does not match {certificate}",
+                name=self.name,
+                authority=self.authority,
+                certificate=self.certificate,
+            ),
+            msg("use the host name that is in the certificate, or add the server's own certificate to the file"),
             error.verify_message,
         )
 
@@ -91,7 +105,7 @@ class HttpsServer(NamedTuple):
         attempt = self._start_connecting(deadline)
         if not futures.wait([attempt], deadline - time.monotonic()).done:
             attempt.add_done_callback(_discard_connection)
-            raise TimeoutError("timed out")
+            raise TimeoutError(msg("timed out"))
         return attempt.result()
 
     def _start_connecting(self, deadline: float) -> "futures.Future[http.client.HTTPSConnection]":
@@ -166,7 +180,7 @@ def _discard_connection(attempt: "futures.Future[http.client.HTTPSConnection]") 
 def _remaining_s(deadline: float) -> float:
     remaining_s = deadline - time.monotonic()
     if remaining_s <= 0:
-        raise TimeoutError("timed out")
+        raise TimeoutError(msg("timed out"))
     return remaining_s
 
 

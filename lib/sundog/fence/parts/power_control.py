@@ -7,6 +7,7 @@ from sundog.config.model import FenceLevel
 from sundog.errors import SundogError
 from sundog.fence.parts.device import OFF, ON, UNKNOWN, Device, FenceFailed, LoginRefused, NoAnswer
 from sundog.kinds import FENCES
+from sundog.messages import msg
 
 #: The first interval between two status readings. A BMC sends no event when the power changes.
 _POLL_INTERVAL_S = 0.2
@@ -44,7 +45,10 @@ def read_power_state(device: Device) -> str:
     """
     state = device.status(device.level.timeout_s)
     if state == UNKNOWN:
-        raise FenceFailed(f"{device.name} does not report whether {device.node} is on or off", device.unsaid)
+        raise FenceFailed(
+            msg("{device} does not report whether {node} is on or off", device=device.name, node=device.node),
+            device.unsaid,
+        )
     if state == ON:
         device.memory.pop(_OFF_EXPECTED_UNTIL, None)
     return state
@@ -72,13 +76,21 @@ def switch_off(
     was_off = device.status(device.level.timeout_s) == OFF
     if was_off and doubted:
         raise FenceFailed(
-            f"{device.name} reports {device.node} as 'off', but also did so while {device.node} was sending heartbeats",
-            f"check that the device belongs to {device.node}: sundog fence test {device.node}",
+            msg(
+                "{device} reports {node} as 'off', but also did so while {node} was sending heartbeats",
+                device=device.name,
+                node=device.node,
+            ),
+            msg("check that the device belongs to {node}: sundog fence test {node}", node=device.node),
         )
     if was_off and (device.unproven_off_remedy or (device.resumes and not groups_wait)):
         raise FenceFailed(
-            f"{device.name} reports {device.node} as 'off', but it may be suspended or running elsewhere",
-            device.unproven_off_remedy or f"make sure that {device.node} is off and cannot resume",
+            msg(
+                "{device} reports {node} as 'off', but it may be suspended or running elsewhere",
+                device=device.name,
+                node=device.node,
+            ),
+            device.unproven_off_remedy or msg("make sure that {node} is off and cannot resume", node=device.node),
         )
     acted = not was_off or clock() < float(device.memory.get(_OFF_EXPECTED_UNTIL, "-inf"))
     if was_off and not device.resumes:
@@ -86,7 +98,7 @@ def switch_off(
         return PowerOffResult(acted, f"{device.name} {device.done if acted else device.found}", device.bars)
     if not wanted():
         # Reading a device may take its whole timeout, and the node may have booted meanwhile.
-        raise FenceFailed("fencing is no longer needed", "")
+        raise FenceFailed(msg("fencing is no longer needed"), "")
     if was_off:
         _switch_on(device, deadline, clock, sleep)
         deadline = clock() + device.level.timeout_s  # a cloud may need the whole timeout for each step
@@ -163,6 +175,11 @@ def _remaining_time(
     if last_error is not None:
         raise last_error
     raise NoAnswer(
-        f"{device.name} does not read back '{wanted}' within {device.level.timeout_s:g} s",
+        msg(
+            "{device} does not read back '{wanted}' within {timeout_s:g} s",
+            device=device.name,
+            wanted=wanted,
+            timeout_s=device.level.timeout_s,
+        ),
         f"sundog fence test {device.node}",
     )

@@ -7,6 +7,7 @@ from urllib.parse import urlencode
 
 from sundog.fence.parts.device import FenceFailed, LoginRefused, NoAnswer, read_password
 from sundog.fence.parts.https import HttpsServer, Response
+from sundog.messages import msg
 from sundog.text import clean
 
 #: A host forwards a request for a guest to the guest's host, and reports a failure to do so with these statuses.
@@ -24,8 +25,8 @@ def read_token_secret(path: str) -> str:
     secret = read_password(path).strip()
     if not re.fullmatch(r"[0-9A-Za-z-]+", secret):
         raise FenceFailed(
-            f"{path} does not hold the secret of an API token",
-            "write only the value that 'pveum user token add' prints",
+            msg("{path} does not hold the secret of an API token", path=path),
+            msg("write only the value that 'pveum user token add' prints"),
         )
     return secret
 
@@ -60,8 +61,14 @@ class ProxmoxApi(NamedTuple):
             data = None
         if not isinstance(data, expected):
             raise FenceFailed(
-                f"{self.server.name}: {self.server.authority} sends an unexpected reply to {method} {path}",
-                "check that it is a Proxmox VE host",
+                msg(
+                    "{server}: {authority} sends an unexpected reply to {method} {path}",
+                    server=self.server.name,
+                    authority=self.server.authority,
+                    method=method,
+                    path=path,
+                ),
+                msg("check that it is a Proxmox VE host"),
                 clean(response.body, 60),
             )
         return data
@@ -69,22 +76,32 @@ class ProxmoxApi(NamedTuple):
     def _describe_refusal(self, request: str, response: Response) -> FenceFailed:
         name, host = self.server.name, self.server.host
         # All versions put the cause into the reason phrase. Only recent ones repeat it in the body.
-        detail = f"status {response.status} {clean(response.reason, 300)}"
+        detail = msg("status {status} {reason}", status=response.status, reason=clean(response.reason, 300))
         if response.status == 401:
             return LoginRefused(
-                f"{name}: {host} rejects token {self.token} or the secret in {self.password_file}",
-                "check that the token exists and has not expired",
+                msg(
+                    "{name}: {host} rejects token {token} or the secret in {password_file}",
+                    name=name,
+                    host=host,
+                    token=self.token,
+                    password_file=self.password_file,
+                ),
+                msg("check that the token exists and has not expired"),
                 detail,
             )
         if response.status == 403:
             return FenceFailed(
-                f"{name}: token {self.token} lacks a privilege", "grant it to both the token and its user", detail
+                msg("{name}: token {token} lacks a privilege", name=name, token=self.token),
+                msg("grant it to both the token and its user"),
+                detail,
             )
         if response.status in _FORWARDING_FAILURES:
             return NoAnswer(
-                f"{name}: {host} cannot reach the guest's host for {request}",
-                "check the hypervisor and the network to it",
+                msg(
+                    "{name}: {host} cannot reach the guest's host for {request}", name=name, host=host, request=request
+                ),
+                msg("check the hypervisor and the network to it"),
                 detail,
             )
         error_class = ParameterRefused if response.status == 400 else FenceFailed
-        return error_class(f"{name}: {host} refused {request}", "", detail)
+        return error_class(msg("{name}: {host} refused {request}", name=name, host=host, request=request), "", detail)

@@ -4,6 +4,7 @@ from sundog.config.model import Cluster
 from sundog.config.sections.fencing import must_reach
 from sundog.fence.parts.device import FenceFailed
 from sundog.fence.parts.power_control import create_device
+from sundog.messages import msg
 
 
 def check_fence_files(cluster: Cluster, name: str) -> list[str]:
@@ -16,5 +17,5 @@ def check_fence_files(cluster: Cluster, name: str) -> list[str]:
             try:
                 create_device(level, node, name).ready()
             except FenceFailed as error:
-                problems.append(f"fence device of {node}: {error}")
+                problems.append(msg("fence device of {node}: {error}", node=node, error=error))
     return list(dict.fromkeys(problems))

@@ -9,6 +9,7 @@ from sundog import runtime
 from sundog.config.sections import scsi_fencing
 from sundog.errors import NoThread, SundogError
 from sundog.fence.parts.device import FenceFailed, NoAnswer
+from sundog.messages import join, msg
 from sundog.solaris.sg_persist import REGISTRANTS_ONLY, DiskNotResponding, Reservation, ReservationFailed, ScsiDisk
 from sundog.system import stuck_processes
 
@@ -31,15 +32,18 @@ def check_no_foreign_keys(
         0,
     )
     if foreign:
-        problem = f"key {foreign:#x}, which does not belong to this cluster"
+        problem = msg("key {foreign:#x}, which does not belong to this cluster", foreign=foreign)
     elif reservation and reservation.type != REGISTRANTS_ONLY:
-        problem = f"a reservation of another type: {reservation.type}"
+        problem = msg("a reservation of another type: {type}", type=reservation.type)
     else:
         return
     raise FenceFailed(
-        f"disk {disk.path} has {problem}",
-        f"if no other host uses the disk, remove all its keys: sg_persist --out --register-ignore "
-        f"--param-sark=0x1 {disk.path}, then sg_persist --out --clear --param-rk=0x1 {disk.path}",
+        msg("disk {path} has {problem}", path=disk.path, problem=problem),
+        msg(
+            "if no other host uses the disk, remove all its keys: sg_persist --out --register-ignore "
+            "--param-sark=0x1 {path}, then sg_persist --out --clear --param-rk=0x1 {path}",
+            path=disk.path,
+        ),
     )
 
 
@@ -47,7 +51,7 @@ def seconds_until(deadline: float) -> float:
     """Return the seconds until a time of the monotonic clock. Raises NoAnswer if that time has passed."""
     remaining_s = deadline - runtime.current().monotonic()
     if remaining_s <= 0:
-        raise NoAnswer("the disks did not answer in time", "sundog fence test")
+        raise NoAnswer(msg("the disks did not answer in time"), "sundog fence test")
     return remaining_s
 
 
@@ -61,7 +65,8 @@ def call_on_each_disk(
     """
     outcomes: dict[str, Union[T, FenceFailed]] = {
         disk.path: NoAnswer(
-            f"disk {disk.path} did not answer in time", "check the path to the disk on this node with 'format'"
+            msg("disk {path} did not answer in time", path=disk.path),
+            msg("check the path to the disk on this node with 'format'"),
         )
         for disk in disks
     }
@@ -92,15 +97,24 @@ def _check_not_stuck(disk: ScsiDisk) -> None:
     pids = stuck_processes.pids_using_path(disk.path)
     if pids:
         raise NoAnswer(
-            f"disk {disk.path} does not answer: an earlier command was killed and is still blocked on it",
-            f"check the path to the disk on this node: format, ps -fp {','.join(map(str, pids))}",
+            msg(
+                "disk {path} does not answer: an earlier command was killed and is still blocked on it", path=disk.path
+            ),
+            msg("check the path to the disk on this node: format, ps -fp {pids}", pids=",".join(map(str, pids))),
         )
 
 
 def _unexpected_error(disk: ScsiDisk, error: Exception) -> FenceFailed:
     if isinstance(error, SundogError):
-        return FenceFailed(f"disk {disk.path} could not be queried: {error.what}", error.remedy, error.said)
-    return FenceFailed(f"disk {disk.path} could not be queried: {type(error).__name__}: {error}", "sundog fence test")
+        return FenceFailed(
+            msg("disk {path} could not be queried: {what}", path=disk.path, what=error.what), error.remedy, error.said
+        )
+    return FenceFailed(
+        msg(
+            "disk {path} could not be queried: {name}: {error}", path=disk.path, name=type(error).__name__, error=error
+        ),
+        "sundog fence test",
+    )
 
 
 def call_on_all_disks(disks: Sequence[ScsiDisk], call: Callable[[ScsiDisk], T], deadline: float) -> list[T]:
@@ -108,7 +122,7 @@ def call_on_all_disks(disks: Sequence[ScsiDisk], call: Callable[[ScsiDisk], T], 
     outcomes = call_on_each_disk(disks, call, deadline)
     errors = [outcome for outcome in outcomes if isinstance(outcome, FenceFailed)]
     if errors:
-        raise type(errors[0])("; ".join(outcome.what for outcome in errors), errors[0].remedy, errors[0].said)
+        raise type(errors[0])(join("; ", (outcome.what for outcome in errors)), errors[0].remedy, errors[0].said)
     return [outcome for outcome in outcomes if not isinstance(outcome, FenceFailed)]
 
 

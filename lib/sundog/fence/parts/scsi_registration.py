@@ -10,6 +10,7 @@ from typing import Callable, Mapping, NamedTuple, Optional, Sequence, Union
 from sundog import runtime
 from sundog.fence.parts.device import FenceFailed
 from sundog.fence.parts.scsi_disks import call_on_each_disk, check_no_foreign_keys, seconds_until
+from sundog.messages import msg
 from sundog.solaris.sg_persist import REGISTRANTS_ONLY, Reservation, ReservationConflict, ScsiDisk
 from sundog.system.run import Run, run
 
@@ -84,16 +85,23 @@ def register_on_disk(disk: ScsiDisk, registrant: Registrant, deadline: float) ->
         reservation = _reserve(disk, registrant, deadline)
     if reservation is None:
         return DiskRegistration(
-            OPEN, f"disk {disk.path} is not reserved: it waits for the key of {', '.join(missing)}", must_register
+            OPEN,
+            msg(
+                "disk {path} is not reserved: it waits for the key of {missing}",
+                path=disk.path,
+                missing=", ".join(missing),
+            ),
+            must_register,
         )
     return DiskRegistration(HELD, "", must_register)
 
 
 def _describe_missing_key(disk: ScsiDisk, reservation: Optional[Reservation]) -> str:
-    detail = "which is reserved for others" if reservation else "which is not reserved either"
-    return (
-        f"this node has no key on disk {disk.path}, {detail}; it registers one when no group runs here: sundog "
-        "group move"
+    detail = msg("which is reserved for others") if reservation else msg("which is not reserved either")
+    return msg(
+        "this node has no key on disk {path}, {detail}; it registers one when no group runs here: sundog group move",
+        path=disk.path,
+        detail=detail,
     )
 
 
@@ -102,8 +110,12 @@ def _check_capabilities(disk: ScsiDisk, deadline: float) -> bool:
     capabilities = disk.read_capabilities(seconds_until(deadline))
     if not capabilities.registrants_only:
         raise FenceFailed(
-            f"disk {disk.path} has no reservations of type '{REGISTRANTS_ONLY}'",
-            "use another type of fence device for the nodes on this disk",
+            msg(
+                "disk {path} has no reservations of type '{registrants_only}'",
+                path=disk.path,
+                registrants_only=REGISTRANTS_ONLY,
+            ),
+            msg("use another type of fence device for the nodes on this disk"),
         )
     return capabilities.persists_through_power_loss
 

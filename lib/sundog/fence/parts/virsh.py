@@ -9,6 +9,7 @@ from typing import NamedTuple, Optional
 
 from sundog.fence.parts.device import FenceFailed, LoginRefused, NoAnswer
 from sundog.fence.parts.guest import GuestLocked, uuid_spellings
+from sundog.messages import msg
 from sundog.system.run import CommandResult, Run
 
 SSH = "/usr/bin/ssh"
@@ -26,8 +27,8 @@ _SSH_OPTIONS = (
     "IgnoreUnknown=GSSAPIKeyExchange",
     "GSSAPIKeyExchange=no",
 )
-_SHUT_OFF = "shut off"
-_STATES = (_SHUT_OFF, "running", "idle", "paused", "in shutdown", "crashed", "pmsuspended")
+_SHUT_OFF = msg("shut off")
+_STATES = (_SHUT_OFF, "running", "idle", "paused", msg("in shutdown"), "crashed", "pmsuspended")
 
 
 class LibvirtDomain(NamedTuple):
@@ -61,7 +62,7 @@ class Virsh(NamedTuple):
     def read_domain(self, uuid: str, timeout_s: float) -> Optional[LibvirtDomain]:
         """Return the guest that has this UUID in either byte order, or None if the hypervisor has no such guest."""
         spellings = sorted(set(uuid_spellings(uuid)))
-        queries = [f"{verb} {spelling}" for spelling in spellings for verb in ("domstate --reason", "dominfo")]
+        queries = [f"{verb} {spelling}" for spelling in spellings for verb in (msg("domstate --reason"), "dominfo")]
         # A failed lookup does not say why it failed, so only the list proves absence. It comes last, because virsh
         # exits with the status of its last command. The URI distinguishes an empty list from a login that ran nothing.
         result = self.execute(";".join(["uri", *queries, "list --all --uuid"]), timeout_s)
@@ -78,8 +79,8 @@ class Virsh(NamedTuple):
                 if state != _SHUT_OFF or is_complete:
                     return LibvirtDomain(shown[0], state, reason, is_saved)
         raise FenceFailed(
-            f"hypervisor {self.host} does not report a clear state of guest {uuid}",
-            f"check that the key's forced command allows this guest and uses {self.uri}",
+            msg("hypervisor {host} does not report a clear state of guest {uuid}", host=self.host, uuid=uuid),
+            msg("check that the key's forced command allows this guest and uses {uri}", uri=self.uri),
         )
 
     def execute(self, commands: str, timeout_s: float) -> CommandResult:
@@ -87,7 +88,7 @@ class Virsh(NamedTuple):
         argv = [SSH, "-F", "/dev/null", "-T", "-i", self.key_file, "-l", self.user, "-p", str(self.port)]
         for option in (*_SSH_OPTIONS, f"UserKnownHostsFile={self.known_hosts}"):
             argv += ["-o", option]
-        argv += ["--", self.host, f"env LC_ALL=C virsh -c {self.uri} '{commands}'"]
+        argv += ["--", self.host, msg("env LC_ALL=C virsh -c {uri} '{commands}'", uri=self.uri, commands=commands)]
         result = self.run(argv, timeout_s=timeout_s)
         if not result.ok:
             raise self._to_error(result)
@@ -97,35 +98,47 @@ class Virsh(NamedTuple):
         output = result.last_line or None
         if result.rc == _SSH_FAILED and "Host key verification failed" in result.err:
             return FenceFailed(
-                f"the host key of hypervisor {self.host} is not in {self.known_hosts}, or has changed",
-                "compare that file with the public keys in /etc/ssh on the hypervisor",
+                msg(
+                    "the host key of hypervisor {host} is not in {known_hosts}, or has changed",
+                    host=self.host,
+                    known_hosts=self.known_hosts,
+                ),
+                msg("compare that file with the public keys in /etc/ssh on the hypervisor"),
                 output,
             )
         if result.rc == _SSH_FAILED and f'Load key "{self.key_file}"' in result.err:
             return LoginRefused(
-                f"ssh cannot read a private key from {self.key_file}",
-                "store the private key in OpenSSH's format with 'sundog secret set', which also repairs line endings",
+                msg("ssh cannot read a private key from {key_file}", key_file=self.key_file),
+                msg(
+                    "store the private key in OpenSSH's format with 'sundog secret set', which also repairs "
+                    "line endings"
+                ),
             )
         if result.rc == _SSH_FAILED and "Permission denied (" in result.err:
             return LoginRefused(
-                f"hypervisor {self.host} rejects user {self.user} or the key in {self.key_file}",
-                "add the public key to that user's authorized_keys; the key must have no passphrase",
+                msg(
+                    "hypervisor {host} rejects user {user} or the key in {key_file}",
+                    host=self.host,
+                    user=self.user,
+                    key_file=self.key_file,
+                ),
+                msg("add the public key to that user's authorized_keys; the key must have no passphrase"),
                 output,
             )
         if result.timed_out or result.rc == _SSH_FAILED:
             return NoAnswer(
-                f"hypervisor {self.host} does not answer",
-                "check its sshd and libvirtd; if it stays down, remove it from 'hosts'",
+                msg("hypervisor {host} does not answer", host=self.host),
+                msg("check its sshd and libvirtd; if it stays down, remove it from 'hosts'"),
                 output,
             )
         if "cannot acquire state change lock" in result.err:
             return GuestLocked(
-                f"a job on hypervisor {self.host} locks the guest",
-                "run 'virsh domjobinfo' there to see the job",
+                msg("a job on hypervisor {host} locks the guest", host=self.host),
+                msg("run 'virsh domjobinfo' there to see the job"),
                 output,
             )
         return FenceFailed(
-            f"virsh failed on hypervisor {self.host}",
-            f"check that libvirtd runs there, and that user {self.user} may manage the guest",
+            msg("virsh failed on hypervisor {host}", host=self.host),
+            msg("check that libvirtd runs there, and that user {user} may manage the guest", user=self.user),
             output,
         )

@@ -13,6 +13,7 @@ from xml.etree.ElementTree import Element
 
 from sundog.fence.parts.device import FenceFailed, LoginRefused, NoAnswer, read_password
 from sundog.fence.parts.https import HttpsServer, Response
+from sundog.messages import join, msg
 from sundog.text import clean
 
 _ENVELOPE = (
@@ -35,8 +36,13 @@ class VsphereFault(FenceFailed):
         self.kind = fault.get(_XSI_TYPE, fault.tag.removesuffix("Fault")).rpartition(":")[2]
         self.details = {child.tag: clean(child.text or "", 200) for child in fault}
         super().__init__(
-            f"{server.name}: {server.host} reports the fault {clean(self.kind, 60)}",
-            "see the guest's tasks and events in the vSphere Client",
+            msg(
+                "{server}: {host} reports the fault {kind}",
+                server=server.name,
+                host=server.host,
+                kind=clean(self.kind, 60),
+            ),
+            msg("see the guest's tasks and events in the vSphere Client"),
             clean(message, 400) or None,
         )
 
@@ -104,8 +110,13 @@ class VsphereSession:
                 raise VsphereFault(self.server, info.find("error/fault"), info.findtext("error/localizedMessage", ""))
             if deadline - time.monotonic() < 2 * _TASK_POLL_INTERVAL_S:
                 raise NoAnswer(
-                    f"{self.server.name}: {self.server.host} has not finished {method} in time",
-                    "see the guest's tasks and events in the vSphere Client",
+                    msg(
+                        "{server}: {host} has not finished {method} in time",
+                        server=self.server.name,
+                        host=self.server.host,
+                        method=method,
+                    ),
+                    msg("see the guest's tasks and events in the vSphere Client"),
                 )
             time.sleep(_TASK_POLL_INTERVAL_S)
 
@@ -147,9 +158,14 @@ class VsphereSession:
                 if fault.kind not in _LOGIN_FAULTS:
                     raise
                 self._refusal = LoginRefused(
-                    f"{self.server.name}: {self.server.host} rejects user {self._user} "
-                    f"or the password in {self._password_file}",
-                    "check that the account has a role, and is neither locked nor expired",
+                    msg(
+                        "{server}: {host} rejects user {user} or the password in {password_file}",
+                        server=self.server.name,
+                        host=self.server.host,
+                        user=self._user,
+                        password_file=self._password_file,
+                    ),
+                    msg("check that the account has a role, and is neither locked nor expired"),
                     fault.said,
                 )
                 raise self._refusal from None
@@ -161,7 +177,7 @@ class VsphereSession:
         response = self.server.request("POST", "/sdk", headers, body.encode(errors="replace"), deadline)
         reply = parse_soap_reply(self.server, method, response)
         if method == "Login":
-            self._cookie = "; ".join(line.partition(";")[0] for line in response.headers.get_all("Set-Cookie", []))
+            self._cookie = join("; ", (line.partition(";")[0] for line in response.headers.get_all("Set-Cookie", [])))
         return reply
 
 
@@ -176,8 +192,13 @@ def parse_soap_reply(server: HttpsServer, method: str, response: Response) -> El
         # The server's reverse proxy answers for a service that is down or slow, so the request may have arrived.
         error_class = NoAnswer if response.status in (502, 503, 504) else FenceFailed
         raise error_class(
-            f"{server.name}: {server.authority} sends no vSphere reply to {method}",
-            "check that it is a vCenter or an ESXi host, and that its services are running",
+            msg(
+                "{server}: {authority} sends no vSphere reply to {method}",
+                server=server.name,
+                authority=server.authority,
+                method=method,
+            ),
+            msg("check that it is a vCenter or an ESXi host, and that its services are running"),
             clean(f"HTTP {response.status} {response.reason}", 100),
         )
     # The property collector reports an expired session or a missing privilege inside a successful reply.

@@ -2,6 +2,8 @@
 
 from typing import Iterator
 
+from sundog.messages import msg
+
 INTEGER = 0x02
 OCTET_STRING = 0x04
 ENUMERATED = 0x0A
@@ -33,6 +35,6 @@ def iter_elements(data: bytes) -> Iterator[tuple[int, bytes]]:
     while data:
         head, length = parse_header(data)
         if len(data) < head + length:
-            raise ValueError("the element is truncated")
+            raise ValueError(msg("the element is truncated"))
         yield data[0], data[head : head + length]
         data = data[head + length :]

@@ -3,6 +3,7 @@
 from typing import Union
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.text import masked, printable, shorten
 
 MAX_QUOTE_LENGTH = 120
@@ -50,7 +51,11 @@ def quote_output(received: Union[bytes, str]) -> str:
 
 def wrong_protocol_error(received: bytes, protocol: str) -> CheckInconclusive:
     return CheckInconclusive(
-        f"the server does not speak {protocol}: it sent {quote_output(received)}",
-        "correct the monitor's port",
+        msg(
+            "the server does not speak {protocol}: it sent {quote_output}",
+            protocol=protocol,
+            quote_output=quote_output(received),
+        ),
+        msg("correct the monitor's port"),
         tells=True,
     )

@@ -12,6 +12,7 @@ from contextlib import suppress
 from functools import lru_cache
 from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
+from sundog.messages import join, msg
 from sundog.monitor.parts import name_lookup, zone_shell
 from sundog.monitor.parts.check_errors import (
     CertificateUntrusted,
@@ -33,7 +34,9 @@ EXPIRY_WARNING_S = 14 * 86400.0
 _NO_TLS = ("WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE", "PACKET_LENGTH_TOO_LONG", "UNKNOWN_PROTOCOL")
 _UNKNOWN_NAME = "TLSV1_UNRECOGNIZED_NAME"
 _WANTS_NAME = (_UNKNOWN_NAME, "TLSV1_ALERT_INTERNAL_ERROR", "SSLV3_ALERT_HANDSHAKE_FAILURE")
-_SNI_REMEDY = "it may need the site's name (SNI): set 'name' of an http monitor, else use the name in 'host' or 'url'"
+_SNI_REMEDY = msg(
+    "it may need the site's name (SNI): set 'name' of an http monitor, else use the name in 'host' or 'url'"
+)
 
 
 class CheckContext:
@@ -55,7 +58,7 @@ class CheckContext:
 
     @property
     def warning(self) -> str:
-        return "; ".join(dict.fromkeys(self._warnings))
+        return join("; ", dict.fromkeys(self._warnings))
 
     def warn(self, text: str) -> None:
         self._warnings.append(text)
@@ -82,8 +85,11 @@ class CheckContext:
         """Return the error for a timeout. `heard` is True if this connection has received data."""
         # A server whose earlier replies used up most of the time is slow, not silent.
         heard = heard or self._has_recent_reply()
-        problem = "did not finish its response" if heard else "did not respond"
-        return CheckInconclusive(f"{where} {problem} within {self.within_s:g} s", silent=not heard)
+        problem = msg("did not finish its response") if heard else msg("did not respond")
+        return CheckInconclusive(
+            msg("{where} {problem} within {within_s:g} s", where=where, problem=problem, within_s=self.within_s),
+            silent=not heard,
+        )
 
     def unanswered(self, where: str, heard: bool) -> CheckInconclusive:
         """Return the error for a timeout while waiting for the server itself.
@@ -134,7 +140,7 @@ class CheckContext:
         try:
             return command.check(account, argv)
         except OSError as error:
-            raise CheckInconclusive(f"{argv[0]} cannot be run: {error.strerror}") from None
+            raise CheckInconclusive(msg("{argv} cannot be run: {error}", argv=argv[0], error=error.strerror)) from None
         finally:
             if self.reserve is None:
                 command.close()
@@ -161,8 +167,8 @@ class CheckContext:
             except OSError as error:
                 errors.append(error)
         if any(isinstance(error, ConnectionRefusedError) for error in errors):
-            raise CheckFailed(f"nothing is listening at {where}")
-        raise CheckInconclusive(f"{where} cannot be reached: {errors[-1].strerror}")
+            raise CheckFailed(msg("nothing is listening at {where}", where=where))
+        raise CheckInconclusive(msg("{where} cannot be reached: {error}", where=where, error=errors[-1].strerror))
 
     def _exchange_datagrams(self, sock: socket.socket, where: str, data: bytes, fits: Callable[[bytes], bool]) -> bytes:
         while True:
@@ -183,7 +189,9 @@ def _find_account(user: str) -> Any:
         return pwd.getpwnam(user) if user else None
     except KeyError:
         raise CheckInconclusive(
-            f"there is no user {user} on this host", f"useradd {user}, or correct the name", tells=True
+            msg("there is no user {user} on this host", user=user),
+            msg("useradd {user}, or correct the name", user=user),
+            tells=True,
         ) from None
 
 
@@ -205,7 +213,7 @@ def _resolve(host: str, port: int, left_s: float = 60.0) -> list[Any]:
         return socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
     except (OSError, UnicodeError) as error:
         raise CheckInconclusive(
-            f"{host} cannot be resolved: {getattr(error, 'strerror', None) or error}",
+            msg("{host} cannot be resolved: {getattr}", host=host, getattr=getattr(error, "strerror", None) or error),
             name_lookup.REMEDY,
             tells=True,
         ) from None
@@ -219,7 +227,7 @@ class ServerConnection:
     def __init__(self, call: CheckContext, host: str, port: int, kind: str = "tcp") -> None:
         self.call = call
         self.host = host
-        self.where = format_endpoint(host, port) + (f" in zone {call.zone}" if call.zone else "")
+        self.where = format_endpoint(host, port) + (msg(" in zone {zone}", zone=call.zone) if call.zone else "")
         self.heard = False
         self._zlogin_pid = 0  # the zlogin process, for a connection inside a zone
         self._buffer = b""
@@ -255,7 +263,9 @@ class ServerConnection:
         try:
             self._line, self._zlogin_pid = zone_shell.connect(self.call.zone, kind, host, port)
         except OSError as error:
-            raise CheckInconclusive(f"zone {self.call.zone} cannot be entered: {error.strerror}") from None
+            raise CheckInconclusive(
+                msg("zone {zone} cannot be entered: {error}", zone=self.call.zone, error=error.strerror)
+            ) from None
         try:
             self._wait_for_shell()
         except BaseException:
@@ -279,8 +289,10 @@ class ServerConnection:
             else:
                 self.call.note_addresses([target])
         if b"refused" in messages:
-            raise CheckFailed(f"nothing is listening at {self.where}")
-        raise CheckInconclusive(f"{self.where} cannot be reached: {quote_output(messages)}")
+            raise CheckFailed(msg("nothing is listening at {where}", where=self.where))
+        raise CheckInconclusive(
+            msg("{where} cannot be reached: {quote_output}", where=self.where, quote_output=quote_output(messages))
+        )
 
     def _read_shell_line(self) -> bytes:
         """Return the shell's next line, or b"" at its end. No byte of the server is read."""
@@ -330,8 +342,8 @@ class ServerConnection:
                 sock.close()
                 raise
         if refused:
-            raise CheckFailed(f"nothing is listening at {self.where}")
-        raise CheckInconclusive(f"{self.where} cannot be reached: {reason}")
+            raise CheckFailed(msg("nothing is listening at {where}", where=self.where))
+        raise CheckInconclusive(msg("{where} cannot be reached: {reason}", where=self.where, reason=reason))
 
     # ---- sending
 
@@ -339,7 +351,7 @@ class ServerConnection:
         """Send one line. The text may be a password, so it never appears in a message."""
         if "\n" in text or "\r" in text or "\0" in text:
             raise CheckInconclusive(
-                "the text to send contains a line break", "check the end of the password file", tells=True
+                msg("the text to send contains a line break"), msg("check the end of the password file"), tells=True
             )
         self.send(text.encode() + b"\r\n")
 
@@ -348,19 +360,21 @@ class ServerConnection:
 
     # ---- receiving
 
-    def line(self, language: str = "lines of text") -> bytes:
+    def line(self, language: str = msg("lines of text")) -> bytes:
         """Return the next line without its line ending."""
         while b"\n" not in self._buffer:
             if len(self._buffer) > MAX_LINE_BYTES:
                 raise wrong_protocol_error(self._buffer, language)
-            self._fill_buffer(f"a partial line: {quote_output(self._buffer)}" if self._buffer else "")
+            self._fill_buffer(
+                msg("a partial line: {quote_output}", quote_output=quote_output(self._buffer)) if self._buffer else ""
+            )
         line, _, self._buffer = self._buffer.partition(b"\n")
         return line.rstrip(b"\r")
 
     def exactly(self, count: int, most: int = MAX_REPLY_BYTES) -> bytes:
         """Return the next `count` bytes, waiting for at most `most` of them."""
         while len(self._buffer) < min(count, most):
-            self._fill_buffer("a partial response")
+            self._fill_buffer(msg("a partial response"))
         data = self._buffer[:count]
         self._buffer = self._buffer[count:]
         return data
@@ -374,15 +388,27 @@ class ServerConnection:
         while not fits(self._buffer):
             if len(self._buffer) > MAX_REPLY_BYTES:
                 raise CheckInconclusive(
-                    f"the expected text is not in the first {MAX_REPLY_BYTES >> 10} KiB", tells=True
+                    msg(
+                        "the expected text is not in the first {max_reply_bytes} KiB",
+                        max_reply_bytes=MAX_REPLY_BYTES >> 10,
+                    ),
+                    tells=True,
                 )
-            self._fill_buffer(f"only {quote_output(self._buffer)}" if self._buffer else "")
+            self._fill_buffer(
+                msg("only {quote_output}", quote_output=quote_output(self._buffer)) if self._buffer else ""
+            )
         return self._buffer
 
     def _fill_buffer(self, so_far: str) -> None:
         data = self.receive(65536)
         if not data:
-            raise CheckFailed(f"{self.where} closed the connection after {so_far or 'sending nothing'}")
+            raise CheckFailed(
+                msg(
+                    "{where} closed the connection after {so_far}",
+                    where=self.where,
+                    so_far=so_far or msg("sending nothing"),
+                )
+            )
         self._buffer += data
 
     def some(self, most: int) -> bytes:
@@ -401,7 +427,12 @@ class ServerConnection:
         self.call.progress()
         if self._received > MAX_TOTAL_BYTES:
             raise CheckInconclusive(
-                f"{self.where} sent more than {MAX_TOTAL_BYTES >> 20} MiB without ending its response", tells=True
+                msg(
+                    "{where} sent more than {max_total_bytes} MiB without ending its response",
+                    where=self.where,
+                    max_total_bytes=MAX_TOTAL_BYTES >> 20,
+                ),
+                tells=True,
             )
         return data
 
@@ -415,9 +446,13 @@ class ServerConnection:
             # TLS 1.3 refuses a client only after the handshake.
             if "CERTIFICATE" in str(getattr(error, "reason", "")):
                 raise CheckInconclusive(
-                    f"{self.where} requires a client certificate", "check a port that requires none", tells=True
+                    msg("{where} requires a client certificate", where=self.where),
+                    msg("check a port that requires none"),
+                    tells=True,
                 ) from None
-            raise CheckFailed(f"{self.where} aborted the connection: {error.strerror or error}") from None
+            raise CheckFailed(
+                msg("{where} aborted the connection: {error}", where=self.where, error=error.strerror or error)
+            ) from None
 
     # ---- the socket interface, for drivers and http.client
 
@@ -450,7 +485,11 @@ class ServerConnection:
             raise self.call.unanswered(self.where, self.heard) from None
         except ssl.SSLCertVerificationError as error:
             raise CertificateUntrusted(
-                f"the certificate of {self.where} is not trusted: {error.verify_message}"
+                msg(
+                    "the certificate of {where} is not trusted: {verify_message}",
+                    where=self.where,
+                    verify_message=error.verify_message,
+                )
             ) from None
         except ssl.SSLError as error:
             # Some Pythons pass OpenSSL 3's unexpected end on as a plain SSLError.
@@ -458,17 +497,25 @@ class ServerConnection:
                 isinstance(error, (ssl.SSLEOFError, ssl.SSLZeroReturnError, ssl.SSLSyscallError))
                 or error.reason == "UNEXPECTED_EOF_WHILE_READING"
             ):
-                raise CheckFailed(f"{self.where} closed the connection during the TLS handshake") from None
+                raise CheckFailed(
+                    msg("{where} closed the connection during the TLS handshake", where=self.where)
+                ) from None
             reason = (error.reason or str(error)).replace("_", " ").lower()
             if context.verify_mode != ssl.CERT_NONE and error.reason not in (*_NO_TLS, _UNKNOWN_NAME):
                 raise CertificateUntrusted(
-                    f"{self.where} offers no TLS that current clients accept: {reason}"
+                    msg("{where} offers no TLS that current clients accept: {reason}", where=self.where, reason=reason)
                 ) from None
-            remedy = _SNI_REMEDY if error.reason in _WANTS_NAME else "check that this is the TLS port"
-            raise CheckInconclusive(f"TLS handshake with {self.where} failed: {reason}", remedy, tells=True) from None
+            remedy = _SNI_REMEDY if error.reason in _WANTS_NAME else msg("check that this is the TLS port")
+            raise CheckInconclusive(
+                msg("TLS handshake with {where} failed: {reason}", where=self.where, reason=reason), remedy, tells=True
+            ) from None
         except OSError as error:
             raise CheckFailed(
-                f"{self.where} closed the connection during the TLS handshake: {error.strerror or error}"
+                msg(
+                    "{where} closed the connection during the TLS handshake: {error}",
+                    where=self.where,
+                    error=error.strerror or error,
+                )
             ) from None
         # Discard data that arrived before the handshake, because it is not authenticated.
         self._line = sock
@@ -480,7 +527,12 @@ class ServerConnection:
         if expires_at is not None and expires_at - time.time() < EXPIRY_WARNING_S:
             date = time.strftime("%Y-%m-%d", time.gmtime(expires_at))
             self.call.warn(
-                f"the certificate of {self.where} {'expired' if expires_at < time.time() else 'expires'} on {date}"
+                msg(
+                    "the certificate of {where} {value} on {date}",
+                    where=self.where,
+                    value="expired" if expires_at < time.time() else "expires",
+                    date=date,
+                )
             )
 
 

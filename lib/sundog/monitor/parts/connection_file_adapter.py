@@ -4,6 +4,7 @@ import io
 from contextlib import suppress
 from typing import Any
 
+from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive
 
 MAX_TOTAL_BYTES = 4 << 20
@@ -31,7 +32,10 @@ class DriverFile:
 
     def read(self, count: int) -> bytes:
         if count > MAX_TOTAL_BYTES:
-            raise CheckInconclusive(f"{self._conn.where} announces {count >> 20} MiB in one answer", tells=True)
+            raise CheckInconclusive(
+                msg("{where} announces {count} MiB in one answer", where=self._conn.where, count=count >> 20),
+                tells=True,
+            )
         data: bytes = self._conn.exactly(count, MAX_TOTAL_BYTES)
         return data
 

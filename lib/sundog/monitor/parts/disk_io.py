@@ -8,6 +8,7 @@ import os
 import sys
 
 from sundog.config.fields import Duration
+from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, TargetMissing
 from sundog.monitor.parts.connection import CheckContext
 from sundog.text import clean
@@ -44,23 +45,23 @@ IN_ZONE = {
 }
 #: Errors that mean that the disk or its path has failed. A full file system or a wrong name would be the same on any
 #: host.
-FAILURES = ("I/O error", *map(os.strerror, (errno.EIO, errno.ENXIO, errno.ENODEV, errno.EROFS, errno.ESTALE)))
+FAILURES = (msg("I/O error"), *map(os.strerror, (errno.EIO, errno.ENXIO, errno.ENODEV, errno.EROFS, errno.ESTALE)))
 #: This exit status and higher ones mean that the command could not be run.
 _NOT_EXECUTED = 126
 
 
 def read(call: CheckContext, device: str, slow: Duration) -> str:
-    return _run_timed(call, f"a read of {device}", slow, "read", device)
+    return _run_timed(call, msg("a read of {device}", device=device), slow, "read", device)
 
 
 def read_on_linux(call: CheckContext, device: str, slow: Duration) -> str:
     """Linux has no raw devices. Without O_DIRECT, the page cache would answer for a disk that has failed."""
-    return _run_timed(call, f"a read of {device}", slow, "read-direct", device)
+    return _run_timed(call, msg("a read of {device}", device=device), slow, "read-direct", device)
 
 
 def write(call: CheckContext, directory: str, slow: Duration) -> str:
     path = os.path.join(directory, f"{FILE}-{os.urandom(4).hex()}")
-    return _run_timed(call, f"a write in {directory}", slow, "write", path)
+    return _run_timed(call, msg("a write in {directory}", directory=directory), slow, "write", path)
 
 
 def _run_timed(call: CheckContext, description: str, slow: Duration, operation: str, path: str) -> str:
@@ -70,9 +71,16 @@ def _run_timed(call: CheckContext, description: str, slow: Duration, operation: 
         else call.here([sys.executable, "-IS", "-c", PROGRAM, operation, path])
     )
     if result.timed_out:
-        raise CheckInconclusive(f"{description} did not finish within {call.within_s:g} s", silent=True)
+        raise CheckInconclusive(
+            msg("{description} did not finish within {within_s:g} s", description=description, within_s=call.within_s),
+            silent=True,
+        )
     if result.rc:
-        summary = f"{description} failed: {clean((result.said.splitlines() or [f'status {result.rc}'])[0], 200)}"
+        summary = msg(
+            "{description} failed: {splitlines}",
+            description=description,
+            splitlines=clean((result.said.splitlines() or [msg("status {rc}", rc=result.rc)])[0], 200),
+        )
         if os.strerror(errno.ENOENT) in result.err and result.rc < _NOT_EXECUTED:
             raise TargetMissing(summary)
         raise (
@@ -81,7 +89,7 @@ def _run_timed(call: CheckContext, description: str, slow: Duration, operation: 
             else CheckInconclusive(summary, tells=True)
         )
     took_s = result.took_s if call.zone else float(result.out)
-    summary = f"{description} took {took_s * 1000:.0f} ms"
+    summary = msg("{description} took {took_s:.0f} ms", description=description, took_s=took_s * 1000)
     if took_s >= slow.seconds:
         call.warn(summary)
     return summary

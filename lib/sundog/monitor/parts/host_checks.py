@@ -3,6 +3,7 @@
 from typing import Optional, Sequence
 
 from sundog.config.fields import DIGITS, Field, strangers
+from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, quote_output
 from sundog.monitor.parts.connection import CheckContext
 from sundog.system.run import CommandResult, run
@@ -15,14 +16,14 @@ PGREP = "/usr/bin/pgrep"
 class Percent(Field):
     """A percentage of a capacity. The percent sign is optional."""
 
-    kind = "a percentage"
-    example = "90%; from 1% to 100%"
+    kind = msg("a percentage")
+    example = msg("90%; from 1% to 100%")
 
     @classmethod
     def objection(cls, text: str) -> str:
         number = text.rstrip("% ")
         whole = 0 < len(number) < 4 and set(number) <= DIGITS
-        return "" if whole and 1 <= int(number) <= 100 else "it is not a whole number from 1 to 100"
+        return "" if whole and 1 <= int(number) <= 100 else msg("it is not a whole number from 1 to 100")
 
     def __int__(self) -> int:
         return int(self.rstrip("% "))
@@ -31,32 +32,32 @@ class Percent(Field):
 class SystemName(Field):
     """The name of a system object, safe to pass to a command as an operand."""
 
-    kind = "the name of a link or an interface"
+    kind = msg("the name of a link or an interface")
     example = "net0"
 
     @classmethod
     def objection(cls, text: str) -> str:
-        return strangers(text, "-_.:") or ("" if text[:1].isalpha() else "it does not begin with a letter")
+        return strangers(text, "-_.:") or ("" if text[:1].isalpha() else msg("it does not begin with a letter"))
 
 
 class ImportedPoolName(SystemName):
     """The name of any imported pool, including the root pool."""
 
-    kind = "a pool's name"
+    kind = msg("a pool's name")
     example = "data"
 
 
 class ProgramName(Field):
     """A program name, as `ps -o fname` shows it."""
 
-    kind = "the name of a program"
+    kind = msg("the name of a program")
     example = "httpd"
 
     @classmethod
     def objection(cls, text: str) -> str:
         if not text or len(text) > 15:
-            return "it must have 1 to 15 characters, which is all that the system stores"
-        return strangers(text, "-_.") or ("it begins with '-'" if text[0] == "-" else "")
+            return msg("it must have 1 to 15 characters, which is all that the system stores")
+        return strangers(text, "-_.") or (msg("it begins with '-'") if text[0] == "-" else "")
 
 
 def run_command(call: CheckContext, *argv: str, inside: bool = False) -> CommandResult:
@@ -66,7 +67,9 @@ def run_command(call: CheckContext, *argv: str, inside: bool = False) -> Command
     # `CheckContext.here` would truncate the output, and listings of the whole host are long.
     result = call.run(argv) if inside and call.zone else run(argv, timeout_s=call.left_s(argv[0], True))
     if result.timed_out:
-        raise CheckInconclusive(f"{argv[0]} did not finish within {call.within_s:g} s")
+        raise CheckInconclusive(
+            msg("{argv} did not finish within {within_s:g} s", argv=argv[0], within_s=call.within_s)
+        )
     return result
 
 
@@ -79,13 +82,25 @@ def require_stdout(argv: Sequence[str], result: CommandResult) -> str:
     """Return the output of a command that has succeeded. Raises CheckInconclusive."""
     if result.rc:
         raise CheckInconclusive(
-            f"'{' '.join(argv)}' failed: {clean(result.last_line, 200) or f'status {result.rc}'}", tells=True
+            msg(
+                "'{argv}' failed: {last_line}",
+                argv=" ".join(argv),
+                last_line=clean(result.last_line, 200) or msg("status {rc}", rc=result.rc),
+            ),
+            tells=True,
         )
     return result.out
 
 
 def unparsable_output_error(command: str, text: str) -> CheckInconclusive:
-    return CheckInconclusive(f"the output of {command} cannot be parsed: {quote_output(text.strip())}", tells=True)
+    return CheckInconclusive(
+        msg(
+            "the output of {command} cannot be parsed: {quote_output}",
+            command=command,
+            quote_output=quote_output(text.strip()),
+        ),
+        tells=True,
+    )
 
 
 def _parse_kstats(text: str) -> dict[str, str]:
@@ -121,7 +136,9 @@ def list_pids(call: CheckContext, name: Optional[str] = None) -> list[str]:
     zone = ("-z", call.zone or "global")
     result = run_command(call, PGREP, *(("-x", *zone, name.replace(".", "[.]")) if name else zone))
     if result.rc not in (0, 1):
-        raise CheckInconclusive(f"the processes cannot be counted: {result.last_line or 'no answer'}")
+        raise CheckInconclusive(
+            msg("the processes cannot be counted: {last_line}", last_line=result.last_line or msg("no answer"))
+        )
     return result.out.split()
 
 

@@ -5,6 +5,7 @@ import re
 from contextlib import suppress
 from typing import Any, NamedTuple
 
+from sundog.messages import msg
 from sundog.monitor.parts.check_errors import (
     CheckFailed,
     CheckInconclusive,
@@ -85,7 +86,13 @@ class HttpPage(NamedTuple):
 
     def unexpected(self, product: str) -> CheckInconclusive:
         return CheckInconclusive(
-            f"the response is not a {product} status page: {quote_output(self.body)}", "correct the url", tells=True
+            msg(
+                "the response is not a {product} status page: {quote_output}",
+                product=product,
+                quote_output=quote_output(self.body),
+            ),
+            msg("correct the url"),
+            tells=True,
         )
 
 
@@ -107,7 +114,7 @@ def get_page(
     from base64 import b64encode
 
     password = read_password(params.password_file) if params.password_file else ""
-    login = "Basic " + b64encode(f"{params.user}:{password}".encode()).decode()
+    login = msg("Basic ") + b64encode(f"{params.user}:{password}".encode()).decode()
     page = _get(call, params, url, name, reads, accept, login if basic else "")
     if page.status != 401 or basic and not page.challenge:
         return page
@@ -126,7 +133,7 @@ def refuses_logins_with_401(call: CheckContext, params: Any, url: str, name: str
     """Return whether an unknown user gets status 401. If so, a 403 for the monitor's user is not a wrong password."""
     from base64 import b64encode
 
-    login = "Basic " + b64encode(f"{NO_USER}:{NO_USER}".encode()).decode()
+    login = msg("Basic ") + b64encode(f"{NO_USER}:{NO_USER}".encode()).decode()
     return _get(call, params, url, name, False, "*/*", login).status == 401
 
 
@@ -138,10 +145,16 @@ def get_status_page(call: CheckContext, params: Any, path: str, remedy: str, bas
     page = get_page(call, params, params.url.rstrip("/") + path, accept="application/json, */*", basic=basic)
     if page.status in REFUSALS:
         raise CheckInconclusive(
-            f"the server refuses the login: {page.status_text}", f"correct user and password_file; {remedy}", tells=True
+            msg("the server refuses the login: {status_text}", status_text=page.status_text),
+            msg("correct user and password_file; {remedy}", remedy=remedy),
+            tells=True,
         )
     if page.status != 200 and page.status < 500:
-        what = f"the server has no page {path.partition('?')[0]}: {page.status_text}"
+        what = msg(
+            "the server has no page {partition}: {status_text}",
+            partition=path.partition("?")[0],
+            status_text=page.status_text,
+        )
         raise TargetMissing(what, remedy) if page.status in NOT_FOUND else CheckInconclusive(what, remedy, tells=True)
     return page
 
@@ -154,12 +167,12 @@ def _get(call: CheckContext, params: Any, address: str, name: str, reads: bool, 
     path = (url.path or "/") + (f"?{url.query}" if url.query else "")
     lines = [
         f"GET {path} HTTP/1.1",
-        f"Host: {name or url.netloc}",
+        msg("Host: {name}", name=name or url.netloc),
         "User-Agent: sundog-monitor",
-        f"Accept: {accept}",
-        "Accept-Encoding: identity",
-        "Connection: close",
-        *([f"Authorization: {login}"] if login else []),
+        msg("Accept: {accept}", accept=accept),
+        msg("Accept-Encoding: identity"),
+        msg("Connection: close"),
+        *([msg("Authorization: {login}", login=login)] if login else []),
     ]
     with call.to(url.hostname or "", url.port or (443 if url.scheme == "https" else 80)) as conn:
         if url.scheme == "https":
@@ -233,10 +246,10 @@ def _digest_header(challenge: str, url: str, user: str, password: str) -> str:
     passwords.add_password(None, url, user, password)
     try:
         offered = request.parse_keqv_list(request.parse_http_list(challenge))
-        return f"Digest {handler.get_authorization(request.Request(url), offered)}"
+        return msg("Digest {authorization}", authorization=handler.get_authorization(request.Request(url), offered))
     except (ValueError, IndexError, OSError):
         raise CheckInconclusive(
-            "the server's Digest challenge is not supported", "offer Digest with MD5, or Basic", tells=True
+            msg("the server's Digest challenge is not supported"), msg("offer Digest with MD5, or Basic"), tells=True
         ) from None
 
 
@@ -245,7 +258,7 @@ def _translate_http_error(conn: ServerConnection, error: Exception) -> Exception
     from http.client import IncompleteRead, RemoteDisconnected
 
     if isinstance(error, RemoteDisconnected):
-        return CheckFailed(f"{conn.where} closed the connection without a response")
+        return CheckFailed(msg("{where} closed the connection without a response", where=conn.where))
     if isinstance(error, IncompleteRead):
-        return CheckFailed(f"{conn.where} closed the connection in the middle of the page")
+        return CheckFailed(msg("{where} closed the connection in the middle of the page", where=conn.where))
     return wrong_protocol_error(str(error).encode(), "HTTP")

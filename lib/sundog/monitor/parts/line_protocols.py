@@ -6,6 +6,7 @@ A small table, `LineProtocol`, describes each protocol.
 from typing import Any, Callable, NamedTuple
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, quote_output, wrong_protocol_error
 from sundog.monitor.parts.connection import CheckContext, ServerConnection
 
@@ -51,7 +52,9 @@ def open_session(call: CheckContext, protocol: LineProtocol, params: Any) -> Ser
             reply = _read_reply(conn, protocol, command)
             if not reply.startswith(accepted):
                 raise CheckInconclusive(
-                    f"the server refuses to start TLS: {quote_output(reply)}", "check its TLS configuration", tells=True
+                    msg("the server refuses to start TLS: {quote_output}", quote_output=quote_output(reply)),
+                    msg("check its TLS configuration"),
+                    tells=True,
                 )
             conn.encrypt(params.certificate)
         return conn
@@ -85,8 +88,8 @@ def send_login(conn: ServerConnection, protocol: LineProtocol, command: str, *ac
     reply = _read_reply(conn, protocol, command)
     if not reply.startswith(accepted):
         raise CheckInconclusive(
-            f"the server refuses the login: {quote_output(reply)}",
-            "correct user and password_file",
+            msg("the server refuses the login: {quote_output}", quote_output=quote_output(reply)),
+            msg("correct user and password_file"),
             tells=not reply.startswith(protocol.busy),
         )
     return reply
@@ -104,8 +107,8 @@ def _require_reply(reply: bytes, protocol: LineProtocol, accepted: Prefixes) -> 
     if reply.startswith(accepted):
         return
     if reply.startswith(protocol.busy):
-        raise CheckInconclusive(f"the server is busy: {quote_output(reply)}")
-    raise CheckFailed(f"the server returns {quote_output(reply)}")
+        raise CheckInconclusive(msg("the server is busy: {quote_output}", quote_output=quote_output(reply)))
+    raise CheckFailed(msg("the server returns {quote_output}", quote_output=quote_output(reply)))
 
 
 def _read_reply(conn: ServerConnection, protocol: LineProtocol, command: str = "") -> bytes:
@@ -116,4 +119,4 @@ def _read_reply(conn: ServerConnection, protocol: LineProtocol, command: str = "
         line = conn.line(protocol.name)
         if protocol.ends(line, number == 0) and not (command and line.startswith(protocol.asides)):
             return line
-    raise CheckInconclusive(f"{conn.where} sent 1000 lines without ending its reply", tells=True)
+    raise CheckInconclusive(msg("{where} sent 1000 lines without ending its reply", where=conn.where), tells=True)

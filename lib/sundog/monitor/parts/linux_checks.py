@@ -3,6 +3,7 @@
 from typing import Callable, Optional, TypeVar
 
 from sundog.linux import host_statistics
+from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckInconclusive
 
 Reading = TypeVar("Reading")
@@ -13,7 +14,9 @@ def read_linux(read: Callable[[], Reading]) -> Reading:
     try:
         return read()
     except (OSError, LookupError, ValueError) as error:
-        raise CheckInconclusive(f"the kernel's statistics cannot be read: {error}", tells=True) from None
+        raise CheckInconclusive(
+            msg("the kernel's statistics cannot be read: {error}", error=error), tells=True
+        ) from None
 
 
 def list_linux_pids(name: Optional[str] = None) -> list[str]:

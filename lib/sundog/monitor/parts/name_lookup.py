@@ -5,13 +5,14 @@ import threading
 import time
 from typing import Any, Optional
 
+from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckInconclusive
 
 #: A lookup may use this fraction of a check's remaining time. A check that used all of it would count as a timeout.
 LOOKUP_FRACTION = 0.8
 #: A lookup may never return. Another replaces it after this time, which doubles so that few threads are lost.
 _FIRST_PATIENCE_S = 60.0
-REMEDY = "use an IP address, so that the check does not depend on DNS"
+REMEDY = msg("use an IP address, so that the check does not depend on DNS")
 #: Defines the shell function `lookup NAME`, for checks that use a zone's resolver. It asks the same database as
 #: getaddrinfo: ipnodes, or ahosts where getent(8) rejects that with status 1. The database hosts of glibc asks DNS even
 #: for a name that /etc/hosts maps to IPv4. Each line of output begins with an address, which ahosts repeats.
@@ -27,7 +28,7 @@ class ResolverSilent(CheckInconclusive):
     """A lookup has not finished in time, which says nothing about the server."""
 
     def __init__(self, host: str) -> None:
-        super().__init__(f"the resolver does not answer for {host}", REMEDY, tells=True)
+        super().__init__(msg("the resolver does not answer for {host}", host=host), REMEDY, tells=True)
 
 
 class _NameLookup(threading.Thread):

@@ -3,6 +3,7 @@
 import os
 from typing import Optional
 
+from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, wrong_protocol_error
 from sundog.monitor.parts.connection import MAX_REPLY_BYTES, ServerConnection
 
@@ -67,9 +68,13 @@ def call_procedure(
         raise wrong_protocol_error(record, "RPC")
     if reply.word():
         if reply.word() == _RPC_MISMATCH:
-            raise CheckInconclusive(f"{name} does not support RPC version 2", "correct the monitor's port", tells=True)
+            raise CheckInconclusive(
+                msg("{name} does not support RPC version 2", name=name), msg("correct the monitor's port"), tells=True
+            )
         raise CheckInconclusive(
-            f"{name} refuses the monitor's credentials", "allow sec=sys from unprivileged ports", tells=True
+            msg("{name} refuses the monitor's credentials", name=name),
+            msg("allow sec=sys from unprivileged ports"),
+            tells=True,
         )
     reply.word()
     reply.opaque()  # the verifier
@@ -81,21 +86,27 @@ def _check_accepted(reply: XdrReader, name: str, version: int) -> None:
     """Raise unless the call succeeded. A server that rejects the call itself is alive, and a restart would not help."""
     status = reply.word()
     if status == _PROG_UNAVAIL:
-        raise CheckFailed(f"{name} is not served at its port")
+        raise CheckFailed(msg("{name} is not served at its port", name=name))
     if status == _SYSTEM_ERR:
-        raise CheckFailed(f"{name} answers with a system error")
+        raise CheckFailed(msg("{name} answers with a system error", name=name))
     if status == _PROG_MISMATCH:
         lowest = reply.word()
         highest = reply.word()
-        served = f"version {lowest}" if lowest == highest else f"versions {lowest} to {highest}"
+        served = (
+            msg("version {lowest}", lowest=lowest)
+            if lowest == highest
+            else msg("versions {lowest} to {highest}", lowest=lowest, highest=highest)
+        )
         raise CheckInconclusive(
-            f"{name} serves {served}, not {version}",
-            "set the monitor's 'version' to the NFS version that clients use",
+            msg("{name} serves {served}, not {version}", name=name, served=served, version=version),
+            msg("set the monitor's 'version' to the NFS version that clients use"),
             tells=True,
         )
     if status:
         raise CheckInconclusive(
-            f"{name} does not understand the call (status {status})", "correct the monitor's port", tells=True
+            msg("{name} does not understand the call (status {status})", name=name, status=status),
+            msg("correct the monitor's port"),
+            tells=True,
         )
 
 

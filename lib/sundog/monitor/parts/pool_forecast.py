@@ -8,6 +8,7 @@ from itertools import combinations
 from typing import Optional, Sequence
 
 from sundog.config.install import write_atomically
+from sundog.messages import msg
 
 SAMPLES_DIRECTORY = "/var/sundog/filling"
 HOUR_S = 3600
@@ -50,4 +51,7 @@ def describe_day(now: float, then: float) -> str:
     other = time.localtime(then)
     if today[:3] == other[:3]:
         return "today"
-    return f"on {WEEKDAYS[other.tm_wday] if then - now < 6 * DAY_S else time.strftime('%Y-%m-%d', other)}"
+    return msg(
+        "on {weekdays}",
+        weekdays=WEEKDAYS[other.tm_wday] if then - now < 6 * DAY_S else time.strftime("%Y-%m-%d", other),
+    )

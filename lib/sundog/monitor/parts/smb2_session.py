@@ -10,6 +10,7 @@ from smb.smb_structs import OperationFailure, ProtocolError
 from smb.SMBConnection import SMBConnection
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckInconclusive, wrong_protocol_error
 from sundog.monitor.parts.connection import ServerConnection
 from sundog.monitor.parts.smb_status import LOGIN_REFUSED, LOGIN_REMEDY, TEST_FILE, error_for_status
@@ -40,11 +41,11 @@ class Smb2Session(SMBConnection):  # type: ignore[misc]
             raise CheckInconclusive(LOGIN_REFUSED, LOGIN_REMEDY, tells=True)
 
     def read_share(self, share: str) -> None:
-        with _translate_errors(f"share {share} cannot be read"):
+        with _translate_errors(msg("share {share} cannot be read", share=share)):
             self.getAttributes(share, "/")
 
     def write_share(self, share: str) -> None:
-        with _translate_errors(f"share {share} cannot be written"):
+        with _translate_errors(msg("share {share} cannot be written", share=share)):
             self.storeFile(share, f"/{TEST_FILE}", io.BytesIO(b"sundog\n"))
             self.deleteFiles(share, f"/{TEST_FILE}")
 
@@ -59,7 +60,7 @@ def _translate_errors(what: str) -> Iterator[None]:
         messages = error.smb_messages if isinstance(error, OperationFailure) else [error.smb_message]
         statuses = [getattr(message, "status", 0) for message in messages]
         status = next((code for code in reversed(statuses) if isinstance(code, int) and code), 0)
-        remedy = "correct share and user; an encrypted share needs the Python package cryptography"
+        remedy = msg("correct share and user; an encrypted share needs the Python package cryptography")
         raise error_for_status(status, what, remedy) from None
     except Exception as error:  # noqa: BLE001 (pysmb may raise any error on another protocol's data)
         raise wrong_protocol_error(repr(error).encode(), "SMB") from None

@@ -26,6 +26,7 @@ from spnego import NTLMHash
 from spnego._ntlm_raw.md4 import md4
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, TargetMissing, wrong_protocol_error
 from sundog.monitor.parts.connection import MAX_REPLY_BYTES, ServerConnection
 from sundog.monitor.parts.smb_status import (
@@ -119,7 +120,7 @@ class Smb3Session:
                 self._session.connect()
             except SMBResponseException as error:
                 raise CheckInconclusive(
-                    f"{LOGIN_REFUSED}: {describe_status(error.status)}",
+                    msg("{login_refused}: {status}", login_refused=LOGIN_REFUSED, status=describe_status(error.status)),
                     LOGIN_REMEDY,
                     tells=error.status not in TRANSIENT_ERRORS,
                 ) from None
@@ -131,7 +132,7 @@ class Smb3Session:
     def read_share(self, share: str) -> None:
         self._tree = TreeConnect(self._session, f"\\\\{self._connection.server_name}\\{share}")
         try:
-            with _file_errors(f"share {share} cannot be read"):
+            with _file_errors(msg("share {share} cannot be read", share=share)):
                 self._tree.connect(require_secure_negotiate=False)
                 self._open(
                     "",
@@ -142,11 +143,11 @@ class Smb3Session:
         except TargetMissing as error:
             if self._password and not self._session.signing_key:
                 # A server may map a wrong password to the guest account, which lacks the user's own shares.
-                raise CheckInconclusive(f"{error.what} for a guest", LOGIN_REMEDY, tells=True) from None
+                raise CheckInconclusive(msg("{what} for a guest", what=error.what), LOGIN_REMEDY, tells=True) from None
             raise
 
     def write_share(self, share: str) -> None:
-        with _file_errors(f"share {share} cannot be written"):
+        with _file_errors(msg("share {share} cannot be written", share=share)):
             file = self._open(
                 TEST_FILE,
                 FilePipePrinterAccessMask.FILE_WRITE_DATA | FilePipePrinterAccessMask.DELETE,
@@ -175,7 +176,7 @@ def _file_errors(what: str) -> Iterator[None]:
         try:
             yield
         except SMBResponseException as error:
-            raise error_for_status(error.status, what, "correct share and user") from None
+            raise error_for_status(error.status, what, msg("correct share and user")) from None
 
 
 @contextmanager

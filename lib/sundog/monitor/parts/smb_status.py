@@ -1,41 +1,42 @@
 """Maps the status of an SMB reply to a check result (NTSTATUS: MS-ERREF, 2.3.1)."""
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, TargetMissing
 
 TEST_FILE = "sundog-monitor.tmp"
 FAILURES = {
-    0xC0000185: "I/O error",
-    0xC00000E9: "I/O error",
-    0xC0000032: "the disk is corrupt",
-    0xC000026E: "the volume is not mounted",
+    0xC0000185: msg("I/O error"),
+    0xC00000E9: msg("I/O error"),
+    0xC0000032: msg("the disk is corrupt"),
+    0xC000026E: msg("the volume is not mounted"),
 }
 TRANSIENT_ERRORS = {
-    0xC000009A: "no free connection",
-    0xC00000D0: "no free connection",
-    0xC0000043: "the file is in use",
-    0xC00000CF: "sharing is paused",
+    0xC000009A: msg("no free connection"),
+    0xC00000D0: msg("no free connection"),
+    0xC0000043: msg("the file is in use"),
+    0xC00000CF: msg("sharing is paused"),
 }
 MISSING = {
-    0xC00000CC: "no such share",
-    0xC00000C9: "the share was removed",
-    0xC0000034: "its directory does not exist",
-    0xC000003A: "its directory does not exist",
+    0xC00000CC: msg("no such share"),
+    0xC00000C9: msg("the share was removed"),
+    0xC0000034: msg("its directory does not exist"),
+    0xC000003A: msg("its directory does not exist"),
 }
 #: These errors, and any that are not listed, are for an operator to correct.
 CONFIG_ERRORS = {
-    0xC0000022: "access denied",
-    0xC000007F: "no space left",
+    0xC0000022: msg("access denied"),
+    0xC000007F: msg("no space left"),
     0xC00000A2: "read-only",
-    0xC000005E: "no domain controller answers",
-    0xC000006D: "wrong user or password",
-    0xC0000071: "the password has expired",
-    0xC0000072: "the account is disabled",
-    0xC0000234: "the account is locked",
-    0xC0000418: "NTLM is disabled, and the monitor cannot use Kerberos",
+    0xC000005E: msg("no domain controller answers"),
+    0xC000006D: msg("wrong user or password"),
+    0xC0000071: msg("the password has expired"),
+    0xC0000072: msg("the account is disabled"),
+    0xC0000234: msg("the account is locked"),
+    0xC0000418: msg("NTLM is disabled, and the monitor cannot use Kerberos"),
 }
-LOGIN_REFUSED = "the server refuses the login"
-LOGIN_REMEDY = "correct user and password_file, or unlock the account"
+LOGIN_REFUSED = msg("the server refuses the login")
+LOGIN_REMEDY = msg("correct user and password_file, or unlock the account")
 
 
 class LibraryError(Exception):
@@ -47,7 +48,9 @@ class ClosedDuringLogin(LibraryError):
 
 
 def describe_status(status: int) -> str:
-    return {**FAILURES, **TRANSIENT_ERRORS, **MISSING, **CONFIG_ERRORS}.get(status, f"status 0x{status:08x}")
+    return {**FAILURES, **TRANSIENT_ERRORS, **MISSING, **CONFIG_ERRORS}.get(
+        status, msg("status 0x{status:08x}", status=status)
+    )
 
 
 def error_for_status(status: int, what: str, remedy: str) -> SundogError:
@@ -55,11 +58,11 @@ def error_for_status(status: int, what: str, remedy: str) -> SundogError:
 
     `what` describes the operation, and `remedy` applies to a refusal.
     """
-    text = f"{what}: {describe_status(status)}"
+    text = msg("{what}: {status}", what=what, status=describe_status(status))
     if status in FAILURES:
         return CheckFailed(text)
     if status in MISSING:
-        return TargetMissing(text, "correct share, or share the directory again")
+        return TargetMissing(text, msg("correct share, or share the directory again"))
     if status in TRANSIENT_ERRORS:
         return CheckInconclusive(text)
     return CheckInconclusive(text, remedy, tells=True)

@@ -13,6 +13,7 @@ from typing import NamedTuple
 
 from sundog import platforms
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.system.run import CommandFailed, Run, run
 
 _OPENSSL = ("/usr/bin/openssl", "/opt/ooce/bin/openssl", "/opt/local/bin/openssl", "/usr/sfw/bin/openssl")
@@ -36,8 +37,8 @@ def find_openssl() -> str:
     tool = next((path for path in _OPENSSL if shutil.which(path)), None)
     if tool is None:
         has_ips = platforms.current() is platforms.SOLARIS
-        remedy = "pkg install openssl" if has_ips else "apt install openssl, or dnf install openssl"
-        raise SundogError("this host has no openssl, which Sundog needs for encryption", remedy)
+        remedy = "pkg install openssl" if has_ips else msg("apt install openssl, or dnf install openssl")
+        raise SundogError(msg("this host has no openssl, which Sundog needs for encryption"), remedy)
     return tool
 
 

@@ -5,6 +5,7 @@ import resource
 from collections import Counter
 from typing import Any, Awaitable, TypeVar
 
+from sundog.messages import msg
 from sundog.system.async_wait import wait_for
 
 T = TypeVar("T")
@@ -43,7 +44,7 @@ class HandshakeLimiter:
 def peer_address(writer: asyncio.StreamWriter) -> str:
     """Return the IP address of the remote end."""
     address = writer.get_extra_info("peername")
-    return str(address[0]) if address else "unknown address"
+    return str(address[0]) if address else msg("unknown address")
 
 
 def raise_descriptor_limit() -> None:

@@ -17,6 +17,7 @@ import os
 import struct
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.net.frame import cluster_id
 from sundog.text import clean, shorten_message
 
@@ -46,7 +47,7 @@ def parse_hello(raw: bytes) -> tuple[int, bytes]:
     """Return (version, cluster ID) of a hello. Raises `AuthenticationFailed`."""
     magic, version, cluster, _ = HELLO.unpack(raw)
     if magic != MAGIC:
-        raise AuthenticationFailed("not a node of a Sundog cluster")
+        raise AuthenticationFailed(msg("not a node of a Sundog cluster"))
     return version, cluster
 
 
@@ -71,7 +72,7 @@ def build_response(key: bytes, said: bytes, challenge_message: bytes, name: str)
     """
     nonce = challenge_message[1 : 1 + _NONCE_BYTES]
     if not is_valid_challenge(key, said, challenge_message):
-        raise AuthenticationFailed("the witness has another key for this cluster")
+        raise AuthenticationFailed(msg("the witness has another key for this cluster"))
     return PROOF + hmac.digest(key, b"node" + said + nonce + name.encode(), "sha256") + name.encode()
 
 
@@ -82,7 +83,7 @@ def verify_response(key: bytes, hello_message: bytes, challenge_message: bytes, 
     name = response[1 + _MAC_BYTES :]
     expected = hmac.digest(key, b"node" + hello_message + nonce + name, "sha256")
     if response[:1] != PROOF or not hmac.compare_digest(expected, proof):
-        raise AuthenticationFailed("the node has another key for this cluster")
+        raise AuthenticationFailed(msg("the node has another key for this cluster"))
     return name.decode("ascii", "replace")
 
 
@@ -101,7 +102,7 @@ class MessageSigner:
         mac = message[1 : 1 + _MAC_BYTES]
         text = message[1 + _MAC_BYTES :]
         if message[:1] != SEALED or not hmac.compare_digest(self._mac(text), mac):
-            raise AuthenticationFailed("a message failed authentication")
+            raise AuthenticationFailed(msg("a message failed authentication"))
         return text
 
     def _mac(self, text: bytes) -> bytes:

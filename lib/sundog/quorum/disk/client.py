@@ -24,6 +24,7 @@ from typing import Optional
 from sundog.core.messages.frames import Block
 from sundog.core.vote.paxos import merge_blocks
 from sundog.errors import ConfigProblem, SundogError
+from sundog.messages import msg
 from sundog.net.codec import FrameError, pack, unpack
 from sundog.net.frame import cluster_id, mac
 from sundog.net.key_files import accepted_keys
@@ -39,7 +40,7 @@ _MAGIC_PREFIX_BYTES = 7  # the part of the magic that all versions share
 _SLOT_HEAD = struct.Struct(">8s8sQI")  # magic, cluster, sequence, length
 _MAC_BYTES = 32
 _FLUSH_EVERY = 10  # disk heartbeats between flushes, so that a restored copy is recognised as older
-_RETRY_REMEDY = "Sundog retries automatically"
+_RETRY_REMEDY = msg("Sundog retries automatically")
 UNNAMED = "unknown"  # replaces the cluster name if the label is damaged
 
 
@@ -93,7 +94,10 @@ class QuorumDiskClient(QuorumDeviceClient):
         except OSError as error:
             self.close()
             reject_pool_disk(self.device)
-            raise DiskFailed(f"{self.device}: {error.strerror}", "check the disk and its paths: iostat -En") from None
+            raise DiskFailed(
+                msg("{device}: {error}", device=self.device, error=error.strerror),
+                msg("check the disk and its paths: iostat -En"),
+            ) from None
 
     def close(self) -> None:
         if self._fd is not None:
@@ -133,23 +137,32 @@ class QuorumDiskClient(QuorumDeviceClient):
             self._require_blank()
             return None
         if seen.cluster != self.cluster:
-            whose = f"the Sundog cluster {seen.name}" if seen.name else "another Sundog cluster, whose label is damaged"
+            whose = (
+                msg("the Sundog cluster {seen}", seen=seen.name)
+                if seen.name
+                else msg("another Sundog cluster, whose label is damaged")
+            )
             raise DiskUnusable(
-                f"{self.device}: belongs to {whose}",
-                "give every cluster its own partition; if that cluster no longer exists: "
-                f"{self._init_command(f'sundog:{seen.name or UNNAMED}')}",
+                msg("{device}: belongs to {whose}", device=self.device, whose=whose),
+                msg(
+                    "give every cluster its own partition; if that cluster no longer exists: {init_command}",
+                    init_command=self._init_command(f"sundog:{seen.name or UNNAMED}"),
+                ),
             )
         if not seen.is_current_version:
-            raise self._version_error("its label")
+            raise self._version_error(msg("its label"))
         if not seen.is_intact:
             # Two nodes tore the label by writing it at the same time. The last writer determines the store ID.
             return None
         self._label_key = seen.signing_key(self.key)
         if not self._label_key:
             raise DiskUnusable(
-                f"{self.device}: labelled with another key for a cluster of the same name",
-                "put the same key_file on every node; if the partition is left over from an earlier key "
-                f"or cluster: {self._init_command('sundog')}",
+                msg("{device}: labelled with another key for a cluster of the same name", device=self.device),
+                msg(
+                    "put the same key_file on every node; if the partition is left over from an earlier key or "
+                    "cluster: {init_command}",
+                    init_command=self._init_command("sundog"),
+                ),
             )
         return seen.label()
 
@@ -157,7 +170,9 @@ class QuorumDiskClient(QuorumDeviceClient):
         # Another node may have written its label at the same moment. The label that remains on disk is valid for all.
         label = self._read_label()
         if label is None or set(self.nodes) - set(label.slots):
-            raise DiskFailed(f"{self.device}: several nodes are labelling it at the same time", _RETRY_REMEDY)
+            raise DiskFailed(
+                msg("{device}: several nodes are labelling it at the same time", device=self.device), _RETRY_REMEDY
+            )
         return label
 
     def _require_blank(self) -> None:
@@ -167,16 +182,24 @@ class QuorumDiskClient(QuorumDeviceClient):
         if what is None:
             return
         if self._pread(IO_UNIT_BYTES, 0) != self._label_raw:
-            raise DiskFailed(f"{self.device}: several nodes are labelling it at the same time", _RETRY_REMEDY)
+            raise DiskFailed(
+                msg("{device}: several nodes are labelling it at the same time", device=self.device), _RETRY_REMEDY
+            )
         raise DiskUnusable(
-            f"{self.device}: holds {what.text}",
-            f"choose another partition, or to overwrite its contents: {self._init_command(what.kind)}",
+            msg("{device}: holds {text}", device=self.device, text=what.text),
+            msg(
+                "choose another partition, or to overwrite its contents: {init_command}",
+                init_command=self._init_command(what.kind),
+            ),
         )
 
     def _version_error(self, what: str) -> DiskUnusable:
         return DiskUnusable(
-            f"{self.device}: {what} was written by another version of Sundog",
-            f"run the same version on every node; if the data is no longer in use: {self._init_command('sundog')}",
+            msg("{device}: {what} was written by another version of Sundog", device=self.device, what=what),
+            msg(
+                "run the same version on every node; if the data is no longer in use: {init_command}",
+                init_command=self._init_command("sundog"),
+            ),
         )
 
     def _init_command(self, kind: str) -> str:
@@ -186,7 +209,8 @@ class QuorumDiskClient(QuorumDeviceClient):
         raw = disk_label.encode_label(label, self._label_key)
         if len(raw) > IO_UNIT_BYTES:
             raise DiskUnusable(
-                f"{self.device}: {len(label.slots)} nodes do not fit into its label", "use shorter node names"
+                msg("{device}: {count} nodes do not fit into its label", device=self.device, count=len(label.slots)),
+                msg("use shorter node names"),
             )
         self._pwrite(raw, 0)
         os.fsync(self._file())
@@ -197,7 +221,14 @@ class QuorumDiskClient(QuorumDeviceClient):
         # A raw device may not report its size this way. The first write beyond the end then fails instead.
         if 0 < have < need:
             raise DiskUnusable(
-                f"{self.device}: {have} bytes, {need} needed for {len(self._slots)} nodes", "make the partition larger"
+                msg(
+                    "{device}: {have} bytes, {need} needed for {count} nodes",
+                    device=self.device,
+                    have=have,
+                    need=need,
+                    count=len(self._slots),
+                ),
+                msg("make the partition larger"),
             )
 
     # ---- slots
@@ -219,8 +250,13 @@ class QuorumDiskClient(QuorumDeviceClient):
         raw = text + self._mac(self.name, text)
         if len(raw) > SLOT_BYTES:
             raise DiskFailed(
-                f"{self.device}: a block of {len(raw)} bytes does not fit into a slot of {SLOT_BYTES}",
-                "reduce the number of groups in the cluster",
+                msg(
+                    "{device}: a block of {count} bytes does not fit into a slot of {slot_bytes}",
+                    device=self.device,
+                    count=len(raw),
+                    slot_bytes=SLOT_BYTES,
+                ),
+                msg("reduce the number of groups in the cluster"),
             )
         # Odd sequences go to slot A and even ones to slot B, so the newest intact block is never overwritten.
         self._pwrite(
@@ -240,13 +276,13 @@ class QuorumDiskClient(QuorumDeviceClient):
         """
         if self._pread(IO_UNIT_BYTES, 0) != self._label_raw:
             self.close()
-            raise DiskFailed(f"{self.device}: was relabelled during the exchange", _RETRY_REMEDY)
+            raise DiskFailed(msg("{device}: was relabelled during the exchange", device=self.device), _RETRY_REMEDY)
         if self._first_sequence < self._sequence and self._is_rolled_back():
             self._write_label(QuorumDiskLabel(self.cluster_name, _new_store_id(), self._slots))
             self.close()
             raise DiskFailed(
-                f"{self.device}: an older copy was restored while the cluster was running",
-                "the disk now has a new store ID, and votes again once the cluster has accepted that ID",
+                msg("{device}: an older copy was restored while the cluster was running", device=self.device),
+                msg("the disk now has a new store ID, and votes again once the cluster has accepted that ID"),
             )
 
     def _is_rolled_back(self) -> bool:
@@ -288,11 +324,11 @@ class QuorumDiskClient(QuorumDeviceClient):
         if cluster != self.cluster or not hmac.compare_digest(self._mac(name, text), mac):
             return None
         if raw[:8] != _SLOT_MAGIC:
-            raise self._version_error(f"the slot of {name}")
+            raise self._version_error(msg("the slot of {name}", name=name))
         try:
             block: Block = unpack(Block, text[_SLOT_HEAD.size :])
         except FrameError:
-            raise self._version_error(f"the slot of {name}") from None
+            raise self._version_error(msg("the slot of {name}", name=name)) from None
         if block.writer != name:
             return None
         self._slot_cache[name, side] = (text + mac, sequence, block)
@@ -305,7 +341,7 @@ class QuorumDiskClient(QuorumDeviceClient):
 
     def _file(self) -> int:
         if self._fd is None:
-            raise DiskFailed(f"{self.device}: not open")
+            raise DiskFailed(msg("{device}: not open", device=self.device))
         return self._fd
 
     def _pread(self, size: int, at: int) -> bytes:
@@ -327,8 +363,12 @@ def reject_pool_disk(device: str) -> None:
     pool = find_whole_disk_pool(device)
     if pool:
         raise DiskUnusable(
-            f"{device}: the whole disk belongs to the ZFS pool {pool}, which leaves no slice for votes",
-            "choose a partition of another disk, or create the pool on a slice instead of the whole disk",
+            msg(
+                "{device}: the whole disk belongs to the ZFS pool {pool}, which leaves no slice for votes",
+                device=device,
+                pool=pool,
+            ),
+            msg("choose a partition of another disk, or create the pool on a slice instead of the whole disk"),
         )
 
 

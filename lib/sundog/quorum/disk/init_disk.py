@@ -9,6 +9,7 @@ import time
 from typing import Optional
 
 from sundog.core.messages.frames import Block
+from sundog.messages import msg
 from sundog.net.frame import cluster_id
 from sundog.quorum.disk import disk_label
 from sundog.quorum.disk.client import (
@@ -116,7 +117,8 @@ def initialise(
             raise _occupied_error(device, contents)
         if contents is None and force:
             raise DiskUnusable(
-                f"{device}: is blank, and does not hold {force}", "if this is the right device, omit --force"
+                msg("{device}: is blank, and does not hold {force}", device=device, force=force),
+                msg("if this is the right device, omit --force"),
             )
         if label is not None and not _is_own_label(label, cluster, key):
             _require_idle(device, idle_s)
@@ -134,15 +136,20 @@ def initialise(
 
 def _occupied_error(device: str, contents: PartitionContents) -> DiskUnusable:
     return DiskUnusable(
-        f"{device}: holds {contents.text}",
-        f"choose another partition, or to overwrite its contents: sundog quorum init-disk {device} --force "
-        f"{contents.kind}",
+        msg("{device}: holds {text}", device=device, text=contents.text),
+        msg(
+            "choose another partition, or to overwrite its contents: sundog quorum init-disk {device} --force {kind}",
+            device=device,
+            kind=contents.kind,
+        ),
     )
 
 
 def _unreadable_error(device: str, error: OSError) -> DiskFailed:
     reject_pool_disk(device)
-    return DiskFailed(f"{device}: {error.strerror}", "check the device and its permissions")
+    return DiskFailed(
+        msg("{device}: {error}", device=device, error=error.strerror), msg("check the device and its permissions")
+    )
 
 
 def _is_own_label(label: disk_label.RawLabel, cluster: str, key: bytes) -> bool:
@@ -158,9 +165,13 @@ def _describe_contents(
 ) -> Optional[PartitionContents]:
     if label is None:
         return detect_contents(device)
-    text = f"the votes of the Sundog cluster {label.name}" if label.name else "the damaged label of a Sundog cluster"
+    text = (
+        msg("the votes of the Sundog cluster {label}", label=label.name)
+        if label.name
+        else msg("the damaged label of a Sundog cluster")
+    )
     if label.is_intact and not label.is_signed_with(key):
-        text += ", labelled with another key"
+        text += msg(", labelled with another key")
     # Overwriting another cluster's votes requires that cluster's name. An operator who mistypes the device then names
     # the cluster that was expected, not the one on the disk, and is refused.
     ours = label.cluster == cluster_id(cluster)
@@ -173,7 +184,13 @@ def _require_size(device: str, nodes: tuple[str, ...]) -> None:
     if len(_read(device, IO_UNIT_BYTES, need - IO_UNIT_BYTES)) < IO_UNIT_BYTES:
         reject_pool_disk(device)
         raise DiskUnusable(
-            f"{device}: too small for {len(nodes)} nodes, which need {need} bytes", "choose a larger partition"
+            msg(
+                "{device}: too small for {count} nodes, which need {need} bytes",
+                device=device,
+                count=len(nodes),
+                need=need,
+            ),
+            msg("choose a larger partition"),
         )
 
 
@@ -186,8 +203,8 @@ def _require_idle(device: str, for_s: float) -> None:
     time.sleep(for_s)
     if _read(device, _WATCHED_BYTES) != before:
         raise DiskUnusable(
-            f"{device}: is in use by a cluster with another name, key or version",
-            "if this is the right device, first disable the coordinator on every node of that cluster",
+            msg("{device}: is in use by a cluster with another name, key or version", device=device),
+            msg("if this is the right device, first disable the coordinator on every node of that cluster"),
         )
 
 

@@ -10,6 +10,8 @@ import re
 import struct
 from typing import Callable, NamedTuple, Optional
 
+from sundog.messages import msg
+
 _SCANNED_BYTES = 512 * 1024  # covers two ZFS labels and every other signature
 _SECTOR = 512
 
@@ -51,7 +53,7 @@ def detect_contents(device: str) -> Optional[PartitionContents]:
     trailing = _detect_zfs_label(tail)
     if trailing is not None:
         return trailing
-    return PartitionContents("unknown", "data with no known signature") if head.strip(b"\0") else None
+    return PartitionContents("unknown", msg("data with no known signature")) if head.strip(b"\0") else None
 
 
 def find_whole_disk_pool(device: str) -> str:
@@ -69,7 +71,7 @@ def find_whole_disk_pool(device: str) -> str:
             and _nvlist_number(pairs, b"state") != _DESTROYED
             and (_nvlist_number(pairs, b"whole_disk") == 1 or not read_first_bytes(device, 4096))
         ):
-            return _nvlist_string(pairs, b"name") or "of an unknown name"
+            return _nvlist_string(pairs, b"name") or msg("of an unknown name")
     return ""
 
 
@@ -99,7 +101,9 @@ def _detect_zfs_label(raw: bytes) -> Optional[PartitionContents]:
     ):
         return None
     name = _nvlist_string(raw[_NVLIST_AT:_UBERBLOCKS_AT], b"name")
-    return PartitionContents("zfs", f"a device of the ZFS pool {name}" if name else "a device of a ZFS pool")
+    return PartitionContents(
+        "zfs", msg("a device of the ZFS pool {name}", name=name) if name else msg("a device of a ZFS pool")
+    )
 
 
 def _nvlist_string(raw: bytes, key: bytes) -> str:
@@ -126,13 +130,15 @@ def _detect_ufs(raw: bytes) -> Optional[PartitionContents]:
     """Detect the superblock in sector 16. Its magic number is near the end, in the byte order of the creating host."""
     magic = raw[_UFS_AT + _UFS_MAGIC_AT : _UFS_AT + _UFS_MAGIC_AT + 4]
     known = [struct.pack(order + "I", number) for number in _UFS_MAGICS for order in "<>"]
-    return PartitionContents("ufs", "a UFS file system") if magic in known else None
+    return PartitionContents("ufs", msg("a UFS file system")) if magic in known else None
 
 
 def _detect_efi(raw: bytes) -> Optional[PartitionContents]:
     at = next((at for at in (_SECTOR, 4096) if raw[at : at + 8] == b"EFI PART"), None)
     return (
-        None if at is None else PartitionContents("efi", "an EFI (GPT) label: this is a whole disk, not a slice of it")
+        None
+        if at is None
+        else PartitionContents("efi", msg("an EFI (GPT) label: this is a whole disk, not a slice of it"))
     )
 
 
@@ -146,9 +152,9 @@ def _detect_vtoc(raw: bytes) -> Optional[PartitionContents]:
                 and struct.unpack_from(order + "H", sector, 508)[0] == _VTOC_MAGIC
                 and _has_valid_checksum(sector)
             ):
-                return PartitionContents("vtoc", "a disk's VTOC label: the slice begins where the disk does")
+                return PartitionContents("vtoc", msg("a disk's VTOC label: the slice begins where the disk does"))
             if len(sector) == _SECTOR and struct.unpack_from(order + "I", sector, 12)[0] == _VTOC_SANE:
-                return PartitionContents("vtoc", "a disk's VTOC label: the slice begins where the disk does")
+                return PartitionContents("vtoc", msg("a disk's VTOC label: the slice begins where the disk does"))
     return None
 
 
@@ -162,19 +168,21 @@ def _has_valid_checksum(sector: bytes) -> bool:
 
 def _detect_pcfs(raw: bytes) -> Optional[PartitionContents]:
     fat = raw[54:57] == b"FAT" or raw[82:87] == b"FAT32"
-    return PartitionContents("pcfs", "a PC (FAT) file system") if fat and raw[510:512] == b"\x55\xaa" else None
+    return PartitionContents("pcfs", msg("a PC (FAT) file system")) if fat and raw[510:512] == b"\x55\xaa" else None
 
 
 def _detect_fdisk(raw: bytes) -> Optional[PartitionContents]:
     return (
-        PartitionContents("fdisk", "an fdisk partition table: this is a whole disk")
+        PartitionContents("fdisk", msg("an fdisk partition table: this is a whole disk"))
         if raw[510:512] == b"\x55\xaa"
         else None
     )
 
 
 def _detect_hsfs(raw: bytes) -> Optional[PartitionContents]:
-    return PartitionContents("hsfs", "a High Sierra (ISO 9660) file system") if raw[32769:32774] == b"CD001" else None
+    return (
+        PartitionContents("hsfs", msg("a High Sierra (ISO 9660) file system")) if raw[32769:32774] == b"CD001" else None
+    )
 
 
 # The order matters: a pool or file system in a slice at the start of the disk also contains the disk's own label.

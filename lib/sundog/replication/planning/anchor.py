@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from typing import NamedTuple, Optional
 
+from sundog.messages import msg
 from sundog.replication.model import Dataset, PlanRefused, PoolView, RefusalCode, SetProperties
 from sundog.replication.planning.record import HEAD_PROPERTY, read_record, store_properties
 
@@ -55,8 +56,12 @@ def has_lost_anchor(view: PoolView) -> bool:
 def require_anchor(view: PoolView, remedy: str) -> None:
     """Refuse a source whose tree was replaced or rolled back."""
     if has_lost_anchor(view):
-        change = "replaced" if is_replaced(view) else "rolled back"
-        raise PlanRefused(RefusalCode.FOREIGN_DATA, f"{view.live.root} was {change} after it was replicated", remedy)
+        change = "replaced" if is_replaced(view) else msg("rolled back")
+        raise PlanRefused(
+            RefusalCode.FOREIGN_DATA,
+            msg("{root} was {change} after it was replicated", root=view.live.root, change=change),
+            remedy,
+        )
 
 
 def _find_root(view: PoolView) -> Optional[Dataset]:

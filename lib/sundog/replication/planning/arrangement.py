@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from typing import Collection, Mapping, Optional
 
+from sundog.messages import msg
 from sundog.replication.model import (
     AbortReceive,
     Dataset,
@@ -133,8 +134,11 @@ def _locate_tips(inventory: PoolInventory, record: CompletionRecord) -> dict[str
         if not places:
             raise PlanRefused(
                 RefusalCode.NO_COMPLETE_ROUND,
-                f"the snapshot of {final_name} in the last complete round has been destroyed on this node",
-                "start the group on another node; the next round repairs this copy",
+                msg(
+                    "the snapshot of {final_name} in the last complete round has been destroyed on this node",
+                    final_name=final_name,
+                ),
+                msg("start the group on another node; the next round repairs this copy"),
             )
         ranks = [
             (

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Collection
 
+from sundog.messages import msg
 from sundog.replication.model import (
     AbortReceive,
     ClearProperty,
@@ -40,15 +41,15 @@ def check_drop(view: PoolView, manifest: Manifest, kept: Collection[str], group:
     if drill_name(inventory.root) in inventory.datasets:
         raise PlanRefused(
             RefusalCode.KEPT_IN_USE,
-            f"a drill is using {inventory.root}",
-            f"to end it, run 'sundog drill {group} --abort'",
+            msg("a drill is using {root}", root=inventory.root),
+            msg("to end it, run 'sundog drill {group} --abort'", group=group),
         )
     for top in inventory.kept:
         if top not in kept:
             raise PlanRefused(
                 RefusalCode.KEPT_IN_USE,
-                f"{top} may hold the only copy of some writes",
-                "copy what you need from it, then add --discard-kept",
+                msg("{top} may hold the only copy of some writes", top=top),
+                msg("copy what you need from it, then add --discard-kept"),
             )
     doomed = _list_doomed(inventory, kept)
     for dataset in doomed.values():
@@ -57,15 +58,15 @@ def check_drop(view: PoolView, manifest: Manifest, kept: Collection[str], group:
             if inventory.is_pinned(snapshot) or not clones <= doomed.keys():
                 raise PlanRefused(
                     RefusalCode.KEPT_IN_USE,
-                    f"{dataset.name}@{snapshot.name} has a hold or a clone",
-                    "release the hold with 'zfs release', or destroy the clone",
+                    msg("{dataset}@{snapshot} has a hold or a clone", dataset=dataset.name, snapshot=snapshot.name),
+                    msg("release the hold with 'zfs release', or destroy the clone"),
                 )
     record = read_record(view) or CompletionRecord()
     if record.is_source or RoundTransfer(inventory, record, manifest).plan_keeping():
         raise PlanRefused(
             RefusalCode.KEPT_IN_USE,
-            f"{inventory.root} may hold the only copy of some writes",
-            f"run 'sundog replica sync {group}', which keeps the standby's own data aside",
+            msg("{root} may hold the only copy of some writes", root=inventory.root),
+            msg("run 'sundog replica sync {group}', which keeps the standby's own data aside", group=group),
         )
 
 

@@ -12,6 +12,7 @@ import json
 import zlib
 from typing import Any, Mapping, NamedTuple, Optional
 
+from sundog.messages import msg
 from sundog.records import dataclass
 from sundog.replication.manifest_codec import decode_round
 from sundog.replication.model import (
@@ -95,7 +96,7 @@ def read_record(view: PoolView) -> Optional[CompletionRecord]:
     try:
         version, is_source, position, references = json.loads(properties[HEAD_PROPERTY])
         if version != VERSION:
-            raise ValueError("a later version of Sundog wrote it")
+            raise ValueError(msg("a later version of Sundog wrote it"))
         texts = [_read_section(properties, *each) for each in zip(SECTIONS, references)]
         tips, pending, history, layout = (json.loads(zlib.decompress(base64.b64decode(text))) for text in texts)
         retired, expected, timeline = pending
@@ -105,8 +106,16 @@ def read_record(view: PoolView) -> Optional[CompletionRecord]:
     except (ValueError, TypeError, KeyError, zlib.error) as error:
         raise PlanRefused(
             RefusalCode.BAD_RECORD,
-            f"cannot read the replication record in the properties of {view.store.root}: {error}",
-            f"if another node has the data, rename {view.live.root} and {view.store.root} here to get a full copy",
+            msg(
+                "cannot read the replication record in the properties of {root}: {error}",
+                root=view.store.root,
+                error=error,
+            ),
+            msg(
+                "if another node has the data, rename {root} and {root2} here to get a full copy",
+                root=view.live.root,
+                root2=view.store.root,
+            ),
         ) from None
 
 

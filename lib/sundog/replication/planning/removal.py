@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from sundog.messages import msg
 from sundog.replication.model import (
     AbortReceive,
     ClearProperty,
@@ -28,8 +29,10 @@ def plan_discard(view: PoolView, name: str, rebuild_command: str = "sundog repli
     if top is None:
         raise PlanRefused(
             RefusalCode.NOT_KEPT,
-            f"{name} is not kept aside on this node",
-            f"choose one of {', '.join(inventory.kept)}" if inventory.kept else "see 'sundog replica list'",
+            msg("{name} is not kept aside on this node", name=name),
+            msg("choose one of {kept}", kept=", ".join(inventory.kept))
+            if inventory.kept
+            else msg("see 'sundog replica list'"),
         )
     doomed = {each.name: each for each in inventory.subtree(top)}
     record = read_record(view)
@@ -38,15 +41,18 @@ def plan_discard(view: PoolView, name: str, rebuild_command: str = "sundog repli
         if places and all(each.dataset.name in doomed for each in places):
             raise PlanRefused(
                 RefusalCode.KEPT_IN_USE,
-                f"{top} still has this node's only complete copy",
-                f"wait until the next round is complete; if the pool has no room for it, run '{rebuild_command}'",
+                msg("{top} still has this node's only complete copy", top=top),
+                msg(
+                    "wait until the next round is complete; if the pool has no room for it, run '{rebuild_command}'",
+                    rebuild_command=rebuild_command,
+                ),
             )
     for dataset in doomed.values():
         for snapshot in filter(inventory.is_pinned, dataset.snapshots):
             raise PlanRefused(
                 RefusalCode.KEPT_IN_USE,
-                f"{dataset.name}@{snapshot.name} has a hold or a clone",
-                "release the hold with 'zfs release', or destroy the clone",
+                msg("{dataset}@{snapshot} has a hold or a clone", dataset=dataset.name, snapshot=snapshot.name),
+                msg("release the hold with 'zfs release', or destroy the clone"),
             )
     steps = destroy_datasets(inventory, doomed)
     return Plan(tuple(steps), is_last=steps[-1] == DestroyDataset(top))

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Collection, NamedTuple, Optional, Sequence
 
+from sundog.messages import msg
 from sundog.replication.model import (
     MAX_DATASETS,
     MAX_SNAPSHOTS,
@@ -71,23 +72,35 @@ def check_tree(view: PoolView) -> None:
     if len(datasets) > MAX_DATASETS or sum(len(each.snapshots) for each in datasets) > MAX_SNAPSHOTS:
         raise PlanRefused(
             RefusalCode.TOO_LARGE,
-            f"{root} has more than {MAX_DATASETS} datasets or {MAX_SNAPSHOTS} snapshots",
-            "destroy some, or divide them among several groups",
+            msg(
+                "{root} has more than {max_datasets} datasets or {max_snapshots} snapshots",
+                root=root,
+                max_datasets=MAX_DATASETS,
+                max_snapshots=MAX_SNAPSHOTS,
+            ),
+            msg("destroy some, or divide them among several groups"),
         )
     encrypted = {each.name for each in datasets if each.encryption_root}
     for dataset in datasets:
         if dataset.encryption_root and not view.can_send_raw:
-            problem = "is encrypted, and this host's ZFS cannot send it as stored"
-            remedy = "update the host, or replicate an unencrypted dataset"
+            problem = msg("is encrypted, and this host's ZFS cannot send it as stored")
+            remedy = msg("update the host, or replicate an unencrypted dataset")
         elif dataset.encryption_root and not is_within(dataset.encryption_root, root):
-            problem = f"inherits its key from {dataset.encryption_root}, which is not replicated"
-            remedy = f"give it a key of its own with 'zfs change-key -o keyformat=... {dataset.name}'"
+            problem = msg(
+                "inherits its key from {encryption_root}, which is not replicated",
+                encryption_root=dataset.encryption_root,
+            )
+            remedy = msg(
+                "give it a key of its own with 'zfs change-key -o keyformat=... {dataset}'", dataset=dataset.name
+            )
         elif not dataset.encryption_root and parent_of(dataset.name) in encrypted:
-            problem = "is unencrypted below an encrypted dataset, where a standby cannot receive it"
-            remedy = "move it with 'zfs rename'"
+            problem = msg("is unencrypted below an encrypted dataset, where a standby cannot receive it")
+            remedy = msg("move it with 'zfs rename'")
         else:
             continue
-        raise PlanRefused(RefusalCode.ENCRYPTION, f"{dataset.name} {problem}", remedy)
+        raise PlanRefused(
+            RefusalCode.ENCRYPTION, msg("{dataset} {problem}", dataset=dataset.name, problem=problem), remedy
+        )
 
 
 def list_unfinished_receives(view: PoolView) -> set[str]:
@@ -178,7 +191,8 @@ def resolve_stream(manifest: Manifest, root: str, guid: int, base_guid: Optional
     def name_of(wanted: int) -> str:
         if wanted not in manifest.by_guid:
             raise PlanRefused(
-                RefusalCode.BAD_MANIFEST, f"the standby asks for a snapshot that is not in the round of {root}"
+                RefusalCode.BAD_MANIFEST,
+                msg("the standby asks for a snapshot that is not in the round of {root}", root=root),
             )
         dataset, snapshot = manifest.by_guid[wanted]
         return f"{absolute_name(root, dataset.name)}@{snapshot.name}"
@@ -255,24 +269,34 @@ def _find_tip(snapshots: Sequence[Snapshot], name: str, required: Collection[int
 def _require_source(view: PoolView) -> Round:
     record = read_record(view)
     if not view.live.datasets:
-        raise PlanRefused(RefusalCode.NO_DATASET, f"dataset {view.live.root} does not exist")
+        raise PlanRefused(RefusalCode.NO_DATASET, msg("dataset {root} does not exist", root=view.live.root))
     if record is None or not record.is_source or record.round is None:
-        raise PlanRefused(RefusalCode.NOT_SOURCE, f"{view.live.root} has not been taken over on this node")
+        raise PlanRefused(
+            RefusalCode.NOT_SOURCE, msg("{root} has not been taken over on this node", root=view.live.root)
+        )
     require_anchor(
-        view, "take the group offline; then start it on a standby, or on this node to use this data, with --accept-loss"
+        view,
+        msg("take the group offline; then start it on a standby, or on this node to use this data, with --accept-loss"),
     )
     return record.round
 
 
 def _tree_changed(name: str) -> PlanRefused:
-    return PlanRefused(RefusalCode.TREE_CHANGED, f"{name} was created, promoted or rolled back during the round")
+    return PlanRefused(
+        RefusalCode.TREE_CHANGED, msg("{name} was created, promoted or rolled back during the round", name=name)
+    )
 
 
 def _has_no_snapshot(name: str) -> PlanRefused:
     """Such a dataset is not left out: it may be one that the standbys have, whose snapshots were just destroyed."""
     return PlanRefused(
         RefusalCode.TREE_CHANGED,
-        f"{name} has no snapshot: a 'zfs receive' into it is unfinished, or it was created during the round",
-        "finish or abort that receive; to let rounds go on meanwhile, use 'zfs receive -s', or receive outside the "
-        "replica and rename the dataset afterwards",
+        msg(
+            "{name} has no snapshot: a 'zfs receive' into it is unfinished, or it was created during the round",
+            name=name,
+        ),
+        msg(
+            "finish or abort that receive; to let rounds go on meanwhile, use 'zfs receive -s', or receive "
+            "outside the replica and rename the dataset afterwards"
+        ),
     )

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Collection
 
+from sundog.messages import msg
 from sundog.replication.model import (
     DestroySnapshots,
     Manifest,
@@ -43,8 +44,8 @@ def plan_round(view: PoolView, manifest: Manifest, modified: Collection[str] = (
             root = view.live.root
             raise PlanRefused(
                 RefusalCode.FOREIGN_DATA,
-                f"{root} already exists on the standby, and is not a copy that Sundog has made",
-                f"move it away there with 'zfs rename {root} {root}-old'",
+                msg("{root} already exists on the standby, and is not a copy that Sundog has made", root=root),
+                msg("move it away there with 'zfs rename {root} {root}-old'", root=root),
             )
         return Plan(tuple(write_record(view, CompletionRecord())))
     inventory = PoolInventory(view)
@@ -89,14 +90,18 @@ def _check_platform(view: PoolView, manifest: Manifest) -> None:
     if manifest.stream_format != view.stream_format:
         raise PlanRefused(
             RefusalCode.STREAM_FORMAT,
-            f"the source sends {manifest.stream_format} streams, and the standby reads {view.stream_format} streams",
-            "use only Solaris nodes or only illumos nodes in this group",
+            msg(
+                "the source sends {stream_format} streams, and the standby reads {stream_format2} streams",
+                stream_format=manifest.stream_format,
+                stream_format2=view.stream_format,
+            ),
+            msg("use only Solaris nodes or only illumos nodes in this group"),
         )
     if not view.can_send_raw and any(each.is_encrypted for each in manifest.datasets):
         raise PlanRefused(
             RefusalCode.ENCRYPTION,
-            f"{view.live.root} is encrypted, and the standby's ZFS cannot receive it as stored",
-            "update the standby",
+            msg("{root} is encrypted, and the standby's ZFS cannot receive it as stored", root=view.live.root),
+            msg("update the standby"),
         )
 
 
@@ -109,7 +114,7 @@ def _demote(inventory: PoolInventory, start: Round, manifest: Manifest) -> list[
     view = inventory.view
     if not view.live.datasets:
         return write_record(view, CompletionRecord())
-    require_anchor(view, f"move it away there with 'zfs rename {inventory.root} {inventory.root}-old'")
+    require_anchor(view, msg("move it away there with 'zfs rename {root} {root}-old'", root=inventory.root))
     mounted = [each.name for each in reversed(inventory.subtree(inventory.root)) if each.is_mounted]
     if mounted:
         return [UnmountDataset(name) for name in mounted]

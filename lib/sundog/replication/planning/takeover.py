@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from sundog.messages import msg
 from sundog.replication.model import (
     MAX_HISTORY,
     BranchPoint,
@@ -33,25 +34,27 @@ def plan_takeover(view: PoolView, token: int, may_adopt: bool = False) -> Plan:
         return _take_over_round(view, record, record.round, token)
     if not view.live.datasets:
         raise PlanRefused(
-            RefusalCode.NO_DATASET, f"dataset {root} does not exist on this node", f"create it with 'zfs create {root}'"
+            RefusalCode.NO_DATASET,
+            msg("dataset {root} does not exist on this node", root=root),
+            msg("create it with 'zfs create {root}'", root=root),
         )
     if record is None:
         if not may_adopt:
             raise PlanRefused(
                 RefusalCode.FOREIGN_DATA,
-                f"{root} on this node is not a copy that Sundog has made",
-                "start the group on the node that has its data",
+                msg("{root} on this node is not a copy that Sundog has made", root=root),
+                msg("start the group on the node that has its data"),
             )
         return Plan(tuple(_mark_as_source(view, Round(0, token, 0))), is_last=True)
     if not record.is_source:
         raise PlanRefused(
             RefusalCode.NO_COMPLETE_ROUND,
-            f"the first copy of {root} to this node is not complete",
-            "start the group on the node that has its data",
+            msg("the first copy of {root} to this node is not complete", root=root),
+            msg("start the group on the node that has its data"),
         )
     if may_adopt and has_lost_anchor(view):
         return plan_new_timeline(view, token)
-    require_anchor(view, "start the group on another node; to use this data, start it here with --accept-loss")
+    require_anchor(view, msg("start the group on another node; to use this data, start it here with --accept-loss"))
     latest = latest_round_snapshot(view)
     if latest is not None and is_final_snapshot(latest):
         # Writes are about to follow, so the latest snapshot must no longer be a final one.

@@ -15,6 +15,7 @@ import time
 from typing import Callable, Optional
 
 from sundog.json_types import Plain
+from sundog.messages import msg
 
 KEEPALIVE_INTERVAL_S = 1.0
 IDLE_TIMEOUT_S = 10.0
@@ -38,7 +39,7 @@ class MessageTooLarge(ChannelBroken):
 
 def describe_socket_error(error: OSError) -> str:
     if isinstance(error, socket.timeout):
-        return "timed out"
+        return msg("timed out")
     return error.strerror or str(error)
 
 
@@ -57,7 +58,13 @@ class PeerChannel:
     def send_message(self, message: Plain) -> None:
         payload = json.dumps(message, separators=(",", ":")).encode()
         if len(payload) > MAX_MESSAGE_BYTES:
-            raise MessageTooLarge(f"a message has {len(payload)} bytes, and the limit is {MAX_MESSAGE_BYTES}")
+            raise MessageTooLarge(
+                msg(
+                    "a message has {count} bytes, and the limit is {max_message_bytes}",
+                    count=len(payload),
+                    max_message_bytes=MAX_MESSAGE_BYTES,
+                )
+            )
         self._send(HEADER.pack(MESSAGE, len(payload)) + payload, self._idle_timeout_s)
 
     def send_keepalive(self) -> None:
@@ -91,11 +98,19 @@ class PeerChannel:
                     buffer = memoryview(bytearray(size))
                 on_data(self._fill(buffer[:size]))
             elif kind != KEEPALIVE or size:
-                raise ChannelBroken(f"the peer sent an unexpected frame of kind {kind!r} with {size} bytes")
+                raise ChannelBroken(
+                    msg("the peer sent an unexpected frame of kind {kind!r} with {size} bytes", kind=kind, size=size)
+                )
 
     def _read_message(self, size: int) -> Plain:
         if size > MAX_MESSAGE_BYTES:
-            raise MessageTooLarge(f"a message has {size} bytes, and the limit is {MAX_MESSAGE_BYTES}")
+            raise MessageTooLarge(
+                msg(
+                    "a message has {size} bytes, and the limit is {max_message_bytes}",
+                    size=size,
+                    max_message_bytes=MAX_MESSAGE_BYTES,
+                )
+            )
         payload = bytearray(size)
         self._fill(memoryview(payload))
         try:
@@ -103,7 +118,7 @@ class PeerChannel:
         except (ValueError, RecursionError):
             message = None
         if not isinstance(message, dict):
-            raise ChannelBroken("the peer sent a message that is not a JSON object")
+            raise ChannelBroken(msg("the peer sent a message that is not a JSON object"))
         return message
 
     def _fill(self, buffer: memoryview) -> memoryview:
@@ -112,7 +127,7 @@ class PeerChannel:
             while filled < len(buffer):
                 count = self._socket.recv_into(buffer[filled:])
                 if not count:
-                    raise ChannelBroken("the connection was closed")
+                    raise ChannelBroken(msg("the connection was closed"))
                 filled += count
         except OSError as error:
             raise ChannelBroken(describe_socket_error(error)) from None

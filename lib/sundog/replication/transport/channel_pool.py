@@ -5,6 +5,7 @@ import threading
 import time
 from typing import Callable, Iterator, Optional
 
+from sundog.messages import join, msg
 from sundog.replication.duties import ReplicaPeer
 from sundog.replication.transport import handshake
 from sundog.replication.transport.channel import ChannelBroken, PeerChannel
@@ -66,8 +67,8 @@ class PeerChannelPool:
             try:
                 connection = handshake.connect(address, peer.port, self._load_key())
             except ChannelBroken as error:
-                errors.append(f"{address} port {peer.port}: {error}")
+                errors.append(msg("{address} port {port}: {error}", address=address, port=peer.port, error=error))
                 continue
             self._last_address[peer.node] = address
             return PeerChannel(connection, self._idle_timeout_s)
-        raise ChannelBroken("; ".join(errors) or "it has no address on the replication link")
+        raise ChannelBroken(join("; ", errors) or msg("it has no address on the replication link"))

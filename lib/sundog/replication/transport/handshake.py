@@ -11,6 +11,7 @@ import sys
 import time
 from functools import lru_cache
 
+from sundog.messages import msg
 from sundog.net.tcp.certificate import TemporaryCertificate, unverified_client_context
 from sundog.net.tcp.key_proofs import SIZE, build_challenge, build_proof, is_tls_offered, is_valid_proof
 from sundog.replication.transport.channel import ChannelBroken, describe_socket_error
@@ -87,7 +88,7 @@ def _enlarge_buffers(connection: socket.socket) -> None:
 
 def _require(is_authentic: bool) -> None:
     if not is_authentic:
-        raise PermissionError("the peer does not have this cluster's key")
+        raise PermissionError(msg("the peer does not have this cluster's key"))
 
 
 def _read_proof(connection: socket.socket) -> bytes:
@@ -97,6 +98,6 @@ def _read_proof(connection: socket.socket) -> bytes:
         connection.settimeout(max(deadline - time.monotonic(), 0.001))
         part = connection.recv(SIZE - len(proof))
         if not part:
-            raise ConnectionError("the peer closed the connection during authentication")
+            raise ConnectionError(msg("the peer closed the connection during authentication"))
         proof += part
     return proof

@@ -7,6 +7,7 @@ import os
 from ctypes import POINTER, byref, c_char_p, c_int, c_uint, c_uint64, c_void_p
 from typing import Any, Iterator, Mapping, Optional, Sequence
 
+from sundog.messages import msg
 from sundog.replication.zfs.interface import Properties
 
 #: The version in the file names of both libraries: that of illumos, then that of OpenZFS 2.
@@ -153,7 +154,7 @@ def _load_libraries() -> tuple[ctypes.CDLL, ctypes.CDLL]:
     for version in LIBRARY_VERSIONS:
         with contextlib.suppress(OSError):
             return ctypes.CDLL(f"libzfs_core.so.{version}"), ctypes.CDLL(f"libnvpair.so.{version}")
-    raise OSError(errno.ENOENT, "this host has no libzfs_core")
+    raise OSError(errno.ENOENT, msg("this host has no libzfs_core"))
 
 
 def _encode(text: Optional[str]) -> Optional[bytes]:

@@ -10,6 +10,7 @@ import enum
 from typing import Callable, Mapping, Optional, Protocol, Sequence
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.records import dataclass
 from sundog.replication.model import Dataset, Tree
 from sundog.system.run import never_cancelled
@@ -43,7 +44,12 @@ class ZfsError(SundogError):
     """An operation on `name` failed. Callers decide by `failure`; `said` has the words of ZFS for the operator."""
 
     def __init__(self, failure: ZfsFailure, action: str, name: str, said: Optional[str] = None) -> None:
-        super().__init__(f"cannot {action} {name}", said=said, code=f"zfs-{failure.value}", fields={"name": name})
+        super().__init__(
+            msg("cannot {action} {name}", action=action, name=name),
+            said=said,
+            code=f"zfs-{failure.value}",
+            fields={"name": name},
+        )
         self.failure = failure
         self.name = name
 

@@ -5,6 +5,7 @@ import importlib
 import os
 from typing import Any, Optional, Sequence
 
+from sundog.messages import msg
 from sundog.replication.zfs.interface import Properties
 
 
@@ -21,7 +22,7 @@ class PyzfsBinding:
             raise OSError(errno.ENOENT, str(error)) from error
         # The release on PyPI lacks this function, and crashes with today's library.
         if not hasattr(self._pyzfs, "lzc_receive_resumable"):
-            raise OSError(errno.ENOSYS, "pyzfs is too old")
+            raise OSError(errno.ENOSYS, msg("pyzfs is too old"))
         # pyzfs loads its libraries at the first call, and may fork to find them. That must happen now.
         self.destroy_snaps([])
 

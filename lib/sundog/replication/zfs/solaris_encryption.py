@@ -6,6 +6,7 @@ The rules are from "Sending and Receiving Encrypted ZFS Data" in Managing ZFS Fi
 import os
 from typing import Callable
 
+from sundog.messages import msg
 from sundog.replication.planning.properties import TUNING_PROPERTIES, replicated_properties
 from sundog.replication.zfs.interface import Properties, ZfsError, ZfsFailure
 from sundog.replication.zfs.invocation import TIMEOUT_S, check_property
@@ -37,10 +38,14 @@ def check_receiver(
     path = properties.get("keysource", "").partition(",file://")[2]
     if 0 < pool_version < MIN_POOL_VERSION:
         failure = ZfsFailure.UNSUPPORTED
-        remedy = f"encrypted data needs pool version {MIN_POOL_VERSION}: run 'zpool upgrade {pool}' on the standby"
+        remedy = msg(
+            "encrypted data needs pool version {min_pool_version}: run 'zpool upgrade {pool}' on the standby",
+            min_pool_version=MIN_POOL_VERSION,
+            pool=pool,
+        )
     elif path and not has_file(path):
         failure = ZfsFailure.KEY
-        remedy = f"copy the key file {path} from the source to the standby"
+        remedy = msg("copy the key file {path} from the source to the standby", path=path)
     else:
         return
     error = ZfsError(failure, "receive", snapshot)
@@ -52,4 +57,4 @@ def find_remedy(error: ZfsError) -> str:
     """Return the advice for a receive that has failed despite `check_receiver`, or "" if the key is not the cause."""
     if error.failure not in _POSSIBLE_FAILURES:
         return ""
-    return "check that the dataset's keysource gives the same key on the standby as on the source"
+    return msg("check that the dataset's keysource gives the same key on the standby as on the source")

@@ -6,6 +6,7 @@ from sundog import resource
 from sundog.config.model import Group, Resource
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import defect
+from sundog.messages import msg
 from sundog.resource.parts import activity_checks
 from sundog.resource.parts.preflight import provided_by_group
 from sundog.solaris.host import Host
@@ -53,7 +54,7 @@ def _check_resource(host: Host, plan: PlannedResource, files: Mapping[str, str])
             else None
         )
         if active is not None and active.adoptable:
-            text = f"{config.name}: {active.what} outside the cluster"
+            text = msg("{config}: {what} outside the cluster", config=config.name, what=active.what)
             yield PrecheckProblem(plan.group.name, text, False, is_adoptable=True, stop_command=active.remedy)
     else:
         yield from _run_hook(plan, "lacks", config.params, files)
@@ -79,9 +80,14 @@ def _run_hook(plan: PlannedResource, name: str, *arguments: object) -> list[Prec
         problems = [str(error)]
         is_conflict = False
     except OSError as error:
-        problems = [f"{error.filename or 'it cannot be checked'}: {error.strerror}"]
+        problems = [
+            msg("{filename}: {error}", filename=error.filename or msg("it cannot be checked"), error=error.strerror)
+        ]
         is_conflict = False
     except Exception as error:  # noqa: BLE001  # a bug in one type must not crash the coordinator
         problems = [str(defect(config.type, error))]
         is_conflict = False
-    return [PrecheckProblem(plan.group.name, f"{config.name}: {text}", is_conflict) for text in problems]
+    return [
+        PrecheckProblem(plan.group.name, msg("{config}: {text}", config=config.name, text=text), is_conflict)
+        for text in problems
+    ]

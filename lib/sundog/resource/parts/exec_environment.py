@@ -10,6 +10,7 @@ from typing import Mapping, Optional
 
 from sundog.directories import PRIVATE, RUN, make_directory
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.resource.parts.unit_processes import split_unit_name
 
 DIRECTORY = f"{RUN}/{PRIVATE}/exec"
@@ -100,4 +101,6 @@ def _write(path: str, text: str) -> None:
             file.write(text)
         os.replace(f"{path}.new", path)
     except OSError as error:
-        raise SundogError(f"cannot write {path}: {error.strerror}", f"df -h {RUN}") from None
+        raise SundogError(
+            msg("cannot write {path}: {error}", path=path, error=error.strerror), f"df -h {RUN}"
+        ) from None

@@ -10,6 +10,7 @@ from functools import cached_property
 from typing import Optional
 
 from sundog.errors import ConfigProblem, SundogError
+from sundog.messages import msg
 from sundog.resource.parts import exec_environment, exec_program_checks, pidfile, unit_processes
 from sundog.resource.parts.application.shell import SH, ServerAccount, ServerShell
 from sundog.resource.parts.pidfile import PidFileContent
@@ -39,7 +40,7 @@ class ZoneCommands:
 
     @property
     def log_command(self) -> str:
-        return self._shell.for_operator(f"tail {self._log}")
+        return self._shell.for_operator(msg("tail {log}", log=self._log))
 
     @cached_property
     def _account(self) -> Optional[ServerAccount]:
@@ -49,7 +50,8 @@ class ZoneCommands:
         account = self._shell.find_account(self._user) if self._user else None
         if self._user and account is None:
             raise ConfigProblem(
-                f"there is no user {self._user} in zone {self._zone}", "create the user there, or correct the name"
+                msg("there is no user {user} in zone {zone}", user=self._user, zone=self._zone),
+                msg("create the user there, or correct the name"),
             )
         return account
 
@@ -59,7 +61,8 @@ class ZoneCommands:
         for program in exec_program_checks.find_programs([command]):
             if not self._shell.script('[ -f "$1" ] && [ -x "$1" ]', program).ok:
                 raise ConfigProblem(
-                    f"zone {self._zone} has no executable {program}", "install it there, or correct the path"
+                    msg("zone {zone} has no executable {program}", zone=self._zone, program=program),
+                    msg("install it there, or correct the path"),
                 )
 
     def begin_start(self, command: str) -> None:
@@ -69,7 +72,7 @@ class ZoneCommands:
         self.check_start(command)
         zone_id = zones.read_running_id(self._host.run, self._zone)
         if zone_id is None:
-            raise SundogError(f"zone {self._zone} is not running", "zoneadm list -cv")
+            raise SundogError(msg("zone {zone} is not running", zone=self._zone), "zoneadm list -cv")
         exec_environment.save_zone_id(self._fmri, zone_id)
 
     def is_zone_running(self) -> bool:
@@ -100,7 +103,7 @@ class ZoneCommands:
 
     def _run_script(self, script: str, arguments: list[str], timeout_s: float) -> CommandResult:
         account = self._account
-        argv = [SH, "-c", f"cd >/dev/null 2>&1; {script}", "sh", *arguments]
+        argv = [SH, "-c", msg("cd >/dev/null 2>&1; {script}", script=script), "sh", *arguments]
         if account is not None:
             argv = ["/usr/bin/env", f"HOME={account.home}", f"LOGNAME={account.name}", f"USER={account.name}", *argv]
         return self._shell.attempt(argv, account, timeout_s)
@@ -135,7 +138,7 @@ class ZoneCommands:
     def read_pidfile(self, path: str) -> PidFileContent:
         result = self._shell.script('[ -f "$1" ] || exit 3; dd if="$1" bs=64 count=1', path)
         if result.rc == 3:
-            return PidFileContent(0, f"pid file {path} does not exist")
+            return PidFileContent(0, msg("pid file {path} does not exist", path=path))
         if not result.ok:
             raise CommandFailed(result)
         return pidfile.parse_pidfile(path, result.out.encode(errors="replace"))
@@ -144,7 +147,12 @@ class ZoneCommands:
         """Read a pid file, and accept only a running process of this resource."""
         content = pidfile.read_pidfile(path) if is_on_host else self.read_pidfile(path)
         if content.pid and not self.is_member(content.pid):
-            return PidFileContent(0, f"pid file {path} names process {content.pid}, which is not one of this resource")
+            return PidFileContent(
+                0,
+                msg(
+                    "pid file {path} names process {pid}, which is not one of this resource", path=path, pid=content.pid
+                ),
+            )
         return content
 
     def remove_stale_pidfile(self, path: str) -> None:

@@ -11,6 +11,7 @@ from typing import Iterable, Mapping, Optional
 from sundog.config.script_files import is_script
 from sundog.errors import ConfigProblem
 from sundog.kinds import Problem
+from sundog.messages import msg
 from sundog.resource.parts import zone_requirements
 from sundog.solaris.host import Host
 
@@ -23,7 +24,7 @@ _EXPANDED = frozenset("$`*?[")
 
 def identity_key(program: str) -> str:
     """Return the program's key among the group's resource identities."""
-    return f"program {program}"
+    return msg("program {program}", program=program)
 
 
 def find_programs(commands: Iterable[Optional[str]]) -> list[str]:
@@ -64,13 +65,15 @@ def require_executable(command: str) -> None:
             missing = _missing_program(program)
             raise ConfigProblem(missing.what, missing.remedy)
         if os.path.isdir(program) or not os.access(program, os.X_OK):
-            raise ConfigProblem(f"{program}, which the resource runs, is not executable", f"ls -ld {program}")
+            raise ConfigProblem(
+                msg("{program}, which the resource runs, is not executable", program=program), f"ls -ld {program}"
+            )
 
 
 def _missing_program(program: str) -> Problem:
     return Problem(
-        f"this host has no {program}, which the resource runs",
-        "install it here as well, or keep it on the group's pool",
+        msg("this host has no {program}, which the resource runs", program=program),
+        msg("install it here as well, or keep it on the group's pool"),
     )
 
 

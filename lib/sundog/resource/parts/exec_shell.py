@@ -7,6 +7,7 @@ from typing import Mapping, Optional
 
 from sundog.errors import ConfigProblem
 from sundog.kinds import CommandAbsent, CommandRefused, CommandStatus
+from sundog.messages import msg
 from sundog.system import process
 from sundog.system.run_as_user import start_as
 
@@ -19,14 +20,29 @@ def make_command_error(
     """Return the error for a command that has failed, or that has timed out if `status` is None."""
     if status is None:
         return CommandStatus(
-            f"{action} command {program_name(command)} timed out after {timeout_s:g} s",
-            "raise stop_timeout"
+            msg(
+                "{action} command {program_name} timed out after {timeout_s:g} s",
+                action=action,
+                program_name=program_name(command),
+                timeout_s=timeout_s,
+            ),
+            msg("raise stop_timeout")
             if action == "stop"
-            else "append '&' if it is a server that stays in the foreground, or raise timeout",
+            else msg("append '&' if it is a server that stays in the foreground, or raise timeout"),
         )
-    problem = f"was killed by signal {-status}" if status < 0 else f"failed with status {status}"
+    problem = (
+        msg("was killed by signal {value}", value=-status)
+        if status < 0
+        else msg("failed with status {status}", status=status)
+    )
     return error_class_for(status)(
-        f"{action} command {program_name(command)} {problem}", f"see its output in {log_description}"
+        msg(
+            "{action} command {program_name} {problem}",
+            action=action,
+            program_name=program_name(command),
+            problem=problem,
+        ),
+        msg("see its output in {log_description}", log_description=log_description),
     )
 
 
@@ -69,4 +85,7 @@ def look_up_user(user: Optional[str]):  # type: ignore[no-untyped-def]
     try:
         return pwd.getpwnam(user)
     except KeyError:
-        raise ConfigProblem(f"there is no user {user} on this host", f"useradd {user}, or correct the name") from None
+        raise ConfigProblem(
+            msg("there is no user {user} on this host", user=user),
+            msg("useradd {user}, or correct the name", user=user),
+        ) from None

@@ -12,6 +12,7 @@ from typing import Iterable, Mapping, Sequence
 from sundog.directories import make_directory
 from sundog.errors import ConfigProblem
 from sundog.kinds import FIRST_IMPORT, Permit, Problem, accept
+from sundog.messages import msg
 from sundog.solaris.host import Host
 from sundog.solaris.storage import zpool
 
@@ -91,29 +92,40 @@ def import_problems(pool: str, listed: Sequence[zpool.ImportablePool], known: Ma
     if len(named) > 1:
         return [
             Problem(
-                f"after a restore, this host sees {len(named)} pools named {pool}",
-                "rename those that are not current: zpool import ID NEWNAME && zpool export NEWNAME",
+                msg("after a restore, this host sees {count} pools named {pool}", count=len(named), pool=pool),
+                msg("rename those that are not current: zpool import ID NEWNAME && zpool export NEWNAME"),
             )
         ]
     if guid not in ("", candidate.guid):
         return [
             Problem(
-                f"pool {pool} has GUID {candidate.guid}, and the restored backup has {guid}",
-                f"connect the right disks; if the pool was replaced on purpose: {accept()}",
+                msg(
+                    "pool {pool} has GUID {guid}, and the restored backup has {guid2}",
+                    pool=pool,
+                    guid=candidate.guid,
+                    guid2=guid,
+                ),
+                msg("connect the right disks; if the pool was replaced on purpose: {accept}", accept=accept()),
             )
         ]
     if candidate.state == "DEGRADED":
         return [
             Problem(
-                f"after a restore, pool {pool} is missing a device, which may hold newer data",
-                f"connect all its disks; or, to serve it as it is: {accept()}",
+                msg("after a restore, pool {pool} is missing a device, which may hold newer data", pool=pool),
+                msg("connect all its disks; or, to serve it as it is: {accept}", accept=accept()),
             )
         ]
     if candidate.is_imported_elsewhere or "last accessed by another system" in candidate.status:
         return [
             Problem(
-                f"pool {pool} was not exported before the restore, and another host may still write to it",
-                f"switch the old hosts off, then: zpool import -f -N -o cachefile=none {pool} && zpool export {pool}",
+                msg(
+                    "pool {pool} was not exported before the restore, and another host may still write to it", pool=pool
+                ),
+                msg(
+                    "switch the old hosts off, then: zpool import -f -N -o cachefile=none {pool} && zpool "
+                    "export {pool}",
+                    pool=pool,
+                ),
             )
         ]
     return []

@@ -13,6 +13,7 @@ from typing import Optional
 from sundog.config.fields import Field, TablePath, strangers
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Condition, Problem, State
+from sundog.messages import msg
 from sundog.resource.parts import stop_blockers
 from sundog.solaris.host import Host
 from sundog.solaris.storage import mnttab
@@ -38,7 +39,7 @@ class FileSystemBusy(SundogError):
 class Mountpoint(TablePath):
     """The mount point of a file system."""
 
-    kind = "a mount point"
+    kind = msg("a mount point")
     example = "/shop"
     exclusive = "mountpoint"
 
@@ -46,23 +47,23 @@ class Mountpoint(TablePath):
 class MountOptions(Field):
     """The argument of `mount -o`."""
 
-    kind = "options of mount(8)"
+    kind = msg("options of mount(8)")
     example = "noatime,logging"
 
     @classmethod
     def objection(cls, text: str) -> str:
         if "bg" in text.split(","):
-            return (
-                "with bg, a failed mount counts as a success, and dependent resources would write to the empty "
-                "directory"
+            return msg(
+                "with bg, a failed mount counts as a success, and dependent resources would write to the "
+                "empty directory"
             )
-        return strangers(text, ",=_-.:/") if text else "it is empty"
+        return strangers(text, ",=_-.:/") if text else msg("it is empty")
 
     @property
     def refusal(self) -> str:
         """Refuse m: mount(8) accepts it (ufs/mount/mount.c, MS_NOMNTTAB), and the next owner would mount it too."""
         hidden = "m" in self.split(",")
-        return "with m the mount table does not list the mount, so a stop would leave it mounted" if hidden else ""
+        return msg("with m the mount table does not list the mount, so a stop would leave it mounted") if hidden else ""
 
 
 def find_mount(host: Host, mountpoint: str) -> Optional[mnttab.Mount]:
@@ -75,7 +76,13 @@ def is_mounted(host: Host, source: str, mountpoint: str) -> bool:
     current = find_mount(host, mountpoint)
     if current is not None and current.source != source:
         raise MountpointInUse(
-            f"{current.source} is mounted on {mountpoint}, the mount point of {source}", f"umount {mountpoint}"
+            msg(
+                "{source} is mounted on {mountpoint}, the mount point of {source2}",
+                source=current.source,
+                mountpoint=mountpoint,
+                source2=source,
+            ),
+            f"umount {mountpoint}",
         )
     return current is not None
 
@@ -84,8 +91,10 @@ def refuse_symlink(mountpoint: str) -> None:
     """Raise ConfigProblem if the path contains a symbolic link."""
     if os.path.realpath(mountpoint) != mountpoint:
         raise ConfigProblem(
-            f"{mountpoint} contains a symbolic link, so this host lists it under another path",
-            f"write {os.path.realpath(mountpoint)}",
+            msg(
+                "{mountpoint} contains a symbolic link, so this host lists it under another path", mountpoint=mountpoint
+            ),
+            msg("write {realpath}", realpath=os.path.realpath(mountpoint)),
         )
 
 
@@ -93,7 +102,9 @@ def mount(host: Host, fstype: str, source: str, mountpoint: str, options: str, t
     """Create the mount point if it is missing, run mount(8) and return its result. Raises ConfigProblem, OSError."""
     refusal = MountOptions(options).refusal
     if refusal:
-        raise ConfigProblem(f"cannot mount {source}: {refusal}", "remove that option")
+        raise ConfigProblem(
+            msg("cannot mount {source}: {refusal}", source=source, refusal=refusal), msg("remove that option")
+        )
     refuse_symlink(mountpoint)
     os.makedirs(mountpoint, 0o755, exist_ok=True)
     return host.run(
@@ -138,10 +149,15 @@ def busy_error(host: Host, source: str, mountpoint: str, pool: str = "") -> File
         blockers = ", ".join(list_blockers(host, mountpoint, pool, everybody=True))
     except SundogError as error:
         # Do not let this error hide the more important one, that the file system is busy.
-        blockers = f"cannot list the blocking processes: {error.what}"
+        blockers = msg("cannot list the blocking processes: {what}", what=error.what)
     return FileSystemBusy(
-        f"cannot unmount {source}: {mountpoint} is in use{f' ({blockers})' if blockers else ''}",
-        f"stop the processes that use it: fuser -cu {mountpoint}",
+        msg(
+            "cannot unmount {source}: {mountpoint} is in use{value}",
+            source=source,
+            mountpoint=mountpoint,
+            value=f" ({blockers})" if blockers else "",
+        ),
+        msg("stop the processes that use it: fuser -cu {mountpoint}", mountpoint=mountpoint),
     )
 
 
@@ -163,20 +179,39 @@ def check_mount(host: Host, source: str, mountpoint: str) -> State:
     """Check that `source` is mounted on its mount point and responds. Raises CommandFailed, CommandNotRun."""
     current = find_mount(host, mountpoint)
     if current is None:
-        return State(Condition.OFFLINE, f"{source} is not mounted on {mountpoint}")
+        return State(
+            Condition.OFFLINE, msg("{source} is not mounted on {mountpoint}", source=source, mountpoint=mountpoint)
+        )
     if current.source != source:
-        return State(Condition.FAILED, f"{current.source} is mounted on {mountpoint}, not {source}")
+        return State(
+            Condition.FAILED,
+            msg(
+                "{source} is mounted on {mountpoint}, not {source2}",
+                source=current.source,
+                mountpoint=mountpoint,
+                source2=source,
+            ),
+        )
     result = host.run([DF, "-k", mountpoint], timeout_s=DF_TIMEOUT_S)
     if result.timed_out:
-        return State(Condition.UNKNOWN, f"{source} does not respond on {mountpoint}")
+        return State(
+            Condition.UNKNOWN, msg("{source} does not respond on {mountpoint}", source=source, mountpoint=mountpoint)
+        )
     if not result.ok:
         return State(Condition.FAILED, f"{mountpoint}: {result.last_line}")
     used = re.search(r"\s(\d+)%", result.out)
     full = used is not None and int(used[1]) >= FULL_WARNING_PERCENT
     return State(
         Condition.ONLINE,
-        f"mounted on {mountpoint}",
-        warning=f"{source} is more than {FULL_WARNING_PERCENT - 1} % full: free space on {mountpoint}" if full else "",
+        msg("mounted on {mountpoint}", mountpoint=mountpoint),
+        warning=msg(
+            "{source} is more than {full_warning_percent} % full: free space on {mountpoint}",
+            source=source,
+            full_warning_percent=FULL_WARNING_PERCENT - 1,
+            mountpoint=mountpoint,
+        )
+        if full
+        else "",
     )
 
 
@@ -192,11 +227,22 @@ def mountpoint_problems(host: Host, source: str, mountpoint: str) -> list[Proble
     if current.source == source:
         return [
             Problem(
-                f"{source} is mounted on {mountpoint} here although its group does not run here", f"umount {mountpoint}"
+                msg(
+                    "{source} is mounted on {mountpoint} here although its group does not run here",
+                    source=source,
+                    mountpoint=mountpoint,
+                ),
+                f"umount {mountpoint}",
             )
         ]
     return [
         Problem(
-            f"{current.source} is mounted on {mountpoint} here, the mount point of {source}", f"umount {mountpoint}"
+            msg(
+                "{source} is mounted on {mountpoint} here, the mount point of {source2}",
+                source=current.source,
+                mountpoint=mountpoint,
+                source2=source,
+            ),
+            f"umount {mountpoint}",
         )
     ]

@@ -7,6 +7,7 @@ runs if svc:/network/physical:nwam is enabled, and on Solaris 11.4 under every p
 import os
 
 from sundog.kinds import Problem
+from sundog.messages import msg
 from sundog.solaris import smf
 from sundog.solaris.host import Host
 
@@ -23,7 +24,7 @@ def profile_problems(host: Host) -> list[Problem]:
             return []
         return [
             Problem(
-                f"{NWAM} is enabled on this host, and removes addresses that it did not configure",
+                msg("{nwam} is enabled on this host, and removes addresses that it did not configure", nwam=NWAM),
                 f"svcadm disable {NWAM}; svcadm enable svc:/network/physical:default",
             )
         ]
@@ -34,8 +35,11 @@ def profile_problems(host: Host) -> list[Problem]:
     ]
     return [
         Problem(
-            f"network profile {name} is reactive: it removes addresses that it did not configure",
-            f"netadm enable -p ncp {FIXED_PROFILE}, and configure this host's addresses with ipadm",
+            msg("network profile {name} is reactive: it removes addresses that it did not configure", name=name),
+            msg(
+                "netadm enable -p ncp {fixed_profile}, and configure this host's addresses with ipadm",
+                fixed_profile=FIXED_PROFILE,
+            ),
         )
         for name in active
     ]

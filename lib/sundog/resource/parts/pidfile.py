@@ -14,6 +14,7 @@ from typing import NamedTuple, Optional
 
 from sundog import platforms
 from sundog.kinds import CommandStatus
+from sundog.messages import msg
 from sundog.platforms.processes import is_process_alive
 from sundog.resource.parts import unit_processes
 from sundog.solaris import process_contracts
@@ -43,11 +44,11 @@ def read_pidfile(path: str) -> PidFileContent:
     try:
         fd = os.open(path, os.O_RDONLY | os.O_NONBLOCK | os.O_NOCTTY)
     except (FileNotFoundError, NotADirectoryError):
-        return PidFileContent(0, f"pid file {path} does not exist")
+        return PidFileContent(0, msg("pid file {path} does not exist", path=path))
     try:
         status = os.fstat(fd)
         if not stat.S_ISREG(status.st_mode):
-            return PidFileContent(0, f"pid file {path} is not a regular file")
+            return PidFileContent(0, msg("pid file {path} is not a regular file", path=path))
         data = os.read(fd, _MAX_BYTES)
     finally:
         os.close(fd)
@@ -58,7 +59,7 @@ def parse_pidfile(path: str, data: bytes, version: Optional[tuple[int, int]] = N
     first, _, rest = data.lstrip().partition(b"\n")
     number = first.strip()
     if not number.isdigit() or not 0 < int(number) < 2**31:
-        return PidFileContent(0, f"pid file {path} does not begin with a process id", version)
+        return PidFileContent(0, msg("pid file {path} does not begin with a process id", path=path), version)
     return PidFileContent(int(number), "", version, bool(rest.strip()))
 
 
@@ -66,8 +67,13 @@ def find_main_process(run: Run, fmri: str, path: str) -> PidFileContent:
     """Like `read_pidfile`, but accept only a running process of the instance. Raises OSError, CommandFailed."""
     content = read_pidfile(path)
     if content.pid and (content.pid == os.getpid() or content.pid not in unit_processes.list_members(run, fmri)):
-        problem = "was not started by this resource" if is_process_alive(content.pid) else "is not running"
-        return content._replace(pid=0, problem=f"pid file {path} names process {content.pid}, which {problem}")
+        problem = msg("was not started by this resource") if is_process_alive(content.pid) else msg("is not running")
+        return content._replace(
+            pid=0,
+            problem=msg(
+                "pid file {path} names process {pid}, which {problem}", path=path, pid=content.pid, problem=problem
+            ),
+        )
     return content
 
 
@@ -129,8 +135,12 @@ def wait_until_written(run: Run, fmri: str, path: str, stale: PidFileContent, de
 
 
 def not_written_error(path: str, content: PidFileContent, has_processes: bool, log_command: str) -> CommandStatus:
-    when = "and all its processes have exited" if not has_processes else "and the start timed out"
+    when = msg("and all its processes have exited") if not has_processes else msg("and the start timed out")
     return CommandStatus(
-        f"{content.problem or f'pid file {path} was not rewritten'}, {when}",
-        f"see the log of this instance ({log_command}); correct pidfile, or raise timeout",
+        msg(
+            "{problem}, {when}",
+            problem=content.problem or msg("pid file {path} was not rewritten", path=path),
+            when=when,
+        ),
+        msg("see the log of this instance ({log_command}); correct pidfile, or raise timeout", log_command=log_command),
     )

@@ -6,9 +6,11 @@ from sundog import monitor, platforms, resource
 from sundog.config.model import Cluster
 from sundog.errors import ConfigProblem
 from sundog.kinds import Problem
+from sundog.messages import msg
 
 NO_CLUSTER_MODE = Problem(
-    "cluster mode needs Solaris or illumos", "on Linux, Sundog runs in single mode or as a witness; see docs/single.md"
+    msg("cluster mode needs Solaris or illumos"),
+    msg("on Linux, Sundog runs in single mode or as a witness; see docs/single.md"),
 )
 UNSUPPORTED = "unsupported"
 
@@ -20,7 +22,11 @@ class Limit(NamedTuple):
     places: tuple[str, ...] = ()
 
     def __str__(self) -> str:
-        return f"{', '.join(self.places)}: {self.problem}" if self.places else str(self.problem)
+        return (
+            msg("{places}: {problem}", places=", ".join(self.places), problem=self.problem)
+            if self.places
+            else str(self.problem)
+        )
 
 
 def find_limits(cluster: Cluster, platform: platforms.Platform) -> list[Limit]:
@@ -37,12 +43,12 @@ def find_limits(cluster: Cluster, platform: platforms.Platform) -> list[Limit]:
         for check in group.monitors:
             note(f"{group.name}.{check.name}", monitor.list_unsupported(check, platform.name))
     for check in cluster.monitors:
-        note(f"monitor {check.name}", monitor.list_unsupported(check, platform.name))
+        note(msg("monitor {check}", check=check.name), monitor.list_unsupported(check, platform.name))
     if platform.has_cluster_mode or cluster.single:
         return [Limit(problem, tuple(names)) for problem, names in places.items()]
     for node, levels in cluster.fence.items():
         kinds = dict.fromkeys(level.type for level in levels)
-        note(node, [Problem(f"fence type {kind} is not available on Linux") for kind in kinds])
+        note(node, [Problem(msg("fence type {kind} is not available on Linux", kind=kind)) for kind in kinds])
     return [Limit(NO_CLUSTER_MODE), *(Limit(problem, tuple(names)) for problem, names in places.items())]
 
 
@@ -63,7 +69,7 @@ def require_supported(cluster: Cluster) -> None:
     limits = describe_host_limits(cluster)
     if limits:
         raise ConfigProblem(
-            "\n  ".join(["this host cannot run the configuration:", *limits]),
+            "\n  ".join([msg("this host cannot run the configuration:"), *limits]),
             code=UNSUPPORTED,
             fields={"limits": limits},
         )

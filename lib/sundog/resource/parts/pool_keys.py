@@ -8,6 +8,7 @@ import os
 from typing import Iterator, Mapping
 
 from sundog.kinds import Problem
+from sundog.messages import msg
 from sundog.resource.parts import exec_program_checks, zone_requirements
 from sundog.solaris.host import Host
 from sundog.solaris.storage import zfs, zpool
@@ -19,7 +20,7 @@ FILE_SCHEME = "file://"
 
 def identity_key(pool: str) -> str:
     """Return the key under which the ledger records the key files. Like programs, they must exist on every host."""
-    return exec_program_checks.identity_key(f"keys of {describe_tree(pool)}")
+    return exec_program_checks.identity_key(msg("keys of {tree}", tree=describe_tree(pool)))
 
 
 def load_keys(host: Host, pool: str) -> bool:
@@ -28,7 +29,10 @@ def load_keys(host: Host, pool: str) -> bool:
     for key in missing:
         if key.place == "prompt":
             log(
-                f"sundog: {key.name} stays locked because its key needs a prompt: zfs load-key {key.name}; zfs mount -a"
+                msg(
+                    "sundog: {key} stays locked because its key needs a prompt: zfs load-key {key}; zfs mount -a",
+                    key=key.name,
+                )
             )
         else:
             zfs.load_key(host.run, key)
@@ -54,6 +58,6 @@ def key_file_problems(pool: str, known: Mapping[str, str]) -> Iterator[Problem]:
     for path in known.get(identity_key(pool), "").split():
         if not os.path.exists(path):
             yield Problem(
-                f"this host has no {path}, an encryption key of {describe_tree(pool)}",
-                "copy it from the host that has the pool, and make it readable only by root",
+                msg("this host has no {path}, an encryption key of {tree}", path=path, tree=describe_tree(pool)),
+                msg("copy it from the host that has the pool, and make it readable only by root"),
             )

@@ -13,6 +13,7 @@ import json
 import os
 from typing import NamedTuple, Optional, Sequence
 
+from sundog.messages import msg
 from sundog.replication.store import is_in_copy, store_name
 from sundog.solaris.storage import mnttab, pool_disk_cache, zfs
 from sundog.system.run import Run
@@ -69,18 +70,29 @@ def check_mounts(run: Run, pool: str) -> MountHealth:
         save_expected(pool, current)
     # Without a record (an earlier version started the pool), it is unknown whether they were ever mounted.
     if pool in unmounted or unmounted and not mounted and recorded is not None:
-        active = f"dataset {pool} is taken over" if "/" in pool else f"pool {pool} is imported"
-        return MountHealth(failure=f"{active}, but its data is not mounted: {_format_names(unmounted)}")
+        active = (
+            msg("dataset {pool} is taken over", pool=pool) if "/" in pool else msg("pool {pool} is imported", pool=pool)
+        )
+        return MountHealth(
+            failure=msg("{active}, but its data is not mounted: {names}", active=active, names=_format_names(unmounted))
+        )
     if unmounted:
         return MountHealth(
-            warning=f"{_names_with_verb(unmounted)} not mounted: run 'zfs mount {unmounted[0]}', or set "
-            "canmount=noauto if that is intended"
+            warning=msg(
+                "{names_with_verb} not mounted: run 'zfs mount {unmounted}', or set canmount=noauto if that is "
+                "intended",
+                names_with_verb=_names_with_verb(unmounted),
+                unmounted=unmounted[0],
+            )
         )
     unshared = list(dict.fromkeys(entry.name for entry in zfs.find_unshared(shares)))
     if unshared:
         return MountHealth(
-            warning=f"{_names_with_verb(unshared)} not shared as sharenfs or sharesmb asks: run 'zfs share "
-            f"{unshared[0]}'"
+            warning=msg(
+                "{names_with_verb} not shared as sharenfs or sharesmb asks: run 'zfs share {unshared}'",
+                names_with_verb=_names_with_verb(unshared),
+                unshared=unshared[0],
+            )
         )
     return MountHealth()
 
@@ -104,7 +116,7 @@ def _record_path(pool: str) -> str:
 
 
 def _format_names(names: Sequence[str]) -> str:
-    more = f" and {len(names) - MAX_LISTED} more" if len(names) > MAX_LISTED else ""
+    more = msg(" and {count} more", count=len(names) - MAX_LISTED) if len(names) > MAX_LISTED else ""
     return ", ".join(names[:MAX_LISTED]) + more
 
 

@@ -6,6 +6,7 @@ The parameter `pool` may also be the top of a replicated dataset tree.
 from typing import Sequence
 
 from sundog.errors import ConfigProblem, SundogError
+from sundog.messages import msg
 from sundog.replication.store import is_in_copy
 from sundog.resource.parts import pool_mount_check
 from sundog.solaris.storage import mnttab, zfs
@@ -35,7 +36,13 @@ def mount_and_share(run: Run, pool: str, replicas: Sequence[str] = ()) -> None:
     except SundogError as error:
         errors = [str(error)]
     for text in errors:
-        log(f"sundog: {describe_tree(pool)} is mounted, but not all of its file systems are shared: {text}")
+        log(
+            msg(
+                "sundog: {tree} is mounted, but not all of its file systems are shared: {text}",
+                tree=describe_tree(pool),
+                text=text,
+            )
+        )
 
 
 def mount_missing(run: Run, pool: str, replicas: Sequence[str] = ()) -> list[str]:
@@ -82,7 +89,7 @@ def mount_missing(run: Run, pool: str, replicas: Sequence[str] = ()) -> list[str
                 zfs.mount(run, entry.name)
                 mounted.add(entry.name)
             except zfs.NotMountable as skipped:
-                log(f"sundog: skipping {entry.name}: {skipped.what}")
+                log(msg("sundog: skipping {entry}: {what}", entry=entry.name, what=skipped.what))
     finally:
         for name in moved:
             zfs.mount(run, name)
@@ -119,17 +126,28 @@ def _refuse_occupied_in(mounted: Sequence[mnttab.Mount], pool: str, mountpoint: 
         is_zfs = mount.kind == "zfs"
         other = mount.source.partition("/")[0] if is_zfs else mount.source
         raise MountpointNotEmpty(
-            f"{mountpoint}, a mount point of {describe_tree(pool)}, contains the mount {mount.place} of "
-            f"{'pool ' if is_zfs else ''}{other}",
-            f"change one of the mount points: zfs set mountpoint=PLACE {mount.source}"
+            msg(
+                "{mountpoint}, a mount point of {tree}, contains the mount {place} of {value}{other}",
+                mountpoint=mountpoint,
+                tree=describe_tree(pool),
+                place=mount.place,
+                value=msg("pool ") if is_zfs else "",
+                other=other,
+            ),
+            msg("change one of the mount points: zfs set mountpoint=PLACE {source}", source=mount.source)
             if is_zfs
             else f"umount {mount.place}",
         )
     entries = list_contents(mountpoint, frozenset(mount.place for mount in mounted))
     if entries:
-        more = f" and {len(entries) - MAX_LISTED} more" if len(entries) > MAX_LISTED else ""
+        more = msg(" and {count} more", count=len(entries) - MAX_LISTED) if len(entries) > MAX_LISTED else ""
         raise MountpointNotEmpty(
-            f"{mountpoint}, a mount point of {describe_tree(pool)}, is not empty on this host: it contains "
-            f"{', '.join(entries[:MAX_LISTED])}{more}",
-            f"inspect it and move it away: ls -la {mountpoint}",
+            msg(
+                "{mountpoint}, a mount point of {tree}, is not empty on this host: it contains {entries}{more}",
+                mountpoint=mountpoint,
+                tree=describe_tree(pool),
+                entries=", ".join(entries[:MAX_LISTED]),
+                more=more,
+            ),
+            msg("inspect it and move it away: ls -la {mountpoint}", mountpoint=mountpoint),
         )

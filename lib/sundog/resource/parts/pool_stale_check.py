@@ -12,6 +12,7 @@ from sundog.core.group.stale_pool_devices import DeviceLabel, ImportVerdict
 from sundog.core.ledger import device_tags
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import own_group
+from sundog.messages import msg
 from sundog.resource.parts import pool_labels
 from sundog.solaris.storage import pool_disk_cache, pool_status, zpool
 from sundog.system.log import log
@@ -53,9 +54,9 @@ class StaleDeviceCheck:
     def __init__(self, run: Run, pool: str, known: Mapping[str, str]) -> None:
         self._run = run
         self._pool = pool
-        self._guid = known.get(f"pool {pool}", "")
-        self._current = device_tags.current_tags(known, f"pool {pool}")
-        self._accepted = device_tags.accepted_tags(known, f"pool {pool}")
+        self._guid = known.get(msg("pool {pool}", pool=pool), "")
+        self._current = device_tags.current_tags(known, msg("pool {pool}", pool=pool))
+        self._accepted = device_tags.accepted_tags(known, msg("pool {pool}", pool=pool))
 
     def first_queries(self) -> list[Query]:
         """Return the queries with which `is_complete_in` begins for the disks on which this host last saw the pool."""
@@ -107,10 +108,16 @@ class StaleDeviceCheck:
             raise self._stale_error(assessment, with_age)
         if assessment.diverged:
             raise PoolDiverged(
-                f"pool {self._pool} has two histories here: {format_disk_names(assessment.diverged)} is not current, "
-                "but ZFS would "
-                f"prefer it (last written {format_last_written(assessment.diverged)})",
-                "disconnect that device, or erase it with 'zpool labelclear -f', and the group starts automatically",
+                msg(
+                    "pool {pool} has two histories here: {disk_names} is not current, but ZFS would prefer it "
+                    "(last written {last_written})",
+                    pool=self._pool,
+                    disk_names=format_disk_names(assessment.diverged),
+                    last_written=format_last_written(assessment.diverged),
+                ),
+                msg(
+                    "disconnect that device, or erase it with 'zpool labelclear -f', and the group starts automatically"
+                ),
             )
         return DeviceSelection(assessment.usable, len(assessment.usable) < len(labels), bool(assessment.stale))
 
@@ -147,8 +154,13 @@ class StaleDeviceCheck:
         for guid in stale_pool_devices.abandoned_guids(assessment):
             new_state = zpool.retire_device(self._run, self._pool, guid)
             log(
-                f"sundog: pool {self._pool} starts on stale devices because an operator accepted the loss; device "
-                f"{guid} is {new_state}"
+                msg(
+                    "sundog: pool {pool} starts on stale devices because an operator accepted the loss; device "
+                    "{guid} is {new_state}",
+                    pool=self._pool,
+                    guid=guid,
+                    new_state=new_state,
+                )
             )
 
     def assess_imported(self) -> ImportVerdict:
@@ -166,8 +178,12 @@ class StaleDeviceCheck:
         unread = [name for name in working if name not in by_name]
         if unread and not stale_pool_devices.is_covered(self._current, labels):
             raise LabelUnreadable(
-                f"pool {self._pool} may be on stale devices: the label of {unread[0]} cannot be read",
-                "check that device and its paths: iostat -En; fmadm faulty",
+                msg(
+                    "pool {pool} may be on stale devices: the label of {unread} cannot be read",
+                    pool=self._pool,
+                    unread=unread[0],
+                ),
+                msg("check that device and its paths: iostat -En; fmadm faulty"),
             )
         return labels
 
@@ -196,12 +212,20 @@ class StaleDeviceCheck:
 
         The ledger keeps the text up to the first semicolon.
         """
-        age = f", {_format_age(time.time() - written_at(assessment.stale))} old" if with_age else ""
+        age = msg(", {age} old", age=_format_age(time.time() - written_at(assessment.stale))) if with_age else ""
         return PoolStale(
-            f"pool {self._pool} has only stale devices here, last written {format_last_written(assessment.stale)}; "
-            f"stale: {format_disk_names(assessment.stale)}{age}",
-            "the group starts automatically when a current device is back; to give up all newer data, run "
-            f"'sundog group online {own_group()} --accept-loss'",
+            msg(
+                "pool {pool} has only stale devices here, last written {last_written}; stale: {disk_names}{age}",
+                pool=self._pool,
+                last_written=format_last_written(assessment.stale),
+                disk_names=format_disk_names(assessment.stale),
+                age=age,
+            ),
+            msg(
+                "the group starts automatically when a current device is back; to give up all newer data, run "
+                "'sundog group online {own_group} --accept-loss'",
+                own_group=own_group(),
+            ),
         )
 
 
@@ -210,7 +234,7 @@ def disk_names(labels: Sequence[DeviceLabel]) -> list[str]:
 
 
 def format_disk_names(labels: Sequence[DeviceLabel]) -> str:
-    more = f" and {len(labels) - _MAX_LISTED} more" if len(labels) > _MAX_LISTED else ""
+    more = msg(" and {count} more", count=len(labels) - _MAX_LISTED) if len(labels) > _MAX_LISTED else ""
     return ", ".join(disk_names(labels[:_MAX_LISTED])) + more
 
 

@@ -9,6 +9,7 @@ from sundog import platforms, resource
 from sundog.config.model import Group, Resource
 from sundog.errors import SundogError
 from sundog.kinds import Problem, defect
+from sundog.messages import msg
 from sundog.solaris.host import Host
 from sundog.system.log import log
 from sundog.system.run import CommandResult, Run, never_cancelled
@@ -59,7 +60,16 @@ def run_preflight(
         except SundogError as error:
             problems.append((config.name, str(error)))
         except OSError as error:
-            problems.append((config.name, f"{error.filename or 'it cannot be checked'}: {error.strerror}"))
+            problems.append(
+                (
+                    config.name,
+                    msg(
+                        "{filename}: {error}",
+                        filename=error.filename or msg("it cannot be checked"),
+                        error=error.strerror,
+                    ),
+                )
+            )
         except Exception as error:  # noqa: BLE001  # a bug in one type must not abort the checks of all groups
             problems.append((config.name, str(defect(config.type, error))))
     return problems
@@ -105,4 +115,11 @@ def tidy_standby(host: Host, groups: Sequence[Group], known: Mapping[str, Mappin
                     with contextlib.suppress(SundogError):  # the preflight or the start reports the problem
                         prepare(host, config.params, known.get(group.name, {}))
             except Exception as error:  # noqa: BLE001 (as above)
-                log(f"sundog: cannot clean up after {group.name}.{config.name} on this host: {error}")
+                log(
+                    msg(
+                        "sundog: cannot clean up after {group}.{config} on this host: {error}",
+                        group=group.name,
+                        config=config.name,
+                        error=error,
+                    )
+                )

@@ -9,6 +9,7 @@ import zlib
 from typing import Mapping, NamedTuple
 
 from sundog.kinds import Problem, own_group
+from sundog.messages import msg
 from sundog.solaris.host import Host
 from sundog.solaris.storage import zfs
 from sundog.system.run import CommandFailed
@@ -26,7 +27,7 @@ class PropertySetting(NamedTuple):
 
 
 def identity_key(dataset: str) -> str:
-    return f"dataset {dataset}"
+    return msg("dataset {dataset}", dataset=dataset)
 
 
 def describe_inheritance(host: Host, dataset: str) -> dict[str, str]:
@@ -55,14 +56,26 @@ def inheritance_problems(host: Host, dataset: str, known: Mapping[str, str]) -> 
 def _describe_difference(dataset: str, prop: str, value: str, wanted: str) -> Problem:
     parent = dataset.rpartition("/")[0]
     if wanted.startswith(_CHECKSUM_MARK):
-        remedy = f"give {parent} the same {prop} as on that node"
+        remedy = msg("give {parent} the same {prop} as on that node", parent=parent, prop=prop)
     else:
         remedy = f"zfs set {prop}={shlex.quote(wanted)} {parent}"
     if prop == "mountpoint" and not value.startswith("/"):
-        remedy += f"; zfs unmount {dataset}"  # zfs mounts the file systems that get their first mount point
+        remedy += msg(
+            "; zfs unmount {dataset}", dataset=dataset
+        )  # zfs mounts the file systems that get their first mount point
     return Problem(
-        f"{dataset} inherits {prop}={value} from {parent} on this host, unlike on its last owner",
-        f"{remedy}; if the group is offline and the change is intended, run 'sundog group accept {own_group()}'",
+        msg(
+            "{dataset} inherits {prop}={value} from {parent} on this host, unlike on its last owner",
+            dataset=dataset,
+            prop=prop,
+            value=value,
+            parent=parent,
+        ),
+        msg(
+            "{remedy}; if the group is offline and the change is intended, run 'sundog group accept {own_group}'",
+            remedy=remedy,
+            own_group=own_group(),
+        ),
     )
 
 

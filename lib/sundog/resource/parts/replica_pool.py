@@ -10,6 +10,7 @@ from typing import Iterator
 from sundog.config.replica_fields import ReplicatedDataset
 from sundog.errors import SundogError
 from sundog.kinds import Problem
+from sundog.messages import msg
 from sundog.replication.store import store_name
 from sundog.resource.parts import pool_mounting, stop_blockers
 from sundog.solaris.host import Host
@@ -36,9 +37,14 @@ def keep_from_boot(host: Host, dataset: ReplicatedDataset) -> None:
     try:
         if _is_imported_at_boot(host, dataset.pool) and not _list_other_datasets(host, dataset):
             zpool.uncache_pool(host.run, dataset.pool)
-            log(f"sundog: pool {dataset.pool} is no longer imported at boot; the replication service imports it")
+            log(
+                msg(
+                    "sundog: pool {pool} is no longer imported at boot; the replication service imports it",
+                    pool=dataset.pool,
+                )
+            )
     except SundogError as error:
-        log(f"sundog: cannot keep pool {dataset.pool} from being imported at boot: {error}")
+        log(msg("sundog: cannot keep pool {pool} from being imported at boot: {error}", pool=dataset.pool, error=error))
 
 
 def _is_imported_at_boot(host: Host, pool: str) -> bool:
@@ -71,27 +77,41 @@ def pool_problems(host: Host, dataset: ReplicatedDataset) -> Iterator[Problem]:
         # The replication service may have imported the pool between the two listings.
         if pool not in zpool.importable_by_name(host.run) and not zfs.has_dataset(host.run, pool):
             yield Problem(
-                f"this host has no pool {pool} for its copy of {dataset}",
-                f"create one on its local disks: zpool create {pool} DISK",
+                msg("this host has no pool {pool} for its copy of {dataset}", pool=pool, dataset=dataset),
+                msg("create one on its local disks: zpool create {pool} DISK", pool=pool),
             )
         return
     if health not in zpool.WORKING_STATES:
-        yield Problem(f"pool {pool} is {health} on this host", f"zpool status {pool}")
+        yield Problem(msg("pool {pool} is {health} on this host", pool=pool, health=health), f"zpool status {pool}")
         return
     for option in zpool.import_options(host.run, pool):
         # The replication service imports the pool again.
-        yield Problem(f"pool {pool} is imported with {option} on this host", f"zpool export {pool}")
+        yield Problem(
+            msg("pool {pool} is imported with {option} on this host", pool=pool, option=option), f"zpool export {pool}"
+        )
     yield from damage_problems(host.run, dataset)
     parent = dataset.rpartition("/")[0]
     if parent != pool and not zfs.has_dataset(host.run, parent):
-        yield Problem(f"this host has no {parent}, the parent of {dataset}", f"zfs create -p {parent}")
+        yield Problem(
+            msg("this host has no {parent}, the parent of {dataset}", parent=parent, dataset=dataset),
+            f"zfs create -p {parent}",
+        )
     others = _list_other_datasets(host, dataset) if _is_imported_at_boot(host, pool) else []
     if others:
-        more = f" and {len(others) - _MAX_LISTED} more" if len(others) > _MAX_LISTED else ""
+        more = msg(" and {count} more", count=len(others) - _MAX_LISTED) if len(others) > _MAX_LISTED else ""
         yield Problem(
-            f"this host imports pool {pool} at boot, and would mount {dataset} outside the cluster",
-            f"run 'zpool set cachefile=none {pool}' if nothing needs {', '.join(others[:_MAX_LISTED])}{more} before "
-            "Sundog has started; otherwise use another pool",
+            msg(
+                "this host imports pool {pool} at boot, and would mount {dataset} outside the cluster",
+                pool=pool,
+                dataset=dataset,
+            ),
+            msg(
+                "run 'zpool set cachefile=none {pool}' if nothing needs {others}{more} before Sundog has "
+                "started; otherwise use another pool",
+                pool=pool,
+                others=", ".join(others[:_MAX_LISTED]),
+                more=more,
+            ),
         )
 
 
@@ -104,8 +124,11 @@ def damage_problems(run: Run, dataset: str) -> Iterator[Problem]:
     if damage.is_damaged_standby(run, dataset, errors) and not damage.is_damage_accepted(run, dataset):
         store = store_name(dataset)
         yield Problem(
-            f"this host's copy of {dataset} may have data errors",
-            f"see 'sundog health'; if no better copy is left, run 'zfs set sundog:accept-damage=on {store}'",
+            msg("this host's copy of {dataset} may have data errors", dataset=dataset),
+            msg(
+                "see 'sundog health'; if no better copy is left, run 'zfs set sundog:accept-damage=on {store}'",
+                store=store,
+            ),
         )
 
 

@@ -6,6 +6,7 @@ from typing import Optional
 from sundog.config.host_review import ReviewFinding
 from sundog.config.model import ReplicaSpec, Timing
 from sundog.config.validation_errors import WARNING
+from sundog.messages import msg
 from sundog.solaris.os_release import UNAME
 from sundog.solaris.storage import zfs
 from sundog.system.run import CommandNotRun, Run
@@ -30,10 +31,20 @@ def review_size(run: Run, spec: ReplicaSpec, timing: Timing) -> list[ReviewFindi
     return [
         ReviewFinding(
             "",
-            f"{spec.dataset} has {datasets} datasets and {snapshots} snapshots, so a round may take {round_s:.1f} s, "
-            f"which is too long for max_loss {route.max_loss_s:g}s; a standby that lags does not take over",
-            f"set max_loss to {math.ceil(needed_s)}s or more, destroy old snapshots, or divide the datasets among "
-            "several groups",
+            msg(
+                "{dataset} has {datasets} datasets and {snapshots} snapshots, so a round may take "
+                "{round_s:.1f} s, which is too long for max_loss {max_loss_s:g}s; a standby that lags does not "
+                "take over",
+                dataset=spec.dataset,
+                datasets=datasets,
+                snapshots=snapshots,
+                round_s=round_s,
+                max_loss_s=route.max_loss_s,
+            ),
+            msg(
+                "set max_loss to {ceil}s or more, destroy old snapshots, or divide the datasets among several groups",
+                ceil=math.ceil(needed_s),
+            ),
             WARNING,
         )
     ]

@@ -7,6 +7,7 @@ from typing import Optional
 from sundog.config.fields import Field, Fmri, TablePath, strangers
 from sundog.errors import ConfigProblem
 from sundog.kinds import Condition, Permit, Problem, State
+from sundog.messages import msg
 from sundog.resource import service
 from sundog.resource.parts.mount_operations import refuse_symlink
 from sundog.solaris import smf
@@ -18,7 +19,7 @@ from sundog.system.run import CommandFailed
 class SharedDirectory(TablePath):
     """A directory that clients access. It must be shared before they connect, so the group's address depends on it."""
 
-    kind = "the path of a directory"
+    kind = msg("the path of a directory")
     example = "/shop/files"
     before_address = True
 
@@ -26,13 +27,13 @@ class SharedDirectory(TablePath):
 class ShareOptions(Field):
     """The argument of `share -o`."""
 
-    kind = "options of share(8)"
+    kind = msg("options of share(8)")
     example = "rw=@10.0.0.0/24,root=10.0.0.5"
 
     @classmethod
     def objection(cls, text: str) -> str:
         # An IPv6 client is in brackets (inet_matchaddr.c); "~" separates the mappings of uidmap (share_nfs(8)).
-        return strangers(text, ",=_-.:/@*[]~") if text else "it is empty"
+        return strangers(text, ",=_-.:/@*[]~") if text else msg("it is empty")
 
 
 def find_share(kind: str, path: str, name: str = "") -> Optional[shares.Share]:
@@ -51,7 +52,8 @@ def check_directory(path: str) -> None:
     """Raise ConfigProblem unless the path is a directory and contains no symbolic link."""
     if not os.path.isdir(path):
         raise ConfigProblem(
-            f"there is no directory {path} to share", "add the resource of its file system to the share's needs"
+            msg("there is no directory {path} to share", path=path),
+            msg("add the resource of its file system to the share's needs"),
         )
     refuse_symlink(path)
 
@@ -68,18 +70,20 @@ def start_server(host: Host, server: str) -> None:
 def check_share(host: Host, kind: str, server: str, path: str, name: str = "") -> State:
     """Check the share by the share table and SMF, without touching any file system."""
     if find_share(kind, path, name) is None:
-        return State(Condition.OFFLINE, f"{path} is not shared")
+        return State(Condition.OFFLINE, msg("{path} is not shared", path=path))
     state = service.probe(host, service.Params(Fmri(server)))
-    return state if state.condition is not Condition.ONLINE else state._replace(detail=f"{path} is shared")
+    return (
+        state if state.condition is not Condition.ONLINE else state._replace(detail=msg("{path} is shared", path=path))
+    )
 
 
 def server_problems(host: Host, server: str, package: str) -> list[Problem]:
     """Check that the server is installed and not in maintenance. It need not run, because the start enables it."""
     instance = smf.read_states(host.run, server).get(server)
     if instance is None:
-        return [Problem(f"this host has no {server}", f"pkg install {package}")]
+        return [Problem(msg("this host has no {server}", server=server), f"pkg install {package}")]
     return (
-        [Problem(f"{server} is in maintenance on this host", f"svcs -x {server}")]
+        [Problem(msg("{server} is in maintenance on this host", server=server), f"svcs -x {server}")]
         if instance.state == smf.MAINTENANCE
         else []
     )

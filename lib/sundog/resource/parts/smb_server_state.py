@@ -8,6 +8,7 @@ was started, and the health check compares that time.
 import contextlib
 import os
 
+from sundog.messages import msg
 from sundog.method_args import decode_value
 from sundog.solaris import smf
 from sundog.solaris.storage import shares
@@ -65,14 +66,16 @@ def remove_from_server(run: Run, place: str, name: str) -> None:
         shares.share(run, "smb", place, name, persistent=True)
     except CommandFailed as failed:
         if not failed.done.timed_out:
-            log(f"sundog: the SMB server may still have the share {name}: {failed}")
+            log(msg("sundog: the SMB server may still have the share {name}: {failed}", name=name, failed=failed))
             return
     except shares.ShareUnchanged:
         pass  # the share was stored, but not passed to the server
     try:
         shares.unshare(run, "smb", place, persistent=True)
     except CommandFailed as failed:
-        failed.remedy = f"remove the stored share, or it returns at the next boot: unshare -F smb -p {place}"
+        failed.remedy = msg(
+            "remove the stored share, or it returns at the next boot: unshare -F smb -p {place}", place=place
+        )
         raise
 
 

@@ -13,6 +13,7 @@ from sundog import fmris
 from sundog.config.model import Cluster, Group
 from sundog.errors import SundogError
 from sundog.kinds import defect
+from sundog.messages import join, msg
 from sundog.platforms import SOLARIS
 from sundog.platforms.service_manager import UnitSetupFailed
 from sundog.resource.parts import smf_instances
@@ -142,7 +143,7 @@ def _group_batch(
     except SundogError:
         raise
     except Exception as error:
-        raise defect(" or ".join(sorted({resource.type for resource in group.resources})), error) from error
+        raise defect(join(msg(" or "), sorted({resource.type for resource in group.resources})), error) from error
 
 
 def _obsolete_instances(cluster: Cluster, existing: Iterable[str], separator: str) -> dict[str, set[str]]:
@@ -160,4 +161,4 @@ def _is_timeout(error: SundogError) -> bool:
 
 
 def _describe_error(error: SundogError) -> str:
-    return f"{error.what}: {error.said}" if error.said else error.what
+    return msg("{what}: {said}", what=error.what, said=error.said) if error.said else error.what

@@ -7,6 +7,7 @@ failed stop, the caller passes `everybody` to list them all.
 from typing import Collection, Sequence
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.method_args import decode_value
 from sundog.solaris import process_contracts, smf
 from sundog.solaris.host import Host
@@ -47,12 +48,18 @@ def blocking_processes(host: Host, mountpoints: Sequence[str], everybody: bool =
         blockers = [user for user in blockers if user.pid in remaining]
     names = fuser.command_names(host.run, [user.pid for user in blockers])
     descriptions = [
-        f"process {user.pid}{f' ({names[user.pid]})' if user.pid in names else ''}"
-        f"{f' of {user.login}' if user.login else ''} {user.how} {user.place}"
+        msg(
+            "process {pid}{value}{value2} {how} {place}",
+            pid=user.pid,
+            value=f" ({names[user.pid]})" if user.pid in names else "",
+            value2=msg(" of {login}", login=user.login) if user.login else "",
+            how=user.how,
+            place=user.place,
+        )
         for user in blockers
     ]
     return (
-        [*descriptions[:MAX_LISTED], f"{len(descriptions) - MAX_LISTED} more processes use it"]
+        [*descriptions[:MAX_LISTED], msg("{count} more processes use it", count=len(descriptions) - MAX_LISTED)]
         if len(descriptions) > MAX_LISTED + 1
         else descriptions
     )
@@ -83,7 +90,7 @@ def _list_zone_processes(host: Host) -> set[int]:
     """
     pids: set[int] = set()
     for name in _list_cluster_zones(host):
-        for selection in (["-z", name], ["-f", f"zoneadmd -z {name}$"]):
+        for selection in (["-z", name], ["-f", msg("zoneadmd -z {name}$", name=name)]):
             result = host.run([PGREP, *selection], timeout_s=process_contracts.QUERY_TIMEOUT_S)
             pids.update(map(int, result.out.split()))
     return pids
@@ -114,7 +121,7 @@ def blocking_mounts(host: Host, mountpoints: Sequence[str], pool: str, everybody
     ]
     managed_mountpoints: Collection[str] = configured_values(host, "mountpoint") if should_skip_managed else ()
     return [
-        f"{mount.source} is mounted on {mount.place} ({mount.kind})"
+        msg("{source} is mounted on {place} ({kind})", source=mount.source, place=mount.place, kind=mount.kind)
         for mount in nested
         if (mount.kind != "zfs" or not any(is_in_tree(mount.source, top) for top in pools))
         and mount.place not in managed_mountpoints
@@ -127,7 +134,11 @@ def blocking_volumes(host: Host, pool: str, everybody: bool = False) -> list[str
     lists = configured_values(host, "volumes") if served and not everybody else ()
     managed = {volume for text in lists for volume in text.split(",")}
     return [
-        f"{volume} is served as logical unit {unit} (to release it: stmfadm delete-lu -k {unit})"
+        msg(
+            "{volume} is served as logical unit {unit} (to release it: stmfadm delete-lu -k {unit})",
+            volume=volume,
+            unit=unit,
+        )
         for volume, unit in served.items()
         if volume not in managed
     ]
@@ -172,5 +183,5 @@ def format_blocking_processes(host: Host, mountpoints: Sequence[str]) -> str:
         descriptions = blocking_processes(host, mountpoints, everybody=True)
     except SundogError as error:
         # Do not let this error hide the more important one, that the file system is busy.
-        return f" (cannot list the blocking processes: {error.what})"
+        return msg(" (cannot list the blocking processes: {what})", what=error.what)
     return f" ({', '.join(descriptions)})" if descriptions else ""

@@ -10,6 +10,7 @@ from typing import Mapping, Optional, Sequence
 
 from sundog.errors import SundogError
 from sundog.kinds import MOVE, RESTART, Condition, State
+from sundog.messages import msg
 from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm
 from sundog.solaris.net.addresses import is_same_address
@@ -52,15 +53,19 @@ def is_exclusive_ip(host: Host, zone: str, start: bool = False) -> bool:
         status = zones.list_zones(host.run).get(zone)
     if start and (status is None or status.state not in UP_STATES):
         raise ZoneNotUp(
-            f"zone {zone} is {status.state if status else 'not configured'}, so it cannot have an address",
-            "add the zone's resource to the needs of the address: needs: [zone]",
+            msg(
+                "zone {zone} is {state}, so it cannot have an address",
+                zone=zone,
+                state=status.state if status else msg("not configured"),
+            ),
+            msg("add the zone's resource to the needs of the address: needs: [zone]"),
         )
     return status is not None and status.ip.startswith("excl")
 
 
 def ip_type_key(zone: str) -> str:
     """Return the key of a zone's ip-type in the result of the `brings` hook."""
-    return f"stack of zone {zone}"
+    return msg("stack of zone {zone}", zone=zone)
 
 
 def will_be_exclusive_ip(host: Host, zone: str, known: Mapping[str, str]) -> bool:
@@ -98,7 +103,7 @@ def create_missing_interface(host: Host, zone: str, address: str) -> None:
         link = properties.get("physical", "")
         allowed = [entry.partition("/")[0] for entry in properties.get("allowed-address", "").split(",") if entry]
         if any(is_same_address(entry, address) for entry in allowed) and link not in ipadm.list_interfaces(run):
-            log(f"sundog: creating the IP interface {link} in zone {zone}")
+            log(msg("sundog: creating the IP interface {link} in zone {zone}", link=link, zone=zone))
             for arguments in (["create-if"], ["disable-if", "-t"], ["enable-if", "-t"]):
                 result = run([ipadm.IPADM, *arguments, link], timeout_s=ipadm.COMMAND_TIMEOUT_S)
                 if not result.ok:
@@ -109,16 +114,19 @@ def check_address(host: Host, zone: str, address: str) -> State:
     """Check an address that the global zone does not list: it vanished with its zone, or is in the zone's own stack."""
     status = zones.list_zones(host.run).get(zone)
     if status is not None and status.state in DOWN_STATES:  # the zone's own resource reports a failure of the zone
-        return State(Condition.UNKNOWN, f"zone {zone}, which has address {address}, is {status.state}")
+        return State(
+            Condition.UNKNOWN,
+            msg("zone {zone}, which has address {address}, is {state}", zone=zone, address=address, state=status.state),
+        )
     if status is None or status.state != "running" or not status.ip.startswith("excl"):
-        return State(Condition.OFFLINE, f"address {address} is not in zone {zone}")
+        return State(Condition.OFFLINE, msg("address {address} is not in zone {zone}", address=address, zone=zone))
     existing = next((entry for entry in list_addresses(host, zone) if is_same_address(entry.address, address)), None)
     if existing is None:
-        return State(Condition.FAILED, f"zone {zone} has no address {address}")
+        return State(Condition.FAILED, msg("zone {zone} has no address {address}", zone=zone, address=address))
     condition = {"ok": Condition.ONLINE, "tentative": Condition.UNKNOWN}.get(existing.state, Condition.FAILED)
     return State(
         condition,
-        f"{existing.name} in zone {zone} is {existing.state}",
+        msg("{existing} in zone {zone} is {state}", existing=existing.name, zone=zone, state=existing.state),
         MOVE if existing.state == "inaccessible" else RESTART,
     )
 
@@ -144,8 +152,15 @@ def wait_for_address(host: Host, zone: str, address: str) -> None:
             return
         time.sleep(POLL_INTERVAL_S)
     raise ZoneNotUp(
-        f"address {address} is {state or 'not'} in zone {zone}, which is an exclusive-IP zone",
-        "configure it in the zone's file: add anet or net, set allowed-address; "
-        "on illumos, its datalink must be persistent",
+        msg(
+            "address {address} is {state} in zone {zone}, which is an exclusive-IP zone",
+            address=address,
+            state=state or "not",
+            zone=zone,
+        ),
+        msg(
+            "configure it in the zone's file: add anet or net, set allowed-address; on illumos, its datalink "
+            "must be persistent"
+        ),
         error or None,
     )

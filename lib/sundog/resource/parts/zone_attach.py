@@ -6,6 +6,7 @@ from typing import Optional
 
 from sundog.errors import SundogError
 from sundog.kinds import Permit
+from sundog.messages import msg
 from sundog.resource.parts import zonepath_parent
 from sundog.solaris.host import Host
 from sundog.solaris.zone import root_datasets, zones
@@ -81,10 +82,14 @@ def not_installed_error(name: str, zonepath: str, output: Optional[str]) -> Zone
         missing = path
         path = os.path.dirname(path)
     return ZoneNotInstalled(
-        f"zone {name} has no files at {zonepath}: " + (f"{missing} does not exist" if missing else "it is empty"),
-        "its pool or file system must start first: name that resource in the zone's needs. Only "
-        f"for a new zone, once, where its pool is imported: zoneadm -z {name} install; then "
-        f"zoneadm -z {name} detach; then zonecfg -z {name} delete -F",
+        msg("zone {name} has no files at {zonepath}: ", name=name, zonepath=zonepath)
+        + (msg("{missing} does not exist", missing=missing) if missing else msg("it is empty")),
+        msg(
+            "its pool or file system must start first: name that resource in the zone's needs. Only for a new "
+            "zone, once, where its pool is imported: zoneadm -z {name} install; then zoneadm -z {name} detach; "
+            "then zonecfg -z {name} delete -F",
+            name=name,
+        ),
         output,
     )
 

@@ -8,6 +8,7 @@ from typing import Iterator, Optional, Sequence
 
 from sundog.config.zone_config_field import ZoneDescription
 from sundog.kinds import Problem
+from sundog.messages import msg
 from sundog.resource.parts import zonepath_parent
 from sundog.solaris.zone.brands import BRANDS, get_brand
 from sundog.solaris.zone.zones import Zone
@@ -41,8 +42,10 @@ SUBCOMMANDS = (
     "set",
     "verify",
 )
-EXPORT_REMEDY = "generate it where the zone is configured: zonecfg -z NAME export"
-ROOT_PARENT_PROBLEM = "the zone cannot be attached: the parent of its zonepath is /, and must be a dataset of its own"
+EXPORT_REMEDY = msg("generate it where the zone is configured: zonecfg -z NAME export")
+ROOT_PARENT_PROBLEM = msg(
+    "the zone cannot be attached: the parent of its zonepath is /, and must be a dataset of its own"
+)
 
 
 class ZoneFile(ZoneDescription):
@@ -52,13 +55,18 @@ class ZoneFile(ZoneDescription):
     def remarks(cls, text: str) -> Sequence[tuple[str, str]]:
         """Return warnings about the limits of the zone's brand and about doubtful settings, each with its remedy."""
         name = global_properties(text).get("brand", "")
-        warnings = [(f"a zone of brand {name}: {what}", remedy) for what, remedy in get_brand(name).limitations]
+        warnings = [
+            (msg("a zone of brand {name}: {what}", name=name, what=what), remedy)
+            for what, remedy in get_brand(name).limitations
+        ]
         if name == "solaris-kz" and "keysource" not in text:
             warnings.append(
                 (
-                    "a zone of brand solaris-kz starts on another host only with the key of its host data, and "
-                    "this file has none",
-                    "write the file where the zone is installed: zonecfg -z NAME export",
+                    msg(
+                        "a zone of brand solaris-kz starts on another host only with the key of its host data, "
+                        "and this file has none"
+                    ),
+                    msg("write the file where the zone is installed: zonecfg -z NAME export"),
                 )
             )
         if name in ("bhyve", "kvm") and any(
@@ -67,21 +75,38 @@ class ZoneFile(ZoneDescription):
             # OmniOS creates the VNIC with a random address, and records it only on that host (vnic.ksh, config_vnics).
             warnings.append(
                 (
-                    f"a zone of brand {name}: the guest's network interface has a different MAC address on each host",
-                    "set mac-addr beside global-nic; 'zonecfg -z NAME info net' shows it on a host where the "
-                    "zone has run",
+                    msg(
+                        "a zone of brand {name}: the guest's network interface has a different MAC address on "
+                        "each host",
+                        name=name,
+                    ),
+                    msg(
+                        "set mac-addr beside global-nic; 'zonecfg -z NAME info net' shows it on a host where "
+                        "the zone has run"
+                    ),
                 )
             )
         if name and name not in BRANDS:
-            warnings.append((f"brand {name} is unknown to Sundog", "test a switchover before you rely on it"))
+            warnings.append(
+                (msg("brand {name} is unknown to Sundog", name=name), msg("test a switchover before you rely on it"))
+            )
         if not name and is_in_root_directory(text):
-            warnings.append((f"on illumos {ROOT_PARENT_PROBLEM}", zonepath_parent.REMEDY))
+            warnings.append(
+                (
+                    msg("on illumos {root_parent_problem}", root_parent_problem=ROOT_PARENT_PROBLEM),
+                    zonepath_parent.REMEDY,
+                )
+            )
         for number, character in invisible_characters(text):
             warnings.append(
                 (
-                    f"line {number} of the zone's file has the character U+{ord(character):04X}, which zonecfg "
-                    "takes for part of a word",
-                    "remove it, or write a plain space",
+                    msg(
+                        "line {number} of the zone's file has the character U+{ord:04X}, which zonecfg takes "
+                        "for part of a word",
+                        number=number,
+                        ord=ord(character),
+                    ),
+                    msg("remove it, or write a plain space"),
                 )
             )
         return warnings
@@ -103,7 +128,7 @@ class ZoneFile(ZoneDescription):
         # In a shared-IP zone, the host itself assigns the address.
         if get_brand(name).ipadm or get_brand(name).smf and ip_type(text) == "shared":
             return ""
-        return f"a zone of brand {name} has no ipadm to report its addresses"
+        return msg("a zone of brand {name} has no ipadm to report its addresses", name=name)
 
     @classmethod
     def has_visible_smf(cls, text: str) -> bool:
@@ -134,22 +159,36 @@ def find_errors(text: str) -> list[tuple[str, str]]:
     """Return the errors that keep every host from configuring the zone from this file, each with its remedy."""
     commands = [command for command, _ in parse_subcommands(text) if command]
     if not commands:
-        return [("the zone's file is empty", EXPORT_REMEDY)]
+        return [(msg("the zone's file is empty"), EXPORT_REMEDY)]
     unknown = [command for command in commands if command not in SUBCOMMANDS]
     if unknown:
         return [
-            (f"the zone's file has {shorten(unknown[0], 40)!r}, which is not a subcommand of zonecfg", EXPORT_REMEDY)
+            (
+                msg(
+                    "the zone's file has {unknown!r}, which is not a subcommand of zonecfg",
+                    unknown=shorten(unknown[0], 40),
+                ),
+                EXPORT_REMEDY,
+            )
         ]
     errors = []
     if "create" not in commands:
-        errors.append(("the zone's file has no 'create'", EXPORT_REMEDY))
+        errors.append((msg("the zone's file has no 'create'"), EXPORT_REMEDY))
     if sets_autoboot(text):
         errors.append(
-            ("the zone's file sets autoboot=true, so a host would boot the zone on its own", "set autoboot=false")
+            (
+                msg("the zone's file sets autoboot=true, so a host would boot the zone on its own"),
+                msg("set autoboot=false"),
+            )
         )
     scopes = [command for command in commands if command in ("add", "select", "end", "cancel")]
     if scopes and scopes[-1] in ("add", "select"):
-        errors.append((f"the last '{scopes[-1]}' of the zone's file has no 'end'", "is the file complete?"))
+        errors.append(
+            (
+                msg("the last '{scopes}' of the zone's file has no 'end'", scopes=scopes[-1]),
+                msg("is the file complete?"),
+            )
+        )
     return errors
 
 
@@ -343,19 +382,29 @@ def mismatch_problem(zone: str, text: str, existing: Zone) -> Optional[Problem]:
     wanted = global_properties(text)
     path = wanted.get("zonepath", "")
     brand = wanted.get("brand", "")
-    remedy = (
-        f"if nothing on this host needs it, run 'zonecfg -z {zone} delete -F', and the cluster configures it at "
-        "its next start here; otherwise rename one of the two zones"
+    remedy = msg(
+        "if nothing on this host needs it, run 'zonecfg -z {zone} delete -F', and the cluster configures "
+        "it at its next start here; otherwise rename one of the two zones",
+        zone=zone,
     )
     if path and "%" not in path and os.path.normpath(path) != os.path.normpath(existing.path):
         return Problem(
-            f"zone {zone} was created by hand on this host, with the zonepath {existing.path}; the group's is "
-            f"at {path}",
+            msg(
+                "zone {zone} was created by hand on this host, with the zonepath {path}; the group's is at {path2}",
+                zone=zone,
+                path=existing.path,
+                path2=path,
+            ),
             remedy,
         )
     if brand and existing.brand and brand != existing.brand:
         return Problem(
-            f"zone {zone} was created by hand on this host, of brand {existing.brand}; the group's is of brand {brand}",
+            msg(
+                "zone {zone} was created by hand on this host, of brand {brand}; the group's is of brand {brand2}",
+                zone=zone,
+                brand=existing.brand,
+                brand2=brand,
+            ),
             remedy,
         )
     return None

@@ -5,6 +5,7 @@ from typing import Iterator, Mapping, Optional, Sequence
 
 from sundog import platforms
 from sundog.kinds import Problem, accept
+from sundog.messages import msg
 from sundog.resource.parts import stop_blockers, zone_file, zonepath_parent
 from sundog.resource.parts.zone_attach import has_files
 from sundog.solaris import os_release
@@ -85,8 +86,13 @@ def requirement_problems(host: Host, name: str, known: Mapping[str, str], text: 
         local_release = os_release.read_release(host.run)
         if os_release.is_later(wanted, local_release):
             yield Problem(
-                f"zone {name} has the packages of {wanted}, and this host is older: {local_release}",
-                f"update this host, because a zone cannot be downgraded; to try anyway: {accept()}",
+                msg(
+                    "zone {name} has the packages of {wanted}, and this host is older: {local_release}",
+                    name=name,
+                    wanted=wanted,
+                    local_release=local_release,
+                ),
+                msg("update this host, because a zone cannot be downgraded; to try anyway: {accept}", accept=accept()),
             )
     paths = zone_file.host_paths(text)
     datasets = zone_file.datasets(text)
@@ -94,13 +100,17 @@ def requirement_problems(host: Host, name: str, known: Mapping[str, str], text: 
     for path in rest.split():
         if path == zonepath and not has_files(path):
             yield Problem(
-                f"zone {name} is at {path}, on the local disks of its owner, and cannot move to this host",
-                f"move it to the group's pool, and correct its file: zoneadm -z {name} move PATH",
+                msg(
+                    "zone {name} is at {path}, on the local disks of its owner, and cannot move to this host",
+                    name=name,
+                    path=path,
+                ),
+                msg("move it to the group's pool, and correct its file: zoneadm -z {name} move PATH", name=name),
             )
         elif path in paths and not os.path.exists(path) or path in datasets and not zfs.has_dataset(host.run, path):
             yield Problem(
-                f"zone {name} uses {path}, which does not exist on this host",
-                "create it here as well, or keep it on the group's pool",
+                msg("zone {name} uses {path}, which does not exist on this host", name=name, path=path),
+                msg("create it here as well, or keep it on the group's pool"),
             )
     yield from missing_link_problems(
         host, name, [link_name for link_name in zone_file.links(text) if link_key(link_name) not in known]
@@ -140,8 +150,15 @@ def missing_link_problems(host: Host, name: str, wanted: Sequence[str]) -> Itera
     for link_name in wanted:
         if link_name not in existing:
             yield Problem(
-                f"zone {name} uses link {link_name}, which does not exist on this host",
-                f"list the links with 'dladm show-link'; if it is a VNIC: dladm create-vnic -l LINK {link_name}",
+                msg(
+                    "zone {name} uses link {link_name}, which does not exist on this host",
+                    name=name,
+                    link_name=link_name,
+                ),
+                msg(
+                    "list the links with 'dladm show-link'; if it is a VNIC: dladm create-vnic -l LINK {link_name}",
+                    link_name=link_name,
+                ),
             )
 
 
@@ -154,16 +171,24 @@ def used_link_problems(host: Host, name: str, borrowed: Sequence[str]) -> Iterat
     for link_name in borrowed:
         if interfaces.get(link_name, "disabled") != "disabled":
             yield Problem(
-                f"zone {name} needs link {link_name} for itself, and this host has an IP interface on it",
-                f"give the zone a VNIC over {link_name}; or, if the host does not need it: ipadm delete-ip {link_name}",
+                msg(
+                    "zone {name} needs link {link_name} for itself, and this host has an IP interface on it",
+                    name=name,
+                    link_name=link_name,
+                ),
+                msg(
+                    "give the zone a VNIC over {link_name}; or, if the host does not need it: ipadm delete-ip "
+                    "{link_name}",
+                    link_name=link_name,
+                ),
             )
 
 
 def identity_key(name: str) -> str:
     """Return the zone's key among the group's resource identities."""
-    return f"zone {name}"
+    return msg("zone {name}", name=name)
 
 
 def link_key(name: str) -> str:
     """Return the key of a datalink in the result of the `brings` hook."""
-    return f"link {name}"
+    return msg("link {name}", name=name)

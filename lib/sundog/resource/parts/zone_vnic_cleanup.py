@@ -9,6 +9,7 @@ from typing import Iterator, Sequence
 
 from sundog.errors import SundogError
 from sundog.kinds import Problem
+from sundog.messages import msg
 from sundog.resource.parts import zone_file
 from sundog.solaris.host import Host
 from sundog.solaris.net import dladm
@@ -29,21 +30,25 @@ def delete_vnics(host: Host, zone: str, texts: Sequence[str]) -> None:
     try:
         names = find_vnics(host, zone, texts)
     except SundogError as error:
-        log(f"sundog: cannot list the VNICs of zone {zone}: {error}")
+        log(msg("sundog: cannot list the VNICs of zone {zone}: {error}", zone=zone, error=error))
         return
     for name in names:
         try:
             dladm.delete_vnic(host.run, name)
-            log(f"sundog: deleted VNIC {name}, which zone {zone} had left on this host")
+            log(msg("sundog: deleted VNIC {name}, which zone {zone} had left on this host", name=name, zone=zone))
         except SundogError as error:
-            log(f"sundog: cannot delete VNIC {name} of zone {zone}: {error}")
+            log(msg("sundog: cannot delete VNIC {name} of zone {zone}: {error}", name=name, zone=zone, error=error))
 
 
 def leftover_problems(host: Host, zone: str, texts: Sequence[str]) -> Iterator[Problem]:
     """Yield a problem for each VNIC that is left of a zone that is not up here. Raises CommandFailed."""
     for name in find_vnics(host, zone, texts):
         yield Problem(
-            f"VNIC {name} of zone {zone} is on this host although the zone does not run here, and can keep "
-            "this host from reaching the zone",
+            msg(
+                "VNIC {name} of zone {zone} is on this host although the zone does not run here, and can keep "
+                "this host from reaching the zone",
+                name=name,
+                zone=zone,
+            ),
             f"dladm delete-vnic {name}",
         )

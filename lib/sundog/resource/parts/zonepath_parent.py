@@ -8,11 +8,12 @@ import os
 from typing import Optional, Sequence
 
 from sundog.kinds import Problem
+from sundog.messages import msg
 from sundog.solaris.host import Host
 from sundog.solaris.storage import mnttab
 from sundog.solaris.zone.brands import BRANDS
 
-REMEDY = "make the zonepath a dataset below the pool's own, as /POOL/ZONE"
+REMEDY = msg("make the zonepath a dataset below the pool's own, as /POOL/ZONE")
 
 
 def is_checked_by(brand: str) -> bool:
@@ -25,10 +26,14 @@ def parent_directory(zonepath: str) -> str:
 
 def parent_problem(zone: str, zonepath: str) -> Problem:
     above = parent_directory(zonepath)
-    otherwise = f", or give each host a dataset there: zfs create -o mountpoint={above} rpool/NAME"
+    otherwise = msg(", or give each host a dataset there: zfs create -o mountpoint={above} rpool/NAME", above=above)
     return Problem(
-        f"zone {zone} cannot be attached: {above}, the parent of its zonepath, is not the mount point of a "
-        "dataset outside the boot environment",
+        msg(
+            "zone {zone} cannot be attached: {above}, the parent of its zonepath, is not the mount point of a "
+            "dataset outside the boot environment",
+            zone=zone,
+            above=above,
+        ),
         REMEDY if above == "/" else REMEDY + otherwise,
     )
 

@@ -15,6 +15,7 @@ from typing import Any, Callable, Optional, Sequence
 
 from sundog.directories import make_directory
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.solaris.net import ipadm
 from sundog.system.run import Run
 
@@ -73,9 +74,9 @@ class Dlpi:
 
     def check_result(self, result: int) -> None:
         if result == self.SYSTEM_ERROR:
-            raise OSError(ctypes.get_errno(), f"libdlpi: {os.strerror(ctypes.get_errno())}")
+            raise OSError(ctypes.get_errno(), msg("libdlpi: {error}", error=os.strerror(ctypes.get_errno())))
         if result != self.SUCCESS:
-            raise OSError(f"libdlpi returned error {result}")
+            raise OSError(msg("libdlpi returned error {result}", result=result))
 
     def send(self, to: bytes, message: bytes) -> None:
         self.check_result(

@@ -4,6 +4,7 @@ from functools import lru_cache
 from typing import NamedTuple
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.solaris.parsable_output import split_fields
 from sundog.system.run import CommandFailed, Run
 
@@ -86,17 +87,23 @@ def create_address(run: Run, name: str, cidr: str, up: bool = True) -> None:
         return
     if ":" in cidr and "assign requested address" in result.said:
         raise NoLinkLocal(
-            f"interface {name.partition('/')[0]} has no link-local address",
+            msg("interface {partition} has no link-local address", partition=name.partition("/")[0]),
             f"ipadm create-addr -T addrconf {name.partition('/')[0]}/v6",
             result.last_line,
         )
     if "object already exists" in result.said:
-        raise AddressObjectExists(f"there is an address object {name}", f"ipadm delete-addr {name}", result.last_line)
+        raise AddressObjectExists(
+            msg("there is an address object {name}", name=name), f"ipadm delete-addr {name}", result.last_line
+        )
     if "nterface" in result.said and (
         "not exist" in result.said or "No such" in result.said or "not found" in result.said
     ):
         interface = name.partition("/")[0]
-        raise InterfaceMissing(f"there is no interface {interface}", "ipadm show-if; dladm show-link", result.last_line)
+        raise InterfaceMissing(
+            msg("there is no interface {interface}", interface=interface),
+            "ipadm show-if; dladm show-link",
+            result.last_line,
+        )
     raise CommandFailed(result)
 
 
@@ -154,7 +161,7 @@ def create_interface(run: Run, name: str) -> None:
     if not result.ok and "nterface already exists" not in result.said:
         fallback = run([IPADM, "create-if", "-t", name], timeout_s=COMMAND_TIMEOUT_S)
         if not fallback.ok:
-            raise CommandFailed(result, "'dladm show-link' lists the datalinks of this host")
+            raise CommandFailed(result, msg("'dladm show-link' lists the datalinks of this host"))
 
 
 def delete_interface(run: Run, name: str) -> None:

@@ -1,5 +1,7 @@
 """Names of dataset trees, whose top is a pool or a dataset."""
 
+from sundog.messages import msg
+
 
 def is_in_tree(name: str, top: str) -> bool:
     """Return whether a dataset is `top`, which may be a pool, or one of its descendants."""
@@ -8,4 +10,4 @@ def is_in_tree(name: str, top: str) -> bool:
 
 def describe_tree(top: str) -> str:
     """Return "pool tank" or "dataset tank/shop"."""
-    return f"dataset {top}" if "/" in top else f"pool {top}"
+    return msg("dataset {top}", top=top) if "/" in top else msg("pool {top}", top=top)

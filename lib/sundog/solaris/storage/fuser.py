@@ -4,6 +4,7 @@ import re
 from typing import NamedTuple, Sequence
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.system.run import Run
 
 FUSER = "/usr/sbin/fuser"
@@ -12,11 +13,11 @@ QUERY_TIMEOUT_S = 20.0
 #: The usage letters and the user of a process, as in "co(ann)" (fuser.c, report_process).
 _PROCESS_ENTRY = re.compile(r"([a-z]*)\(([^)]*)\)")
 _USAGE_BY_LETTER = {
-    "c": "sits in",
-    "o": "has a file open in",
-    "t": "runs a program of",
-    "m": "has mapped a file of",
-    "r": "has its root in",
+    "c": msg("sits in"),
+    "o": msg("has a file open in"),
+    "t": msg("runs a program of"),
+    "m": msg("has mapped a file of"),
+    "r": msg("has its root in"),
 }
 
 

@@ -3,6 +3,7 @@
 from typing import NamedTuple
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.system.run import CommandFailed, Run
 
 SHARETAB = "/etc/dfs/sharetab"
@@ -10,7 +11,7 @@ SHARE = "/usr/sbin/share"
 UNSHARE = "/usr/sbin/unshare"
 SHARE_TIMEOUT_S = 60.0
 #: libshare.c, sa_errorstr.
-_NESTED_SHARE_ERRORS = ("path is a subpath of share", "path is parent of a share")
+_NESTED_SHARE_ERRORS = (msg("path is a subpath of share"), msg("path is parent of a share"))
 
 
 class ShareUnchanged(SundogError):
@@ -74,16 +75,23 @@ def share(run: Run, protocol: str, path: str, name: str = "", options: str = "",
         raise (
             NestedShare(
                 result,
-                f"NFS refuses a directory above or below another share of the same file system: 'cat {SHARETAB}' "
-                "lists them",
+                msg(
+                    "NFS refuses a directory above or below another share of the same file system: 'cat "
+                    "{sharetab}' lists them",
+                    sharetab=SHARETAB,
+                ),
             )
             if nested
             else CommandFailed(result)
         )
     if not is_shared(protocol, path):
         raise ShareUnchanged(
-            f"{path} is not shared by {protocol.upper()}, although share(8) has reported success",
-            "check whether its share group is disabled: sharemgr list -v; svcs -x",
+            msg(
+                "{path} is not shared by {protocol}, although share(8) has reported success",
+                path=path,
+                protocol=protocol.upper(),
+            ),
+            msg("check whether its share group is disabled: sharemgr list -v; svcs -x"),
             result.last_line or None,
         )
 
@@ -98,7 +106,11 @@ def unshare(run: Run, protocol: str, path: str, persistent: bool = False) -> Non
         raise CommandFailed(result)
     if is_shared(protocol, path):
         raise ShareUnchanged(
-            f"{path} is still shared by {protocol.upper()}, although unshare(8) has reported success",
-            f"grep {path} {SHARETAB}; sharemgr show -v",
+            msg(
+                "{path} is still shared by {protocol}, although unshare(8) has reported success",
+                path=path,
+                protocol=protocol.upper(),
+            ),
+            msg("grep {path} {sharetab}; sharemgr show -v", path=path, sharetab=SHARETAB),
             result.last_line or None,
         )

@@ -3,6 +3,7 @@
 from typing import NamedTuple, Sequence
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.solaris.storage import shares
 from sundog.solaris.storage.dataset_trees import is_in_tree
 from sundog.system.run import CommandFailed, Run
@@ -14,7 +15,7 @@ SHARE_PROPERTIES = "name,mounted,zoned,mountpoint,sharenfs,sharesmb"
 SPACE_TIMEOUT_S = 5.0
 #: An import silently skips a file system in these states, and an explicit mount fails with these messages (zfs_main.c,
 #: share_mount_one).
-NOT_MOUNTABLE_ERRORS = ("encryption key not loaded", "partially-completed state")
+NOT_MOUNTABLE_ERRORS = (msg("encryption key not loaded"), msg("partially-completed state"))
 
 
 class NotMountable(SundogError):
@@ -168,7 +169,9 @@ def load_key(run: Run, key: EncryptionKey) -> None:
     """Load an encryption key, unless it is already loaded. Raises CommandFailed."""
     result = run([ZFS, "load-key", key.name], timeout_s=QUERY_TIMEOUT_S)
     if not result.ok and "already loaded" not in result.said:
-        raise CommandFailed(result, f"this host needs the key of {key.name}, too: {key.place}")
+        raise CommandFailed(
+            result, msg("this host needs the key of {key}, too: {place}", key=key.name, place=key.place)
+        )
 
 
 def mount(run: Run, name: str) -> None:
@@ -176,10 +179,11 @@ def mount(run: Run, name: str) -> None:
     result = run([ZFS, "mount", name], timeout_s=MOUNT_TIMEOUT_S)
     if not result.ok and any(message in result.said for message in NOT_MOUNTABLE_ERRORS):
         raise NotMountable(
-            result.last_line, f"'zfs get all {name}' shows the key location, or the token to resume the receive"
+            result.last_line,
+            msg("'zfs get all {name}' shows the key location, or the token to resume the receive", name=name),
         )
     if not result.ok and "already mounted" not in result.said:
-        raise CommandFailed(result, f"'zfs get mountpoint,canmount {name}'; the directory must be empty")
+        raise CommandFailed(result, msg("'zfs get mountpoint,canmount {name}'; the directory must be empty", name=name))
 
 
 def list_configured_shares(run: Run, top: str) -> list[ConfiguredShare]:
@@ -216,7 +220,8 @@ def share_missing(run: Run, wanted: Sequence[ConfiguredShare]) -> list[str]:
         for name in dict.fromkeys(entry.name for entry in find_unshared(wanted))
     }
     return [
-        errors.get(entry.name) or f"{entry.name} is not shared by {entry.protocol.upper()}"
+        errors.get(entry.name)
+        or msg("{entry} is not shared by {protocol}", entry=entry.name, protocol=entry.protocol.upper())
         for entry in find_unshared(wanted)
     ]
 

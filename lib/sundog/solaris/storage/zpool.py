@@ -4,6 +4,7 @@ import re
 from typing import NamedTuple, Optional
 
 from sundog.errors import ConfigProblem, SundogError
+from sundog.messages import msg
 from sundog.solaris.storage.zfs import ZFS
 from sundog.system.run import CommandFailed, CommandResult, Run
 
@@ -21,9 +22,9 @@ _NO_POOL = re.compile("no such pool|no pools available")
 
 #: Phrases in the first status line of a pool from a later ZFS version (zpool_main.c, show_import).
 _NEWER_VERSION_MESSAGES = (
-    "feature(s) not supported on this system",
-    "read-only mode on this system",
-    "incompatible version",
+    msg("feature(s) not supported on this system"),
+    msg("read-only mode on this system"),
+    msg("incompatible version"),
 )
 
 #: The sections that hold no data disks. A pool works without these devices, and a cache may be local to one host.
@@ -31,7 +32,7 @@ _AUXILIARY_SECTIONS = ("logs", "cache", "spares")
 
 #: The message IDs of a pool whose I/O is suspended or failing, or that another host has taken over (illumos.org/msg).
 SUSPENDED_MESSAGE = re.compile(r"ZFS-8000-(?:HC|JQ|MM)\b")
-_RESILVERING = "currently being resilvered"
+_RESILVERING = msg("currently being resilvered")
 
 
 class PoolInUse(SundogError):
@@ -233,25 +234,33 @@ def import_error(pool: str, result: CommandResult, force: bool) -> SundogError:
     message = next((line.strip() for line in result.said.splitlines() if "cannot import" in line), result.last_line)
     if "is imported on" in result.said or "currently imported" in result.said:
         return PoolInUse(
-            f"pool {pool} is imported on another host now", f"export it there: zpool export {pool}", message
+            msg("pool {pool} is imported on another host now", pool=pool),
+            msg("export it there: zpool export {pool}", pool=pool),
+            message,
         )
     if "in use from other system" in result.said or "in use from another system" in result.said:
-        problem = "was refused even by force" if force else "was last used by another host, which did not export it"
+        problem = (
+            msg("was refused even by force") if force else msg("was last used by another host, which did not export it")
+        )
         return PoolInUse(
-            f"pool {pool} {problem}",
-            "run 'sundog group online', which forces the import only if that host is known to be off; or export the "
-            "pool on that host",
+            msg("pool {pool} {problem}", pool=pool, problem=problem),
+            msg(
+                "run 'sundog group online', which forces the import only if that host is known to be off; or "
+                "export the pool on that host"
+            ),
             message,
         )
     if "more than one matching pool" in result.said:
         return PoolForeign(
-            f"there are several pools named {pool}, and the GUID of the group's pool is not known yet",
-            "'zpool import' lists them; rename the others: zpool import ID NEWNAME && zpool export NEWNAME",
+            msg("there are several pools named {pool}, and the GUID of the group's pool is not known yet", pool=pool),
+            msg("'zpool import' lists them; rename the others: zpool import ID NEWNAME && zpool export NEWNAME"),
             message,
         )
     if "already exists" in result.said:
         return PoolForeign(
-            f"another pool {pool} is imported on this host", f"zpool status {pool}; zpool export {pool}", message
+            msg("another pool {pool} is imported on this host", pool=pool),
+            f"zpool status {pool}; zpool export {pool}",
+            message,
         )
     if _NO_POOL.search(result.said):
         return not_found_error(pool, message)
@@ -260,8 +269,8 @@ def import_error(pool: str, result: CommandResult, force: bool) -> SundogError:
 
 def not_found_error(pool: str, said: Optional[str] = None) -> PoolNotFound:
     return PoolNotFound(
-        f"pool {pool} is on no device that this host sees",
-        "compare 'zpool import' and 'format' here with a host that sees it",
+        msg("pool {pool} is on no device that this host sees", pool=pool),
+        msg("compare 'zpool import' and 'format' here with a host that sees it"),
         said,
     )
 
@@ -273,14 +282,14 @@ def export_pool(run: Run, pool: str, *, timeout_s: float) -> None:
         return
     if "active shared spare" in result.said:
         raise PoolBusy(
-            f"pool {pool} cannot be exported: it uses a spare that another pool has too",
-            f"zpool status {pool} names it; zpool detach {pool} DISK, or remove it from the other pool",
+            msg("pool {pool} cannot be exported: it uses a spare that another pool has too", pool=pool),
+            msg("zpool status {pool} names it; zpool detach {pool} DISK, or remove it from the other pool", pool=pool),
             result.last_line,
         )
     if "busy" in result.said:
         raise PoolBusy(
-            f"pool {pool} cannot be exported: one of its file systems is in use",
-            f"'fuser -c MOUNTPOINT' names the processes; 'zfs list -r {pool}' the mount points",
+            msg("pool {pool} cannot be exported: one of its file systems is in use", pool=pool),
+            msg("'fuser -c MOUNTPOINT' names the processes; 'zfs list -r {pool}' the mount points", pool=pool),
             result.last_line,
         )
     raise CommandFailed(result)

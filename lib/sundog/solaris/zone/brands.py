@@ -7,6 +7,8 @@ brands were tested where.
 
 from typing import NamedTuple
 
+from sundog.messages import msg
+
 AttachOptions = tuple[str, ...]
 
 _NO_OPTIONS: AttachOptions = ()
@@ -15,8 +17,8 @@ _UPDATE: AttachOptions = ("-u",)
 _LAST_BOOTED: AttachOptions = ("-x", "attach-last-booted-zbe")
 _LAST_BOOTED_NO_CLONE: AttachOptions = (*_LAST_BOOTED, "-x", "deny-zbe-clone")
 _NO_SMF = (
-    "the state of its services is not visible from the host",
-    "add a monitor that checks them to the group, such as one of type tcp",
+    msg("the state of its services is not visible from the host"),
+    msg("add a monitor that checks them to the group, such as one of type tcp"),
 )
 
 

@@ -8,6 +8,7 @@ environment to which it belongs (omniosorg/pkg5, src/brand/ipkg/common.ksh).
 from typing import NamedTuple
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.solaris.storage.zfs import MOUNT_TIMEOUT_S, QUERY_TIMEOUT_S, ZFS
 from sundog.system.run import CommandFailed, Run
 
@@ -97,10 +98,16 @@ def mount_last_root(run: Run, zonepath: str) -> str:
     chosen = [root for root in active if root.parent_be == root.last_parent_be] or active
     if len(chosen) != 1:
         raise ZoneRootAmbiguous(
-            f"{zonepath}/root could be any of {', '.join(root.name for root in chosen or all_roots)}",
-            f"import the zone's pool, and set {ACTIVE_PROPERTY} to on for the root on which the zone last ran and to "
-            "off for "
-            "the others",
+            msg(
+                "{zonepath}/root could be any of {chosen}",
+                zonepath=zonepath,
+                chosen=", ".join(root.name for root in chosen or all_roots),
+            ),
+            msg(
+                "import the zone's pool, and set {active_property} to on for the root on which the zone last "
+                "ran and to off for the others",
+                active_property=ACTIVE_PROPERTY,
+            ),
         )
     try:
         _run_checked(run, MOUNT, "-F", "zfs", chosen[0].name, f"{zonepath}/root")
@@ -109,8 +116,17 @@ def mount_last_root(run: Run, zonepath: str) -> str:
             raise
         if mountpoint != f"{zonepath}/root":  # a detached zone was renamed, or copied to another pool
             raise SundogError(
-                f"the zone's root {chosen[0].name} has the mount point {mountpoint}, but its zonepath is {zonepath}",
-                f"run 'zfs set mountpoint={zonepath}/root {chosen[0].name}', and correct the datasets below it too",
+                msg(
+                    "the zone's root {chosen} has the mount point {mountpoint}, but its zonepath is {zonepath}",
+                    chosen=chosen[0].name,
+                    mountpoint=mountpoint,
+                    zonepath=zonepath,
+                ),
+                msg(
+                    "run 'zfs set mountpoint={zonepath}/root {chosen}', and correct the datasets below it too",
+                    zonepath=zonepath,
+                    chosen=chosen[0].name,
+                ),
             ) from failed
         # An interrupted attach has set canmount=noauto, but has not made the mount point legacy yet.
         _run_checked(run, ZFS, "mount", chosen[0].name)

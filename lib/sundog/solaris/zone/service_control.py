@@ -6,6 +6,7 @@ import time
 from typing import Optional, Sequence
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.solaris import smf
 from sundog.solaris.host import Host
 from sundog.solaris.zone import services, zones
@@ -44,16 +45,24 @@ def wait_for_boot(host: Host, zone: str) -> None:
             if milestone is not None and milestone.state in (smf.ONLINE, smf.DEGRADED, smf.MAINTENANCE):
                 return
         if not zones.has_zoneadmd(zone) and zones.read_running_id(host.run, zone) is None:
-            raise SundogError(f"zone {zone} is not running", "zoneadm list -cv")
+            raise SundogError(msg("zone {zone} is not running", zone=zone), "zoneadm list -cv")
         time.sleep(_POLL_INTERVAL_S)
-    log(f"sundog: {MULTI_USER} is not online in zone {zone}; starting the resource anyway")
+    log(
+        msg(
+            "sundog: {multi_user} is not online in zone {zone}; starting the resource anyway",
+            multi_user=MULTI_USER,
+            zone=zone,
+        )
+    )
 
 
 def describe_early_start(run: Run, zone: str, fmri: str) -> str:
     """Return a warning if the zone's own boot starts the service, or else "". Raises CommandFailed."""
     if smf.read_property(make_runner(run, zone), fmri, "general/enabled", current=True) != "true":
         return ""
-    return (
-        f"service {fmri} is persistently enabled in zone {zone}, so the zone starts it before the resources that it "
-        f"needs; run 'zlogin {zone} svcadm disable {fmri}', and Sundog restarts it"
+    return msg(
+        "service {fmri} is persistently enabled in zone {zone}, so the zone starts it before the resources "
+        "that it needs; run 'zlogin {zone} svcadm disable {fmri}', and Sundog restarts it",
+        fmri=fmri,
+        zone=zone,
     )

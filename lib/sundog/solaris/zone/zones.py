@@ -6,6 +6,7 @@ from typing import NamedTuple, Optional, Sequence
 
 from sundog.directories import is_own_file
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.solaris.parsable_output import split_fields
 from sundog.system.run import CommandFailed, Run
 
@@ -29,7 +30,12 @@ class ZoneFailed(SundogError):
         """
         return any(
             phrase in (self.said or "")
-            for phrase in ("busy", "unable to unmount", "mounted on subdirectories", "operation in progress")
+            for phrase in (
+                "busy",
+                msg("unable to unmount"),
+                msg("mounted on subdirectories"),
+                msg("operation in progress"),
+            )
         )
 
     @property
@@ -42,7 +48,9 @@ class ZoneFailed(SundogError):
         """Whether the zonepath's parent is not a dataset, or is the boot environment (omniosorg/pkg5,
         ipkg/common.ksh).
         """
-        return any(phrase in (self.said or "") for phrase in ("must be a ZFS dataset", "root pool's 'ROOT' dataset"))
+        return any(
+            phrase in (self.said or "") for phrase in (msg("must be a ZFS dataset"), msg("root pool's 'ROOT' dataset"))
+        )
 
     @property
     def is_pool_full(self) -> bool:
@@ -87,10 +95,10 @@ def run_zoneadm(run: Run, zone: str, *command: str, timeout_s: float, environmen
     result = run([*prefix, ZONEADM, "-z", zone, *command], timeout_s=timeout_s)
     if result.ok:
         return
-    problem = f"did not end within {result.took_s:.0f} s" if result.timed_out else "failed"
+    problem = msg("did not end within {took_s:.0f} s", took_s=result.took_s) if result.timed_out else "failed"
     raise ZoneFailed(
-        f"zone {zone}: {command[0]} {problem}",
-        f"run 'zoneadm -z {zone} {' '.join(command)}' by hand for details",
+        msg("zone {zone}: {command} {problem}", zone=zone, command=command[0], problem=problem),
+        msg("run 'zoneadm -z {zone} {command}' by hand for details", zone=zone, command=" ".join(command)),
         " ".join(result.said.split()) or None,
     )
 
@@ -120,7 +128,7 @@ def configure(run: Run, zone: str, file: str) -> None:
     result = run([ZONECFG, "-z", zone, "-f", file], timeout_s=QUERY_TIMEOUT_S)
     if not result.ok:
         raise CommandFailed(
-            result, f"correct the zone's file in the cluster's configuration, then sundog apply: {file}"
+            result, msg("correct the zone's file in the cluster's configuration, then sundog apply: {file}", file=file)
         )
 
 

@@ -8,6 +8,7 @@ from typing import Sequence
 
 from sundog import fmris
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.solaris import smf
 from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm
@@ -41,20 +42,22 @@ def check_addresses(host: Host) -> str:
         if address.address in ("127.0.0.1", "::1") and address[1:3] != ("static", "ok")
     ]
     if "127.0.0.1" not in by_address or unexpected or (0, 0) in map(to_number, by_address):
-        return "the loopback interface has " + (
-            ", ".join(" ".join(address) for address in by_address.values()) or "no address"
+        return msg("the loopback interface has ") + (
+            ", ".join(" ".join(address) for address in by_address.values()) or msg("no address")
         )
     return ""
 
 
 def check_interfaces(host: Host) -> str:
-    state = ipadm.list_interfaces(host.run).get("lo0", "not listed")
-    return "" if state == "ok" else f"lo0 is {state}"
+    state = ipadm.list_interfaces(host.run).get("lo0", msg("not listed"))
+    return "" if state == "ok" else msg("lo0 is {state}", state=state)
 
 
 def check_address_zones(host: Host) -> str:
     reported = ipadm.address_zones(host.run)
-    return "" if any(name.startswith("lo0/") for name in reported) else "it does not show the zone of lo0's addresses"
+    return (
+        "" if any(name.startswith("lo0/") for name in reported) else msg("it does not show the zone of lo0's addresses")
+    )
 
 
 def check_address_options(host: Host) -> str:
@@ -72,34 +75,45 @@ def check_instance_names(host: Host) -> str:
     result = host.run([smf.SVCS, "-H", "-R", fmri], timeout_s=CHECK_TIMEOUT_S)
     if result.timed_out:
         raise CommandFailed(result)
-    return f"it refuses the name {fmri}: {result.last_line}" if not result.ok and "is invalid" in result.err else ""
+    return (
+        msg("it refuses the name {fmri}: {last_line}", fmri=fmri, last_line=result.last_line)
+        if not result.ok and "is invalid" in result.err
+        else ""
+    )
 
 
 def check_service_states(host: Host) -> str:
     """Check that svcs lists the restarter, which is online on every running host, and ignores an absent instance."""
     reported = smf.read_states(host.run, smf.RESTARTER, ABSENT)
-    state = " ".join(reported.get(smf.RESTARTER, ("not listed",)))
-    return "" if state == "online -" else f"{smf.RESTARTER} is {state}"
+    state = " ".join(reported.get(smf.RESTARTER, (msg("not listed"),)))
+    return "" if state == "online -" else msg("{restarter} is {state}", restarter=smf.RESTARTER, state=state)
 
 
 def check_properties(host: Host) -> str:
     state = smf.read_property(host.run, smf.RESTARTER, "restarter/state", current=True)
     listed = smf.read_property_of_instances(host.run, "restarter/state", "svc:/system/svc/*").get(smf.RESTARTER)
     if (state, listed) != ("online", "online"):
-        return f"restarter/state of {smf.RESTARTER} is '{state}', and '{listed}' among others"
+        return msg(
+            "restarter/state of {restarter} is '{state}', and '{listed}' among others",
+            restarter=smf.RESTARTER,
+            state=state,
+            listed=listed,
+        )
     return ""
 
 
 def check_absent_properties(host: Host) -> str:
     value = smf.read_property(host.run, smf.RESTARTER, "sundog/absent")
-    return "" if value == "" and not smf.is_enabled(host.run, ABSENT) else "it reports a value for an absent property"
+    return (
+        "" if value == "" and not smf.is_enabled(host.run, ABSENT) else msg("it reports a value for an absent property")
+    )
 
 
 def check_zone_services(host: Host) -> str:
     result = zone_services.list_in_all_zones(host.run, smf.RESTARTER)
     if result.rc == zone_services.USAGE_ERROR:
-        return "" if os.access(zone_services.ZLOGIN, os.X_OK) else "svcs has no -Z, and there is no zlogin"
-    return "" if "global" in result.out.split() else "it does not list the global zone"
+        return "" if os.access(zone_services.ZLOGIN, os.X_OK) else msg("svcs has no -Z, and there is no zlogin")
+    return "" if "global" in result.out.split() else msg("it does not list the global zone")
 
 
 def check_process_contracts(host: Host) -> str:
@@ -108,14 +122,14 @@ def check_process_contracts(host: Host) -> str:
     return (
         ""
         if any(contract.fmri.startswith("svc:/") and contract.members for contract in reported)
-        else f"of {len(reported)} contracts none has an instance and members"
+        else msg("of {count} contracts none has an instance and members", count=len(reported))
     )
 
 
 def check_zone_list(host: Host) -> str:
     row = global_zone_fields(host)
     if len(row) < GLOBAL_FIELDS or row[2] != "running" or row[3] != "/":
-        return f"the global zone is listed as {':'.join(row) or 'nothing'}"
+        return msg("the global zone is listed as {row}", row=":".join(row) or "nothing")
     return ""
 
 
@@ -138,7 +152,7 @@ def check_pools(host: Host) -> str:
         for name, pool in zpool.list_imported(host.run).items()
         if not pool.guid.isdigit() or not pool.health.isupper()
     ]
-    return f"pool {malformed[0]} has no GUID or no health" if malformed else ""
+    return msg("pool {malformed} has no GUID or no health", malformed=malformed[0]) if malformed else ""
 
 
 def check_pool_options(host: Host) -> str:
@@ -150,21 +164,23 @@ def check_file_systems(host: Host) -> str:
     for pool in first_pool:
         reported = zfs.list_file_systems(host.run, pool)
         if not reported or reported[0].name != pool or pool not in zfs.pool_usage_percent(host.run):
-            return f"pool {pool} is not listed correctly"
+            return msg("pool {pool} is not listed correctly", pool=pool)
         result = host.run(
             [zfs.ZFS, "list", "-H", "-d", "0", "-o", zfs.SHARE_PROPERTIES, pool], timeout_s=CHECK_TIMEOUT_S
         )
         if not result.ok:
             raise CommandFailed(result)
-    return "" if zfs.dataset_of_path(host.run, "/proc") == "" else "/proc is reported as a ZFS file system"
+    return "" if zfs.dataset_of_path(host.run, "/proc") == "" else msg("/proc is reported as a ZFS file system")
 
 
 def check_processes(host: Host) -> str:
     """Check that ps lists this process, and that fuser finds a user of the root file system."""
     pid = os.getpid()
     if pid not in fuser.command_names(host.run, [pid]):
-        return f"{fuser.PS} does not show the command of process {pid}"
-    return "" if fuser.find_processes(host.run, ["/"]) else f"{fuser.FUSER} lists no process that uses /"
+        return msg("{ps} does not show the command of process {pid}", ps=fuser.PS, pid=pid)
+    return (
+        "" if fuser.find_processes(host.run, ["/"]) else msg("{fuser} lists no process that uses /", fuser=fuser.FUSER)
+    )
 
 
 def check_usage(host: Host, command: Sequence[str], words: Sequence[str]) -> str:
@@ -172,5 +188,9 @@ def check_usage(host: Host, command: Sequence[str], words: Sequence[str]) -> str
     output = host.run(command, timeout_s=CHECK_TIMEOUT_S).said
     missing = [word for word in words if word not in output]
     if len(missing) == len(words):
-        raise HostCheckInconclusive(f"'{' '.join(command)}' prints no usage message")
-    return f"'{' '.join(command)}' does not name {', '.join(missing)}" if missing else ""
+        raise HostCheckInconclusive(msg("'{command}' prints no usage message", command=" ".join(command)))
+    return (
+        msg("'{command}' does not name {missing}", command=" ".join(command), missing=", ".join(missing))
+        if missing
+        else ""
+    )

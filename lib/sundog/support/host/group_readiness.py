@@ -10,6 +10,7 @@ from sundog import platforms
 from sundog.config.fields import FileName
 from sundog.config.model import Cluster, Resource
 from sundog.kinds import CARRIED
+from sundog.messages import join, msg
 from sundog.solaris.host import Host
 
 
@@ -30,11 +31,14 @@ def find_unstartable_groups(cluster: Cluster, name: str, host: Host) -> list[str
         if name in group.nodes and group.name not in local_groups
     ]
     problems_by_group = {
-        group.name: [f"{resource}: {text}" for resource, text in run_preflight(cached_host, group)]
+        group.name: [
+            msg("{resource}: {text}", resource=resource, text=text)
+            for resource, text in run_preflight(cached_host, group)
+        ]
         for group in candidates
     }
     return [
-        f"group {group} could not start here now: {'; '.join(problems)}"
+        msg("group {group} could not start here now: {problems}", group=group, problems=join("; ", problems))
         for group, problems in problems_by_group.items()
         if problems
     ]

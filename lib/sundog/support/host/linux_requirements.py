@@ -11,6 +11,7 @@ from sundog.errors import SundogError
 from sundog.linux import python_environment, unit_files
 from sundog.linux.service_units import CONSOLE, NODE_UNITS, UMBRELLA, render_unit
 from sundog.linux.systemctl import run_systemctl
+from sundog.messages import join, msg
 from sundog.solaris.host import Host
 from sundog.support.host import system_checks
 from sundog.support.host.requirements import HostRequirement, RequirementResult, check_requirement
@@ -27,15 +28,19 @@ def check_systemd(host: Host) -> str:
 
 def check_systemd_version(host: Host) -> str:
     version = "".join(run_systemctl(host.run, "--version").split()[1:2])
-    return f"its version is {version}" if version.isdecimal() and int(version) < TESTED_SYSTEMD else ""
+    return (
+        msg("its version is {version}", version=version)
+        if version.isdecimal() and int(version) < TESTED_SYSTEMD
+        else ""
+    )
 
 
 def check_control_groups(host: Host) -> str:
-    return "" if os.path.exists("/sys/fs/cgroup/cgroup.controllers") else "/sys/fs/cgroup is not of version 2"
+    return "" if os.path.exists("/sys/fs/cgroup/cgroup.controllers") else msg("/sys/fs/cgroup is not of version 2")
 
 
 def check_run_directory(host: Host) -> str:
-    return "" if os.path.realpath("/var/run") == "/run" else "/var/run is not a link to /run"
+    return "" if os.path.realpath("/var/run") == "/run" else msg("/var/run is not a link to /run")
 
 
 def check_python_environment(host: Host) -> str:
@@ -57,7 +62,7 @@ def check_units(host: Host) -> str:
         return ""  # the agent takes the place of these daemons
     texts = {unit.name: unit_files.read_own_file(unit) for unit in _UNITS}
     if not any(texts.values()):
-        return "they are not installed"
+        return msg("they are not installed")
     statuses = unit_files.read_statuses(host.run, _UNITS)
     outdated = [
         unit.name
@@ -65,90 +70,90 @@ def check_units(host: Host) -> str:
         if texts[unit.name] != render_unit(unit, unit_files.fingerprint(unit))
         or (os.geteuid() == 0 and unit_files.is_outdated(unit, statuses[unit.name]))
     ]
-    return f"{', '.join(outdated)} came from another installation" if outdated else ""
+    return msg("{outdated} came from another installation", outdated=", ".join(outdated)) if outdated else ""
 
 
 def check_services(host: Host) -> str:
     """Check that no service has failed. A stopped one is assumed to be intentional."""
     statuses = unit_files.read_statuses(host.run, _UNITS)
-    return "; ".join(f"{name} has failed" for name, status in statuses.items() if status.has_failed)
+    return join("; ", (msg("{name} has failed", name=name) for name, status in statuses.items() if status.has_failed))
 
 
 REQUIREMENTS: tuple[HostRequirement, ...] = (
     HostRequirement(
         "system",
-        "Linux with systemd as process 1",
-        "systemctl is-system-running",
+        msg("Linux with systemd as process 1"),
+        msg("systemctl is-system-running"),
         check_systemd,
-        "see 'systemctl is-system-running'; users other than root need D-Bus to reach systemd",
+        msg("see 'systemctl is-system-running'; users other than root need D-Bus to reach systemd"),
     ),
     HostRequirement(
         "release",
-        f"systemd {TESTED_SYSTEMD} or later",
+        msg("systemd {tested_systemd} or later", tested_systemd=TESTED_SYSTEMD),
         "systemctl --version",
         check_systemd_version,
-        "test all operations of your groups before you rely on this release",
+        msg("test all operations of your groups before you rely on this release"),
         must=False,
     ),
     HostRequirement(
-        "control groups",
-        "the unified hierarchy, in which it finds the processes of a resource",
-        "stat -f /sys/fs/cgroup",
+        msg("control groups"),
+        msg("the unified hierarchy, in which it finds the processes of a resource"),
+        msg("stat -f /sys/fs/cgroup"),
         check_control_groups,
-        "boot with the kernel option systemd.unified_cgroup_hierarchy=1",
+        msg("boot with the kernel option systemd.unified_cgroup_hierarchy=1"),
     ),
     HostRequirement(
         "/var/run",
-        "directories that are emptied at every boot",
+        msg("directories that are emptied at every boot"),
         "ls -ld /var/run",
         check_run_directory,
-        "make it a link, or the node will mistake a reboot for a restart of its daemon",
+        msg("make it a link, or the node will mistake a reboot for a restart of its daemon"),
     ),
     HostRequirement(
         "clock",
-        "a monotonic clock with a resolution of a millisecond or better",
+        msg("a monotonic clock with a resolution of a millisecond or better"),
         "python3 -c 'import time; print(time.get_clock_info(\"monotonic\"))'",
         system_checks.check_clock,
-        "use a kernel with high-resolution timers",
+        msg("use a kernel with high-resolution timers"),
         must=False,
     ),
     HostRequirement(
-        "Python environment",
-        "an installation that systemd can run",
+        msg("Python environment"),
+        msg("an installation that systemd can run"),
         "python3 -I -c 'import sundog'",
         check_python_environment,
         python_environment.REINSTALL_REMEDY,
     ),
     HostRequirement(
-        "access to the installation",
-        "files that every user can read",
+        msg("access to the installation"),
+        msg("files that every user can read"),
         "namei -l $(command -v sundog)",
         check_readable,
         python_environment.REINSTALL_REMEDY,
         must=False,
     ),
     HostRequirement(
-        "owner of the installation",
-        "files that only root can change",
+        msg("owner of the installation"),
+        msg("files that only root can change"),
         "namei -l $(command -v sundog)",
         lambda host: python_environment.describe_foreign_owner(),
         python_environment.REINSTALL_REMEDY,
         must=False,
     ),
     HostRequirement(
-        "Sundog's units",
-        "units and daemons of the installed package",
+        msg("Sundog's units"),
+        msg("units and daemons of the installed package"),
         "systemctl cat sundog-coordinator",
         check_units,
-        "run 'sundog init --single'",
+        msg("run 'sundog init --single'"),
         must=False,
     ),
     HostRequirement(
-        "Sundog's services",
-        "services that run or were stopped",
-        "systemctl --failed",
+        msg("Sundog's services"),
+        msg("services that run or were stopped"),
+        msg("systemctl --failed"),
         check_services,
-        "read the log with 'journalctl -u UNIT', correct the cause, then run 'systemctl start UNIT'",
+        msg("read the log with 'journalctl -u UNIT', correct the cause, then run 'systemctl start UNIT'"),
         must=False,
     ),
 )

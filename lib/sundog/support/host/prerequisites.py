@@ -5,9 +5,10 @@ from typing import Optional
 
 from sundog.config.model import Cluster, DiskHolder, LanLink, PassiveHolder, SerialLink, WitnessHolder
 from sundog.config.sections.heartbeat_links import Link, address_on
+from sundog.messages import msg
 
-PARTITION_REMEDY = "check the disk's path with 'format', and run this as root"
-SERIAL_PORT_REMEDY = "'ls -lL /dev/cua /dev/term' shows the ports and their owners; run this as root"
+PARTITION_REMEDY = msg("check the disk's path with 'format', and run this as root")
+SERIAL_PORT_REMEDY = msg("'ls -lL /dev/cua /dev/term' shows the ports and their owners; run this as root")
 
 
 def find_missing_prerequisites(cluster: Cluster) -> list[str]:
@@ -25,7 +26,11 @@ def find_missing_prerequisites(cluster: Cluster) -> list[str]:
         problems.append(str(error))
     name = cluster.name if cluster.single else os.uname().nodename.split(".")[0]
     if name not in cluster.nodes:
-        problems.append(f"its name {name} is not among the nodes; name it as 'hostname' prints it, without the domain")
+        problems.append(
+            msg(
+                "its name {name} is not among the nodes; name it as 'hostname' prints it, without the domain", name=name
+            )
+        )
     problems += [text for holder in cluster.holders.values() for text in check_quorum_device(holder, name)]
     if name in cluster.nodes:
         problems += [text for link in cluster.links.values() for text in check_link(cluster, name, link)]
@@ -42,7 +47,7 @@ def check_alerts_and_remote_clusters(cluster: Cluster) -> list[str]:
     from sundog.net.key_files import load_key
 
     problems = [
-        f"alert {name}: {text}"
+        msg("alert {name}: {text}", name=name, text=text)
         for name, config in cluster.alerts.items()
         for text in alert.lacks(config.type, config.params)
     ]
@@ -50,7 +55,7 @@ def check_alerts_and_remote_clusters(cluster: Cluster) -> list[str]:
         try:
             load_key(link.key_file)
         except ConfigProblem as error:
-            problems.append(f"cluster link {name}: {error}")
+            problems.append(msg("cluster link {name}: {error}", name=name, error=error))
     return problems
 
 
@@ -83,17 +88,17 @@ def check_link(cluster: Cluster, name: str, link: Link) -> list[str]:
         address = address_on(cluster.nodes[name], link)
         return [] if address is None else check_address(link.name, address)
     if isinstance(link, SerialLink):
-        return check_device(f"link {link.name}", link.devices.get(name), SERIAL_PORT_REMEDY)
+        return check_device(msg("link {link}", link=link.name), link.devices.get(name), SERIAL_PORT_REMEDY)
     beating = cluster.heartbeat_disks.get(link.name)
-    return check_partition(f"link {link.name}", beating.on(name)) if beating else []
+    return check_partition(msg("link {link}", link=link.name), beating.on(name)) if beating else []
 
 
 def check_device(label: str, device: Optional[str], remedy: str) -> list[str]:
     """Return the problem with a device, if any. If `device` is None, there is nothing to check."""
     if device is None or os.access(device, os.R_OK | os.W_OK):
         return []
-    problem = "cannot be read and written" if os.path.exists(device) else "does not exist"
-    return [f"{label}: {device} {problem}; {remedy}"]
+    problem = msg("cannot be read and written") if os.path.exists(device) else msg("does not exist")
+    return [msg("{label}: {device} {problem}; {remedy}", label=label, device=device, problem=problem, remedy=remedy)]
 
 
 def check_partition(what: str, device: str) -> list[str]:
@@ -110,8 +115,13 @@ def check_partition(what: str, device: str) -> list[str]:
     )
     if pool:
         return [
-            f"{what}: all of the disk of {device} belongs to the ZFS pool {pool}, which leaves no slice for it; "
-            "choose a partition of another disk"
+            msg(
+                "{what}: all of the disk of {device} belongs to the ZFS pool {pool}, which leaves no slice for "
+                "it; choose a partition of another disk",
+                what=what,
+                device=device,
+                pool=pool,
+            )
         ]
     return check_device(what, device or None, PARTITION_REMEDY)
 
@@ -125,8 +135,13 @@ def check_address(link: str, address: str) -> list[str]:
             sock.bind((address, 0))
         except OSError as error:
             return [
-                f"link {link}: {address} cannot be used here: {error.strerror}; 'ipadm show-addr' lists the "
-                "addresses of this host"
+                msg(
+                    "link {link}: {address} cannot be used here: {error}; 'ipadm show-addr' lists the "
+                    "addresses of this host",
+                    link=link,
+                    address=address,
+                    error=error.strerror,
+                )
             ]
     return []
 
@@ -136,9 +151,9 @@ def check_quorum_device(holder: PassiveHolder, node: str = "") -> list[str]:
     from sundog.errors import ConfigProblem
 
     if isinstance(holder, DiskHolder):
-        return check_partition(f"quorum disk {holder.name}", holder.on(node))
+        return check_partition(msg("quorum disk {holder}", holder=holder.name), holder.on(node))
     if isinstance(holder, WitnessHolder):
-        return [describe_unreachable("witness " + holder.name, holder.address, holder.port)] * (
+        return [describe_unreachable(msg("witness ") + holder.name, holder.address, holder.port)] * (
             not can_connect(holder.address, holder.port)
         )
     from sundog.quorum.zookeeper import require_kazoo
@@ -153,7 +168,7 @@ def check_quorum_device(holder: PassiveHolder, node: str = "") -> list[str]:
         problems.append(str(error))
     servers = [server.rpartition(":") for server in holder.servers]
     return problems + [
-        describe_unreachable("ZooKeeper server", host.strip("[]"), int(port))
+        describe_unreachable(msg("ZooKeeper server"), host.strip("[]"), int(port))
         for host, _, port in servers
         if not can_connect(host.strip("[]"), int(port))
     ]
@@ -170,7 +185,12 @@ def can_connect(address: str, port: int) -> bool:
 
 
 def describe_unreachable(what: str, address: str, port: int) -> str:
-    return f"{what}: cannot connect to {address} port {port} from this host; check that it is running and reachable"
+    return msg(
+        "{what}: cannot connect to {address} port {port} from this host; check that it is running and reachable",
+        what=what,
+        address=address,
+        port=port,
+    )
 
 
 def check_fence_devices(cluster: Cluster, name: str) -> list[str]:
@@ -201,8 +221,13 @@ def check_controller_address(cluster: Cluster, name: str) -> list[str]:
     node = others.get(ip_address(own)) if own else None
     return (
         [
-            f"fence device of {node}: {own} is the controller of this host, {name}, which would be powered off in its"
-            "place; correct the addresses"
+            msg(
+                "fence device of {node}: {own} is the controller of this host, {name}, which would be powered "
+                "off in itsplace; correct the addresses",
+                node=node,
+                own=own,
+                name=name,
+            )
         ]
         if node
         else []

@@ -6,18 +6,19 @@ The rows follow the manuals and sources. Requirements that can only be tested by
 from typing import Any, Callable, Collection, NamedTuple
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.resource import RESOURCES
 from sundog.solaris.host import Host
 from sundog.support.host import command_checks, system_checks
 from sundog.system.run import CommandFailed, CommandMissing
 
-AS_ASSUMED = "as assumed"
+AS_ASSUMED = msg("as assumed")
 DIFFERS = "differs"
 UNKNOWN = "unknown"
-INSTALL_REMEDY = (
+INSTALL_REMEDY = msg(
     "find its package with 'pkg search' and that path, then use 'pkg install', or 'pkg fix' if it is installed"
 )
-REPORT_BUG_REMEDY = "Sundog cannot parse this output: report a bug with the output of 'sundog check --here --json'"
+REPORT_BUG_REMEDY = msg("Sundog cannot parse this output: report a bug with the output of 'sundog check --here --json'")
 
 
 class HostRequirement(NamedTuple):
@@ -45,8 +46,14 @@ class RequirementResult(NamedTuple):
 
     def __str__(self) -> str:
         if self.state == UNKNOWN:
-            return f"{self.row.name}: not known: {self.seen}"
-        return f"{self.row.name}: {self.seen}; Sundog expects {self.row.made_for}; {self.row.remedy}"
+            return msg("{row}: not known: {seen}", row=self.row.name, seen=self.seen)
+        return msg(
+            "{row}: {seen}; Sundog expects {made_for}; {remedy}",
+            row=self.row.name,
+            seen=self.seen,
+            made_for=self.row.made_for,
+            remedy=self.row.remedy,
+        )
 
     def plain(self) -> dict[str, Any]:
         """Return the result as JSON data."""
@@ -67,45 +74,48 @@ POOL = (*RESOURCES.having("pool"), *RESOURCES.having("dataset"))
 
 SYSTEM = HostRequirement(
     "system",
-    "SunOS 5.11: Solaris 11.4 and illumos",
-    "uname -sr",
+    msg("SunOS 5.11: Solaris 11.4 and illumos"),
+    msg("uname -sr"),
     system_checks.check_system,
-    "this host can check a configuration, but cannot run a cluster; on Linux, single mode needs systemd as process 1",
+    msg(
+        "this host can check a configuration, but cannot run a cluster; on Linux, single mode needs systemd as "
+        "process 1"
+    ),
 )
 REQUIREMENTS: tuple[HostRequirement, ...] = (
     HostRequirement(
         "release",
-        "Solaris 11.4, OmniOS and OpenIndiana",
-        "uname -v",
+        msg("Solaris 11.4, OmniOS and OpenIndiana"),
+        msg("uname -v"),
         system_checks.check_version,
-        "test all operations of your groups before you rely on this release",
+        msg("test all operations of your groups before you rely on this release"),
         must=False,
     ),
     HostRequirement(
         "processor",
-        "x86, for which the reset behaviour is known from the sources",
-        "uname -p",
+        msg("x86, for which the reset behaviour is known from the sources"),
+        msg("uname -p"),
         system_checks.check_processor,
-        "run 'uadmin 5 1' on an idle host, and verify that it resets at once and boots",
+        msg("run 'uadmin 5 1' on an idle host, and verify that it resets at once and boots"),
         must=False,
     ),
     HostRequirement(
-        "global zone",
-        "a host's global zone",
+        msg("global zone"),
+        msg("a host's global zone"),
         "zonename",
         system_checks.check_global_zone,
-        "run Sundog in the global zone, which can fail this zone over as a whole",
+        msg("run Sundog in the global zone, which can fail this zone over as a whole"),
     ),
     HostRequirement(
-        "files of the host",
-        "a host with writable /etc and /var",
+        msg("files of the host"),
+        msg("a host with writable /etc and /var"),
         "zoneadm list -cp",
         system_checks.check_writable,
-        "zonecfg -z global set file-mac-profile=none, and reboot",
+        msg("zonecfg -z global set file-mac-profile=none, and reboot"),
     ),
     HostRequirement(
         "hostid",
-        "a unique hostid, which ZFS uses to identify a pool's owner",
+        msg("a unique hostid, which ZFS uses to identify a pool's owner"),
         "hostid",
         system_checks.check_hostid,
         "svcadm restart svc:/system/hostid, then reboot",
@@ -113,276 +123,288 @@ REQUIREMENTS: tuple[HostRequirement, ...] = (
     ),
     HostRequirement(
         "services",
-        "a fully booted host",
+        msg("a fully booted host"),
         "svcs -x",
         system_checks.check_base_services,
-        "'svcs -x' shows what a service waits for; enable a disabled one with 'svcadm enable -r'",
+        msg("'svcs -x' shows what a service waits for; enable a disabled one with 'svcadm enable -r'"),
     ),
     HostRequirement(
-        "Sundog's services",
-        "all three known to SMF and none in maintenance",
+        msg("Sundog's services"),
+        msg("all three known to SMF and none in maintenance"),
         "svcs '*/sundog/*'",
         system_checks.check_sundog_services,
-        "for a service in maintenance, read the log that 'svcs -x' names, then run 'svcadm clear'; for an absent one, "
-        "run 'svcadm restart manifest-import'",
+        msg(
+            "for a service in maintenance, read the log that 'svcs -x' names, then run 'svcadm clear'; for an "
+            "absent one, run 'svcadm restart manifest-import'"
+        ),
         must=False,
     ),
     HostRequirement(
-        "upgrade service",
-        "an enabled service that restarts the daemons after an upgrade",
+        msg("upgrade service"),
+        msg("an enabled service that restarts the daemons after an upgrade"),
         "svcs sundog/upgrade",
         system_checks.check_upgrade_service,
-        "run 'svcadm enable sundog/upgrade', or 'svcadm clear' if it is in maintenance",
+        msg("run 'svcadm enable sundog/upgrade', or 'svcadm clear' if it is in maintenance"),
         must=False,
     ),
     HostRequirement(
         "commands",
-        "the standard Solaris commands",
+        msg("the standard Solaris commands"),
         "pkg verify",
         system_checks.check_commands,
-        "'pkg verify' names their package, and 'pkg fix' restores them",
+        msg("'pkg verify' names their package, and 'pkg fix' restores them"),
     ),
     HostRequirement(
         "/var/run",
-        "directories that are emptied at every boot",
+        msg("directories that are emptied at every boot"),
         "df -n /var/run /etc/svc/volatile",
         system_checks.check_volatile_directories,
-        "mount a tmpfs there, or the node will mistake a reboot for a restart of its daemon",
+        msg("mount a tmpfs there, or the node will mistake a reboot for a restart of its daemon"),
     ),
     HostRequirement(
         "clock",
-        "a monotonic clock with a resolution of a millisecond or better",
+        msg("a monotonic clock with a resolution of a millisecond or better"),
         "python3 -c 'import time; print(time.get_clock_info(\"monotonic\"))'",
         system_checks.check_clock,
-        "leases depend on this clock: use the processor's clock source, or do not use this host as a node",
+        msg("leases depend on this clock: use the processor's clock source, or do not use this host as a node"),
     ),
     HostRequirement(
-        "end of a host",
-        "uadmin(2), which failfast uses to reset the host",
+        msg("end of a host"),
+        msg("uadmin(2), which failfast uses to reset the host"),
         "ls -l /sbin/uadmin",
         system_checks.check_uadmin,
-        "without it, self-fencing cannot stop an isolated node from writing: configure a fence device",
+        msg("without it, self-fencing cannot stop an isolated node from writing: configure a fence device"),
     ),
     HostRequirement(
-        "calls of libc",
-        "calls that lock failfast in memory and give it top priority",
-        "nm -D /lib/libc.so.1",
+        msg("calls of libc"),
+        msg("calls that lock failfast in memory and give it top priority"),
+        msg("nm -D /lib/libc.so.1"),
         system_checks.check_libc_calls,
-        "a host that swaps may self-fence too late",
+        msg("a host that swaps may self-fence too late"),
         must=False,
     ),
     HostRequirement(
-        "descriptor passing",
-        "a Python that lets the daemons start commands while a disk hangs",
+        msg("descriptor passing"),
+        msg("a Python that lets the daemons start commands while a disk hangs"),
         "python3 -c 'from socket import send_fds'",
         system_checks.check_descriptor_passing,
-        "use the Python of the operating system's own packages, or a failed disk can prevent an automatic failover",
+        msg(
+            "use the Python of the operating system's own packages, or a failed disk can prevent an automatic failover"
+        ),
         must=False,
     ),
     HostRequirement(
-        "real-time class",
-        "a real-time class, so that other programs cannot delay the coordinator",
-        "priocntl -l",
+        msg("real-time class"),
+        msg("a real-time class, so that other programs cannot delay the coordinator"),
+        msg("priocntl -l"),
         system_checks.check_realtime_class,
-        "a busy host may lose its lease: raise timing.timeout",
+        msg("a busy host may lose its lease: raise timing.timeout"),
         must=False,
     ),
     HostRequirement(
-        "crash dump",
-        "a kernel dump that savecore saves",
+        msg("crash dump"),
+        msg("a kernel dump that savecore saves"),
         "dumpadm",
         system_checks.check_crash_dump,
-        "otherwise a self-reset leaves no trace, or takes long: run 'dumpadm -c kernel -d DEVICE -y'",
+        msg("otherwise a self-reset leaves no trace, or takes long: run 'dumpadm -c kernel -d DEVICE -y'"),
         must=False,
     ),
     HostRequirement(
-        "boot after a panic",
-        "a host that reboots after a panic",
-        "grep halt_on_panic /etc/system /etc/system.d/*",
+        msg("boot after a panic"),
+        msg("a host that reboots after a panic"),
+        msg("grep halt_on_panic /etc/system /etc/system.d/*"),
         system_checks.check_reboot_after_panic,
-        "remove that line and reboot, or the host stays down after a self-reset",
+        msg("remove that line and reboot, or the host stays down after a self-reset"),
         must=False,
     ),
     HostRequirement(
         "rights",
-        "the rights profile of its package",
-        "profiles -l",
+        msg("the rights profile of its package"),
+        msg("profiles -l"),
         system_checks.check_rights_profile,
-        "svcadm restart rbac (illumos), or pkg fix sundog; only root can operate groups until then",
+        msg("svcadm restart rbac (illumos), or pkg fix sundog; only root can operate groups until then"),
         must=False,
     ),
     HostRequirement(
-        "place of the votes",
-        "a file system that no boot environment clones",
+        msg("place of the votes"),
+        msg("a file system that no boot environment clones"),
         "zfs list /var/sundog",
         system_checks.check_votes_location,
-        "after booting a clone, this node has lost the data that it acknowledged since, and has no vote until the "
-        "other nodes admit it again; see docs/reference/quorum.md for how to create a separate file system",
+        msg(
+            "after booting a clone, this node has lost the data that it acknowledged since, and has no vote "
+            "until the other nodes admit it again; see docs/reference/quorum.md for how to create a separate "
+            "file system"
+        ),
         must=False,
     ),
     HostRequirement(
-        "votes on disk",
-        "a file system that honours synchronous writes",
+        msg("votes on disk"),
+        msg("a file system that honours synchronous writes"),
         "zfs get sync /var/sundog",
         system_checks.check_votes_sync,
-        "run 'zfs inherit sync DATASET', or a power cut can lose votes that this node has acknowledged",
+        msg("run 'zfs inherit sync DATASET', or a power cut can lose votes that this node has acknowledged"),
     ),
     HostRequirement(
         "svcs",
-        "an svcs that prints state, next state and FMRI",
+        msg("an svcs that prints state, next state and FMRI"),
         "svcs -H -o state,nstate,fmri restarter",
         command_checks.check_service_states,
     ),
     HostRequirement(
-        "instance names",
-        "an SMF that accepts GROUP,RESOURCE as the name of an instance",
+        msg("instance names"),
+        msg("an SMF that accepts GROUP,RESOURCE as the name of an instance"),
         "svcs -R svc:/system/sundog/resource/floating-ip:web,ip",
         command_checks.check_instance_names,
     ),
     HostRequirement(
         "svcprop",
-        "an svcprop that prints bare values, and with -f the instance before them",
+        msg("an svcprop that prints bare values, and with -f the instance before them"),
         "svcprop -f -p restarter/state restarter",
         command_checks.check_properties,
     ),
     HostRequirement(
-        "svcprop of what is absent",
-        "an svcprop that reports an absent property as absent",
+        msg("svcprop of what is absent"),
+        msg("an svcprop that reports an absent property as absent"),
         "svcprop -p sundog/absent restarter",
         command_checks.check_absent_properties,
     ),
     HostRequirement(
         "ctstat",
-        "a ctstat that prints the instance and the members of a contract",
-        "ctstat -v -t process",
+        msg("a ctstat that prints the instance and the members of a contract"),
+        msg("ctstat -v -t process"),
         command_checks.check_process_contracts,
     ),
     HostRequirement(
-        "ps and fuser",
-        "commands that list the processes using a file system",
-        "fuser -cu /",
+        msg("ps and fuser"),
+        msg("commands that list the processes using a file system"),
+        msg("fuser -cu /"),
         command_checks.check_processes,
         must=False,
     ),
     HostRequirement(
-        "network profile",
-        "a host whose addresses are managed only by ipadm",
-        "netadm list -p ncp; svcs network/physical",
+        msg("network profile"),
+        msg("a host whose addresses are managed only by ipadm"),
+        msg("netadm list -p ncp; svcs network/physical"),
         system_checks.check_network_profile,
-        "netadm enable -p ncp DefaultFixed (Solaris 11.4); svcadm disable "
-        "network/physical:nwam and enable network/physical:default (illumos)",
+        msg(
+            "netadm enable -p ncp DefaultFixed (Solaris 11.4); svcadm disable network/physical:nwam and enable "
+            "network/physical:default (illumos)"
+        ),
         types=IP,
     ),
     HostRequirement(
         "ipadm show-addr",
-        "an ipadm that prints name, type, state and address, with ':' escaped",
+        msg("an ipadm that prints name, type, state and address, with ':' escaped"),
         "ipadm show-addr -p -o addrobj,type,state,addr",
         command_checks.check_addresses,
         types=IP,
     ),
     HostRequirement(
         "ipadm show-if",
-        "an ipadm that prints the state of interfaces",
+        msg("an ipadm that prints the state of interfaces"),
         "ipadm show-if -p -o ifname,state",
         command_checks.check_interfaces,
         types=IP,
     ),
     HostRequirement(
         "ipadm create-addr",
-        "an ipadm that can create temporary addresses",
+        msg("an ipadm that can create temporary addresses"),
         "ipadm create-addr",
         command_checks.check_address_options,
         types=IP,
     ),
     HostRequirement(
         "ipmpstat",
-        "an ipmpstat that prints the interfaces of IPMP groups",
-        "ipmpstat -g -P -o group,interfaces",
+        msg("an ipmpstat that prints the interfaces of IPMP groups"),
+        msg("ipmpstat -g -P -o group,interfaces"),
         command_checks.check_ipmp_groups,
         must=False,
         types=IP,
     ),
     HostRequirement(
         "zpool list",
-        "a zpool that prints health and GUID",
+        msg("a zpool that prints health and GUID"),
         "zpool list -H -o name,health,guid",
         command_checks.check_pools,
         types=POOL,
     ),
     HostRequirement(
         "zpool import",
-        "a zpool that can keep a pool out of the cache file",
+        msg("a zpool that can keep a pool out of the cache file"),
         "zpool import -?",
         command_checks.check_pool_options,
         types=POOL,
     ),
     HostRequirement(
         "zfs list",
-        "a zfs that prints mount points and shares",
+        msg("a zfs that prints mount points and shares"),
         "zfs list -H -o name,mounted,sharenfs,sharesmb",
         command_checks.check_file_systems,
         types=POOL,
     ),
     HostRequirement(
         "spares",
-        "each spare in only one pool",
+        msg("each spare in only one pool"),
         "zpool status",
         system_checks.check_shared_spares,
-        "zpool remove POOL DISK: a pool that uses it cannot be exported, and two hosts could use it at once",
+        msg("zpool remove POOL DISK: a pool that uses it cannot be exported, and two hosts could use it at once"),
         must=False,
         types=POOL,
     ),
     HostRequirement(
         "volumes",
-        "pools without manually exported volumes",
+        msg("pools without manually exported volumes"),
         "stmfadm list-lu -v",
         system_checks.check_exported_volumes,
-        "until then that group cannot stop here",
+        msg("until then that group cannot stop here"),
         must=False,
         types=POOL,
     ),
     HostRequirement(
-        "zones left behind",
-        "zones with their files",
+        msg("zones left behind"),
+        msg("zones with their files"),
         "zoneadm list -cv",
         system_checks.check_zone_files,
-        "zoneadm -z ZONE mark -F configured (illumos), or mark unavailable (Solaris 11.4): pkg update fails until then",
+        msg(
+            "zoneadm -z ZONE mark -F configured (illumos), or mark unavailable (Solaris 11.4): pkg update "
+            "fails until then"
+        ),
         must=False,
         types=ZONE,
     ),
     HostRequirement(
         "zoneadm list",
-        "seven fields of each zone, or more",
+        msg("seven fields of each zone, or more"),
         "zoneadm list -cp",
         command_checks.check_zone_list,
         types=ZONE,
     ),
     HostRequirement(
         "zoneadm",
-        "a zoneadm that can shut down, detach and attach",
+        msg("a zoneadm that can shut down, detach and attach"),
         "zoneadm help",
         command_checks.check_zone_commands,
         types=ZONE,
     ),
     HostRequirement(
-        "services of zones",
-        "an svcs that lists the services of all zones, or zlogin",
+        msg("services of zones"),
+        msg("an svcs that lists the services of all zones, or zlogin"),
         "svcs -Z -H -o zone,state restarter",
         command_checks.check_zone_services,
         must=False,
         types=ZONE,
     ),
     HostRequirement(
-        "zones of addresses",
-        "an ipadm that prints the zone of each address",
+        msg("zones of addresses"),
+        msg("an ipadm that prints the zone of each address"),
         "ipadm show-addrprop -c -o addrobj,current -p zone",
         command_checks.check_address_zones,
         must=False,
         types=ZONE,
     ),
     HostRequirement(
-        "time for zones",
-        "100 s for zones that the host shuts down",
+        msg("time for zones"),
+        msg("100 s for zones that the host shuts down"),
         "svcprop -p stop/timeout_seconds system/zones",
         system_checks.check_zone_stop_timeout,
         "svccfg -s system/zones setprop stop/timeout_seconds = 100; svcadm refresh system/zones",
@@ -414,9 +436,13 @@ def check_requirement(host: Host, row: HostRequirement) -> RequirementResult:
         return RequirementResult(row._replace(remedy=INSTALL_REMEDY), DIFFERS, missing.what)
     except CommandFailed as failed:
         state = UNKNOWN if failed.done.timed_out else DIFFERS
-        return RequirementResult(row, state, failed.what + (f": {failed.said}" if failed.said else ""))
+        return RequirementResult(row, state, failed.what + (msg(": {said}", said=failed.said) if failed.said else ""))
     except SundogError as error:
         return RequirementResult(row, UNKNOWN, str(error))
     except OSError as error:
-        return RequirementResult(row, UNKNOWN, f"{error.filename or 'it cannot be checked'}: {error.strerror}")
+        return RequirementResult(
+            row,
+            UNKNOWN,
+            msg("{filename}: {error}", filename=error.filename or msg("it cannot be checked"), error=error.strerror),
+        )
     return RequirementResult(row, DIFFERS if seen else AS_ASSUMED, seen)

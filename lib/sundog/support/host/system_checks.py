@@ -10,6 +10,7 @@ import socket
 import time
 from typing import Mapping
 
+from sundog.messages import join, msg
 from sundog.resource import zpool
 from sundog.resource.parts import network_profile_check, smf_instances, stop_blockers
 from sundog.resource.parts.zone_attach import has_files
@@ -34,7 +35,7 @@ VOTES_DIRECTORY = "/var/sundog"
 #: progress (failfast/server.py).
 VOLATILE_DIRECTORIES = ("/var/run", "/etc/svc/volatile")
 PROF_ATTR = "/etc/security/prof_attr"
-PROFILE = "Sundog Operation"
+PROFILE = msg("Sundog Operation")
 BASE_SERVICES = (
     "svc:/system/filesystem/local:default",
     "svc:/milestone/network:default",
@@ -55,58 +56,60 @@ MAX_CLOCK_RESOLUTION_S = 0.001
 
 def check_system(host: Host) -> str:
     output = _command_output(host, os_release.UNAME, "-s", "-r")
-    return "" if output == "SunOS 5.11" else f"this host runs {output}"
+    return "" if output == "SunOS 5.11" else msg("this host runs {output}", output=output)
 
 
 def check_version(host: Host) -> str:
     output = os_release.read_release(host.run)
-    return "" if output.startswith(SUPPORTED_VERSIONS) else f"its version is {output}"
+    return "" if output.startswith(SUPPORTED_VERSIONS) else msg("its version is {output}", output=output)
 
 
 def check_processor(host: Host) -> str:
     output = _command_output(host, os_release.UNAME, "-p")
-    return "" if output == "i386" else f"its processor is of kind {output}"
+    return "" if output == "i386" else msg("its processor is of kind {output}", output=output)
 
 
 def check_global_zone(host: Host) -> str:
     name = _command_output(host, ZONENAME)
-    return "" if name == "global" else f"this is the zone {name}"
+    return "" if name == "global" else msg("this is the zone {name}", name=name)
 
 
 def check_writable(host: Host) -> str:
     """Check the ninth field of Solaris 11.4: the profile that write-protects the host's own files (zoneadm(8))."""
     profile = "".join(global_zone_fields(host)[8:9])
-    return "" if profile in ("", "none", "-") else f"its files are protected by the profile {profile}"
+    return (
+        "" if profile in ("", "none", "-") else msg("its files are protected by the profile {profile}", profile=profile)
+    )
 
 
 def check_hostid(host: Host) -> str:
     number = host.hostid()
-    return "this host has none" if int(number, 16) == 0 else ""
+    return msg("this host has none") if int(number, 16) == 0 else ""
 
 
 def check_uadmin(host: Host) -> str:
     if hasattr(ctypes.CDLL(None), "uadmin") or os.access(UADMIN, os.X_OK):
         return ""
-    return f"there is neither uadmin(2) in libc nor {UADMIN}"
+    return msg("there is neither uadmin(2) in libc nor {uadmin}", uadmin=UADMIN)
 
 
 def check_libc_calls(host: Host) -> str:
     library = ctypes.CDLL(None)
     missing = [name for name in LIBC_CALLS if not hasattr(library, name)]
-    return f"libc has no {', '.join(missing)}" if missing else ""
+    return msg("libc has no {missing}", missing=", ".join(missing)) if missing else ""
 
 
 def check_descriptor_passing(host: Host) -> str:
-    return "" if hasattr(socket, "send_fds") else "this Python has no socket.send_fds"
+    return "" if hasattr(socket, "send_fds") else msg("this Python has no socket.send_fds")
 
 
 def check_realtime_class(host: Host) -> str:
     try:
         os.sched_get_priority_min(os.SCHED_RR)
     except AttributeError:
-        return "this Python has no sched_get_priority_min"
+        return msg("this Python has no sched_get_priority_min")
     except OSError as error:
-        return f"this host has no real-time class: {error.strerror}"
+        return msg("this host has no real-time class: {error}", error=error.strerror)
     return ""
 
 
@@ -115,7 +118,11 @@ def check_clock(host: Host) -> str:
     return (
         ""
         if reported.monotonic and not reported.adjustable and reported.resolution <= MAX_CLOCK_RESOLUTION_S
-        else f"{reported.implementation} counts in steps of {reported.resolution:g} s"
+        else msg(
+            "{implementation} counts in steps of {resolution:g} s",
+            implementation=reported.implementation,
+            resolution=reported.resolution,
+        )
     )
 
 
@@ -129,16 +136,16 @@ def check_volatile_directories(host: Host) -> str:
             except OSError:
                 continue
     persistent = [path for path in VOLATILE_DIRECTORIES if os.stat(path).st_dev not in tmpfs_devices]
-    return f"{', '.join(persistent)} is not on a tmpfs" if persistent else ""
+    return msg("{persistent} is not on a tmpfs", persistent=", ".join(persistent)) if persistent else ""
 
 
 def check_crash_dump(host: Host) -> str:
     reported = _dumpadm(host)
     if reported.get("Dump device", "").startswith("none"):
-        return "it has no dump device"
+        return msg("it has no dump device")
     if reported.get("Dump content", "").startswith("all"):
-        return "it dumps all pages, which takes long"
-    return "savecore is disabled" if reported.get("Savecore enabled") == "no" else ""
+        return msg("it dumps all pages, which takes long")
+    return msg("savecore is disabled") if reported.get("Savecore enabled") == "no" else ""
 
 
 def _dumpadm(host: Host) -> dict[str, str]:
@@ -158,7 +165,7 @@ def check_reboot_after_panic(host: Host) -> str:
         except FileNotFoundError:
             continue
         if any(word.startswith("sethalt_on_panic=") and not word.endswith(("=0", "=0x0")) for word in words):
-            return f"{path} sets halt_on_panic"
+            return msg("{path} sets halt_on_panic", path=path)
     return ""
 
 
@@ -176,18 +183,26 @@ def check_shared_spares(host: Host) -> str:
             pool = words[1]
         within = words[:1] == ["spares"] or within and line.startswith("\t  ")
         if within and words[0] != "spares" and owners.setdefault(words[0], pool) != pool:
-            return f"{words[0]} is a spare of pool {owners[words[0]]} and of pool {pool}"
+            return msg(
+                "{words} is a spare of pool {owners} and of pool {pool}",
+                words=words[0],
+                owners=owners[words[0]],
+                pool=pool,
+            )
     return ""
 
 
 def check_exported_volumes(host: Host) -> str:
     """Check that no volume in a group's pool is exported other than by a resource."""
     ours = smf.read_property_of_instances(host.run, "sundog/pool", stop_blockers.POOL_INSTANCES).values()
-    return "; ".join(
-        problem
-        for pool in zpools.list_imported(host.run)
-        if pool in ours
-        for problem in stop_blockers.blocking_volumes(host, pool)
+    return join(
+        "; ",
+        (
+            problem
+            for pool in zpools.list_imported(host.run)
+            if pool in ours
+            for problem in stop_blockers.blocking_volumes(host, pool)
+        ),
     )
 
 
@@ -198,30 +213,36 @@ def check_zone_files(host: Host) -> str:
         for name, entry in zones.list_zones(host.run).items()
         if entry.state == "installed" and get_brand(entry.brand).files and not has_files(entry.path)
     ]
-    return f"{', '.join(names)} counts as installed and has no files here" if names else ""
+    return msg("{names} counts as installed and has no files here", names=", ".join(names)) if names else ""
 
 
 def check_base_services(host: Host) -> str:
     reported = smf.read_states(host.run, *BASE_SERVICES)
-    return "; ".join(
-        describe_service_state(name, reported)
-        for name in BASE_SERVICES
-        if name not in reported or reported[name].state not in (smf.ONLINE, smf.DEGRADED)
+    return join(
+        "; ",
+        (
+            describe_service_state(name, reported)
+            for name in BASE_SERVICES
+            if name not in reported or reported[name].state not in (smf.ONLINE, smf.DEGRADED)
+        ),
     )
 
 
 def describe_service_state(name: str, reported: Mapping[str, smf.InstanceState]) -> str:
     state = reported[name].state if name in reported else "absent"
-    return f"{name} is {'in ' if state == smf.MAINTENANCE else ''}{state}"
+    return msg("{name} is {value}{state}", name=name, value=msg("in ") if state == smf.MAINTENANCE else "", state=state)
 
 
 def check_sundog_services(host: Host) -> str:
     """Check that Sundog's services are present and not in maintenance. A disabled one is assumed to be intentional."""
     reported = smf.read_states(host.run, *SUNDOG_SERVICES)
-    return "; ".join(
-        describe_service_state(name, reported)
-        for name in SUNDOG_SERVICES
-        if name not in reported or reported[name].state == smf.MAINTENANCE
+    return join(
+        "; ",
+        (
+            describe_service_state(name, reported)
+            for name in SUNDOG_SERVICES
+            if name not in reported or reported[name].state == smf.MAINTENANCE
+        ),
     )
 
 
@@ -234,7 +255,11 @@ def check_upgrade_service(host: Host) -> str:
 
 def check_zone_stop_timeout(host: Host) -> str:
     timeout_s = zones_stop_timeout_s(host)
-    return f"{ZONES_SERVICE} gives them {timeout_s} s" if 0 < timeout_s < DEFAULT_ZONES_STOP_TIMEOUT_S else ""
+    return (
+        msg("{zones_service} gives them {timeout_s} s", zones_service=ZONES_SERVICE, timeout_s=timeout_s)
+        if 0 < timeout_s < DEFAULT_ZONES_STOP_TIMEOUT_S
+        else ""
+    )
 
 
 def check_rights_profile(host: Host) -> str:
@@ -249,16 +274,24 @@ def check_rights_profile(host: Host) -> str:
         with open(path, encoding="utf-8", errors="replace") as file:
             if any(line.startswith(f"{PROFILE}:") for line in file):
                 return ""
-    return f"there is no profile '{PROFILE}'"
+    return msg("there is no profile '{profile}'", profile=PROFILE)
 
 
 def check_network_profile(host: Host) -> str:
-    return "; ".join(problem.what for problem in network_profile_check.profile_problems(host))
+    return join("; ", (problem.what for problem in network_profile_check.profile_problems(host)))
 
 
 def check_votes_location(host: Host) -> str:
     dataset = _votes_dataset(host)
-    return f"{VOTES_DIRECTORY} is part of the boot environment {dataset}" if "/ROOT/" in dataset else ""
+    return (
+        msg(
+            "{votes_directory} is part of the boot environment {dataset}",
+            votes_directory=VOTES_DIRECTORY,
+            dataset=dataset,
+        )
+        if "/ROOT/" in dataset
+        else ""
+    )
 
 
 def check_votes_sync(host: Host) -> str:
@@ -267,7 +300,11 @@ def check_votes_sync(host: Host) -> str:
     result = (
         host.run([zfs.ZFS, "get", "-H", "-o", "value", "sync", dataset], timeout_s=CHECK_TIMEOUT_S) if dataset else None
     )
-    return f"sync of {dataset} is disabled" if result is not None and result.out.strip() == "disabled" else ""
+    return (
+        msg("sync of {dataset} is disabled", dataset=dataset)
+        if result is not None and result.out.strip() == "disabled"
+        else ""
+    )
 
 
 def _votes_dataset(host: Host) -> str:
@@ -279,7 +316,7 @@ def _votes_dataset(host: Host) -> str:
 
 def check_commands(host: Host) -> str:
     missing = [path for path in OTHER_COMMANDS if not os.access(path, os.X_OK)]
-    return f"this host has no {', '.join(missing)}" if missing else ""
+    return msg("this host has no {missing}", missing=", ".join(missing)) if missing else ""
 
 
 def _command_output(host: Host, *argv: str) -> str:

@@ -7,8 +7,9 @@ No published source confirms these paths. X 3 and 4 are taken to use `cluster/fo
 from sundog.clusterpro.importer.draft import SAFETY, TODO, Draft
 from sundog.clusterpro.importer.elements import Element
 from sundog.clusterpro.importer.passwords import convert_password
+from sundog.messages import msg
 
-_OWN_AGENT = "wrap it in a fence agent: docs/reference/fencing.md"
+_OWN_AGENT = msg("wrap it in a fence agent: docs/reference/fencing.md")
 
 
 def convert_fencing(draft: Draft, servers: dict[str, Element]) -> None:
@@ -21,31 +22,37 @@ def convert_fencing(draft: Draft, servers: dict[str, Element]) -> None:
         if is_used and bmc.exists and not draft.is_single:
             _convert_bmc(draft, bmc, draft.nodes[name])
         else:
-            bmc.mark_unsupported("the forced stop does not use this BMC", "consider it as a fence device")
+            bmc.mark_unsupported(msg("the forced stop does not use this BMC"), msg("consider it as a fence device"))
     if draft.get(("fence",)):
         for element in (switch, kind):
             element.mark_carried(("fence",))
         _convert_policy(draft)
     elif is_used or kind.text not in ("", "none"):
-        text = "the forced stop uses no BMC that clp.conf describes, so no node is powered off before a failover"
+        text = msg("the forced stop uses no BMC that clp.conf describes, so no node is powered off before a failover")
         draft.add_todo(
-            "forced-stop", kind if kind.exists else switch, (), text, "add fence devices: docs/reference/fencing.md"
+            "forced-stop",
+            kind if kind.exists else switch,
+            (),
+            text,
+            msg("add fence devices: docs/reference/fencing.md"),
         )
     else:
         for element in (switch, kind):
-            element.mark_carried(text="there is no forced stop")
+            element.mark_carried(text=msg("there is no forced stop"))
     for element in (*draft.root.all("forcestop/custom"), *draft.root.all("cluster/scriptforcestop")):
-        element.mark_unsupported("Sundog cannot tell from a forced stop script that the power is off", _OWN_AGENT)
+        element.mark_unsupported(msg("Sundog cannot tell from a forced stop script that the power is off"), _OWN_AGENT)
     if not draft.get(("fence",)) and not draft.is_single:
-        text = "there is no fence device, so a host that is paused and resumes can write to a disk that has failed over"
-        draft.add_note(SAFETY, "no-fencing", draft.root, (), text, "add fence devices: docs/reference/fencing.md")
+        text = msg(
+            "there is no fence device, so a host that is paused and resumes can write to a disk that has failed over"
+        )
+        draft.add_note(SAFETY, "no-fencing", draft.root, (), text, msg("add fence devices: docs/reference/fencing.md"))
 
 
 def _convert_bmc(draft: Draft, bmc: Element, node: str) -> None:
     path = ("fence", node, "bmc")
     draft.add_item(path[:2], path[2], {"type": "ipmi"})
-    draft.copy_required(bmc.child("parameters/ip", "ip"), (*path, "address"), "the address of the BMC")
-    draft.copy_required(bmc.child("parameters/user", "user"), (*path, "user"), "the user of the BMC")
+    draft.copy_required(bmc.child("parameters/ip", "ip"), (*path, "address"), msg("the address of the BMC"))
+    draft.copy_required(bmc.child("parameters/user", "user"), (*path, "user"), msg("the user of the BMC"))
     password = bmc.child("parameters/password", "password")
     convert_password(draft, password, (*path, "password_file"), f"bmc-{node}", is_encrypted=True)
     draft.origins[path] = bmc
@@ -58,15 +65,19 @@ def _convert_policy(draft: Draft) -> None:
             levels["bmc"]["after"] = "stay-off"
         action.mark_carried(("fence",))
     else:
-        action.mark_changed(("fence",), "Sundog powers the node off, confirms that, and powers it on again")
+        action.mark_changed(("fence",), msg("Sundog powers the node off, confirms that, and powers it on again"))
     path = ("recovery", "fencing")
     suppression = draft.root.child("forcestop/bmc/exec/suppression", "cluster/forcestop/suppression")
     is_required = draft.read_switch(suppression, False)
     draft.set(path, "required" if is_required else "tried")
     suppression.mark_carried(path)
     if not is_required:
-        text = "as under CLUSTERPRO, a group fails over even if the forced stop fails"
-        draft.add_note(SAFETY, "fencing-tried", suppression, path, text, "write 'required' to wait for the power-off")
+        text = msg("as under CLUSTERPRO, a group fails over even if the forced stop fails")
+        draft.add_note(
+            SAFETY, "fencing-tried", suppression, path, text, msg("write 'required' to wait for the power-off")
+        )
     for node in draft.nodes.values():
         if node not in draft.get(("fence",)):
-            draft.add_note(TODO, "forced-stop", action, ("fence",), f"clp.conf has no BMC for {node}", "add it")
+            draft.add_note(
+                TODO, "forced-stop", action, ("fence",), msg("clp.conf has no BMC for {node}", node=node), msg("add it")
+            )

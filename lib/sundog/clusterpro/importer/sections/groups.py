@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from sundog.clusterpro.importer.draft import SAFETY, TODO, Draft, display_name
 from sundog.clusterpro.importer.elements import Element, KeyPath
 from sundog.clusterpro.importer.names import Namespace
+from sundog.messages import msg
 
 MAX_GROUPS = 256
 MAX_GROUP_RESOURCES = 256
@@ -12,8 +13,8 @@ MAX_RESOURCES = 4096
 MAX_EXCLUSION_RULES = 64
 _NORMAL_EXCLUSION, _ABSOLUTE_EXCLUSION = 1, 2
 _SOFT_RULE = (
-    "Sundog has no rule that keeps groups apart only while there are enough nodes",
-    "give the groups different first nodes, or add 'apart' if one should rather stay down than share a node",
+    msg("Sundog has no rule that keeps groups apart only while there are enough nodes"),
+    msg("give the groups different first nodes, or add 'apart' if one should rather stay down than share a node"),
 )
 
 
@@ -42,7 +43,7 @@ def convert_groups(draft: Draft) -> dict[str, ImportedGroup]:
     groups = {}
     for key, element in elements.items():
         if not element.all("resource"):
-            element.mark_unsupported("the group has no resources, and a group in Sundog needs one")
+            element.mark_unsupported(msg("the group has no resources, and a group in Sundog needs one"))
             continue
         name = names.allocate(key, "group")
         members = _take_members(draft, element, unassigned, ("groups", name))
@@ -52,7 +53,7 @@ def convert_groups(draft: Draft) -> dict[str, ImportedGroup]:
         _convert_policy(draft, group)
         _convert_attributes(draft, group)
     for resource in unassigned.values():
-        resource.mark_unsupported("the resource is in no group, so CLUSTERPRO never starts it")
+        resource.mark_unsupported(msg("the resource is in no group, so CLUSTERPRO never starts it"))
     for group in groups.values():
         _convert_start_order(draft, group, groups)
     for group in groups.values():
@@ -70,8 +71,10 @@ def _take_members(draft: Draft, group: Element, unassigned: dict[str, Element], 
             members[name] = unassigned.pop(name)
             reference.mark_carried((*path, "resources"))
         else:
-            text = "this resource is not defined, or is already in another group"
-            draft.add_fault("unknown-resource", reference, text, "define it below /root/resource, or remove this line")
+            text = msg("this resource is not defined, or is already in another group")
+            draft.add_fault(
+                "unknown-resource", reference, text, msg("define it below /root/resource, or remove this line")
+            )
     return members
 
 
@@ -80,7 +83,9 @@ def _convert_policy(draft: Draft, group: ImportedGroup) -> None:
     policies = group.element.all("policy")
     for policy in sorted(policies, key=lambda policy: draft.read_number(policy.child("order"), 0)):
         if policy.key not in draft.nodes:
-            draft.add_fault("unknown-server", policy, "there is no such server", "correct the name, or remove the line")
+            draft.add_fault(
+                "unknown-server", policy, msg("there is no such server"), msg("correct the name, or remove the line")
+            )
         elif policy.key not in group.servers:
             group.servers.append(policy.key)
             policy.mark_carried(path)
@@ -92,15 +97,15 @@ def _convert_policy(draft: Draft, group: ImportedGroup) -> None:
 
 def _convert_attributes(draft: Draft, group: ImportedGroup) -> None:
     element = group.element
-    element.child("gid").mark_unsupported("Sundog knows a group by its name alone")
+    element.child("gid").mark_unsupported(msg("Sundog knows a group by its name alone"))
     kind = element.child("type")
     if kind.text in ("", "failover"):
         kind.mark_carried(group.path)
     elif kind.text == "cluster":
-        action = "keep it if its address should lead to Sundog's console, and remove it otherwise"
-        kind.mark_changed(group.path, "the management group is an ordinary group", action)
+        action = msg("keep it if its address should lead to Sundog's console, and remove it otherwise")
+        kind.mark_changed(group.path, msg("the management group is an ordinary group"), action)
     else:
-        kind.mark_changed(group.path, "it is an ordinary group, which stops before it moves")
+        kind.mark_changed(group.path, msg("it is an ordinary group, which stops before it moves"))
     start, failback, failover = (element.child(tag) for tag in ("start", "failback", "failover"))
     if not draft.read_switch(start, True):
         draft.set((*group.path, "start"), "manual")
@@ -114,12 +119,12 @@ def _convert_attributes(draft: Draft, group: ImportedGroup) -> None:
     elif mode == 0:
         group.is_manual = True
         draft.set((*group.path, "recovery", "moves"), 0)
-        text = "failover is manual. In Sundog no monitor moves the group, but it does fail over when its node dies"
-        action = "accept that, or list only one node and edit the list when the group is to move"
+        text = msg("failover is manual. In Sundog no monitor moves the group, but it does fail over when its node dies")
+        action = msg("accept that, or list only one node and edit the list when the group is to move")
         draft.add_todo("manual-failover", failover, (*group.path, "nodes"), text, action)
     else:
-        text = "the group fails over to the first of its nodes that is ready"
-        failover.mark_changed((*group.path, "nodes"), text, "see 'place' in docs/reference/placement.md")
+        text = msg("the group fails over to the first of its nodes that is ready")
+        failover.mark_changed((*group.path, "nodes"), text, msg("see 'place' in docs/reference/placement.md"))
 
 
 def _add_rule(draft: Draft, group: ImportedGroup, key: str, other: ImportedGroup, origin: Element) -> KeyPath:
@@ -132,23 +137,25 @@ def _add_rule(draft: Draft, group: ImportedGroup, key: str, other: ImportedGroup
 def _convert_start_order(draft: Draft, group: ImportedGroup, groups: dict[str, ImportedGroup]) -> None:
     for rule in group.element.all("depend/act/depend"):
         if rule.key not in groups:
-            rule.mark_unsupported("there is no such group, or it has no resources")
+            rule.mark_unsupported(msg("there is no such group, or it has no resources"))
             continue
         path = _add_rule(draft, group, "after", groups[rule.key], rule)
-        text = f"the group waits for {groups[rule.key].name} without a time limit, and also stops before it"
+        text = msg(
+            "the group waits for {groups} without a time limit, and also stops before it", groups=groups[rule.key].name
+        )
         rule.mark_changed(path, text)
-        draft.add_note(SAFETY, "start-order", rule, path, text, "see docs/reference/recovery.md")
+        draft.add_note(SAFETY, "start-order", rule, path, text, msg("see docs/reference/recovery.md"))
         same_server = rule.child("sameserver")
         if draft.read_switch(same_server, False):
             same_server.mark_changed(
-                path, "the group waits wherever the other one runs", "remove 'after' if it must not"
+                path, msg("the group waits wherever the other one runs"), msg("remove 'after' if it must not")
             )
         else:
             same_server.mark_carried(path)
     for tag in ("act/timeout", "deact/timeout"):
         timeout = group.element.child(f"depend/{tag}")
         draft.read_number(timeout, 0)
-        timeout.mark_unsupported("a group waits for another without a time limit")
+        timeout.mark_unsupported(msg("a group waits for another without a time limit"))
 
 
 def _convert_stop_order(draft: Draft, group: ImportedGroup, groups: dict[str, ImportedGroup]) -> None:
@@ -158,10 +165,16 @@ def _convert_stop_order(draft: Draft, group: ImportedGroup, groups: dict[str, Im
         if other and group.name in draft.get((*other.path, "after"), []):
             rule.mark_carried((*other.path, "after"))
         else:
-            action = f"add 'after: [{group.name}]' to {display_name(rule.key)}, if it may also start in that order"
-            rule.mark_unsupported("Sundog's stop order is the reverse of the start order", action)
+            action = msg(
+                "add 'after: [{group}]' to {display_name}, if it may also start in that order",
+                group=group.name,
+                display_name=display_name(rule.key),
+            )
+            rule.mark_unsupported(msg("Sundog's stop order is the reverse of the start order"), action)
     for tag in ("cluster", "server", "other"):
-        group.element.child(f"depend/deact/{tag}/use").mark_changed(group.path, "every planned stop keeps the order")
+        group.element.child(f"depend/deact/{tag}/use").mark_changed(
+            group.path, msg("every planned stop keeps the order")
+        )
 
 
 def _keep_apart(draft: Draft, group: ImportedGroup, others: list[ImportedGroup], origin: Element) -> None:
@@ -186,7 +199,9 @@ def _convert_exclusion_attributes(draft: Draft, groups: dict[str, ImportedGroup]
 
 def _convert_exclusion_rules(draft: Draft, groups: dict[str, ImportedGroup]) -> None:
     """X 4 has named rules. No published source confirms their paths, or that type 1 is the absolute one."""
-    for rule in draft.index_by_name(draft.root.all("exclusion/rule"), "exclusion rule", MAX_EXCLUSION_RULES).values():
+    for rule in draft.index_by_name(
+        draft.root.all("exclusion/rule"), msg("exclusion rule"), MAX_EXCLUSION_RULES
+    ).values():
         kind = rule.child("type")
         if kind.text in ("", "0", "normal"):
             rule.mark_unsupported(*_SOFT_RULE)
@@ -195,9 +210,14 @@ def _convert_exclusion_rules(draft: Draft, groups: dict[str, ImportedGroup]) -> 
             for key, reference in references.items():
                 _keep_apart(draft, groups[key], [groups[other] for other in references], reference)
                 reference.mark_carried((*groups[key].path, "apart"))
-            kind.mark_carried(text="as 'apart'")
-            rule.child("comment").mark_unsupported("'apart' has no name or comment")
+            kind.mark_carried(text=msg("as 'apart'"))
+            rule.child("comment").mark_unsupported(msg("'apart' has no name or comment"))
         else:
             draft.add_note(
-                TODO, "unknown-rule", rule, ("groups",), "an exclusion rule is of an unknown type", "add 'apart'"
+                TODO,
+                "unknown-rule",
+                rule,
+                ("groups",),
+                msg("an exclusion rule is of an unknown type"),
+                msg("add 'apart'"),
             )

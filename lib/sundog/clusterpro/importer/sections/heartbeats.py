@@ -8,11 +8,18 @@ from sundog.clusterpro.importer.names import Namespace
 from sundog.clusterpro.importer.sections.devices import convert_device
 from sundog.clusterpro.importer.sections.networks import IpAddress, NetworkPlan, parse_address
 from sundog.config.fields import quoted
+from sundog.messages import msg
 
 MAX_HEARTBEATS = 64
 _UNSUPPORTED = {
-    "bmchb": ("Sundog has no heartbeats through the BMC", "use the BMC as a fence device: docs/reference/fencing.md"),
-    "witnesshb": ("Sundog cannot use NEC's witness server", "run Sundog's witness there: docs/reference/witness.md"),
+    "bmchb": (
+        msg("Sundog has no heartbeats through the BMC"),
+        msg("use the BMC as a fence device: docs/reference/fencing.md"),
+    ),
+    "witnesshb": (
+        msg("Sundog cannot use NEC's witness server"),
+        msg("run Sundog's witness there: docs/reference/witness.md"),
+    ),
 }
 
 
@@ -22,12 +29,14 @@ def convert_heartbeats(draft: Draft, servers: dict[str, Element], plan: NetworkP
         devices = find_devices(draft, servers, heartbeat)
         link = ""
         if heartbeat.tag not in ("lanhb", "lankhb", "diskhb", "comhb"):
-            reason = _UNSUPPORTED.get(heartbeat.tag, ("Sundog has no such heartbeat", "add a LAN or disk link instead"))
+            reason = _UNSUPPORTED.get(
+                heartbeat.tag, (msg("Sundog has no such heartbeat"), msg("add a LAN or disk link instead"))
+            )
             for element in (heartbeat, *devices.values()):
                 element.mark_unsupported(*reason)
         elif len(devices) < 2:
             for element in (heartbeat, *devices.values()):
-                element.mark_unsupported("fewer than two servers have its device")
+                element.mark_unsupported(msg("fewer than two servers have its device"))
         elif heartbeat.tag == "diskhb":
             link = _convert_disk(draft, heartbeat, devices, plan.names)
         elif heartbeat.tag == "comhb":
@@ -38,13 +47,13 @@ def convert_heartbeats(draft: Draft, servers: dict[str, Element], plan: NetworkP
             path = ("links", link)
             draft.record_name(heartbeat, path, "heartbeats", type=heartbeat.tag, link=link)
             heartbeat.child("device").mark_carried(path)
-            heartbeat.child("priority").mark_changed(path, "Sundog sends on all links at once")
+            heartbeat.child("priority").mark_changed(path, msg("Sundog sends on all links at once"))
             for device in devices.values():
                 device.child("type").mark_carried(path)
     if not draft.get(("links",)):
         draft.set(("links",), {})
-        text = "clp.conf has no heartbeat that Sundog can use"
-        draft.add_todo("no-heartbeat", draft.root.child("heartbeat"), ("links",), text, "add a link of type lan")
+        text = msg("clp.conf has no heartbeat that Sundog can use")
+        draft.add_todo("no-heartbeat", draft.root.child("heartbeat"), ("links",), text, msg("add a link of type lan"))
 
 
 def find_devices(draft: Draft, servers: dict[str, Element], user: Element) -> dict[str, Element]:
@@ -64,8 +73,10 @@ def _convert_lan(draft: Draft, heartbeat: Element, devices: dict[str, Element], 
         info = device.child("info")
         address = parse_address(info.text)
         if address is None or any(other.version != address.version for other in addresses.values()):
-            text = f"{quoted(info.text)} is not an IP address" + (" of the same version" if address else "")
-            draft.add_fault("not-an-address", info, text, "write the server's address for this heartbeat")
+            text = msg("{quoted} is not an IP address", quoted=quoted(info.text)) + (
+                msg(" of the same version") if address else ""
+            )
+            draft.add_fault("not-an-address", info, text, msg("write the server's address for this heartbeat"))
             return ""
         addresses[node] = address
     network = plan.find_network(list(addresses.values()))
@@ -82,8 +93,8 @@ def _convert_lan(draft: Draft, heartbeat: Element, devices: dict[str, Element], 
             devices[node].child("info").mark_carried(target)
         else:
             devices[node].child("info").mark_unsupported(
-                f"a node has only one address in a network, and {network} is already a link",
-                "if these are two networks, import with --network for each",
+                msg("a node has only one address in a network, and {network} is already a link", network=network),
+                msg("if these are two networks, import with --network for each"),
             )
     return plan.declared[network][1]
 
@@ -91,7 +102,9 @@ def _convert_lan(draft: Draft, heartbeat: Element, devices: dict[str, Element], 
 def _convert_disk(draft: Draft, heartbeat: Element, devices: dict[str, Element], names: Namespace) -> str:
     if len(devices) < len(draft.nodes):
         for element in (heartbeat, *devices.values()):
-            element.mark_unsupported("a disk link must reach every node", "connect the disk to all nodes, and add it")
+            element.mark_unsupported(
+                msg("a disk link must reach every node"), msg("connect the disk to all nodes, and add it")
+            )
         return ""
     path = ("links", names.allocate(heartbeat.key, "link"))
     disks = {}
@@ -102,7 +115,7 @@ def _convert_disk(draft: Draft, heartbeat: Element, devices: dict[str, Element],
             if copy.text == info.text:
                 copy.outcome = info.outcome
         for raw in (*device.all("extend"), *device.all("disk/extend")):
-            raw.mark_changed(path, "Sundog needs no separate raw device")
+            raw.mark_changed(path, msg("Sundog needs no separate raw device"))
     draft.set(path, {"type": "disk"})
     _set_devices(draft, path, disks)
     return path[1]
@@ -110,7 +123,7 @@ def _convert_disk(draft: Draft, heartbeat: Element, devices: dict[str, Element],
 
 def _convert_serial(draft: Draft, heartbeat: Element, devices: dict[str, Element], names: Namespace) -> str:
     if len(devices) != 2:
-        heartbeat.mark_unsupported("a serial link joins exactly two nodes", "add one link for each cable")
+        heartbeat.mark_unsupported(msg("a serial link joins exactly two nodes"), msg("add one link for each cable"))
         return ""
     path = ("links", names.allocate(heartbeat.key, "link"))
     draft.set(path, {"type": "serial", "nodes": list(devices)})
@@ -118,8 +131,8 @@ def _convert_serial(draft: Draft, heartbeat: Element, devices: dict[str, Element
     for device in devices.values():
         info = device.child("info")
         if info.text.startswith("/dev/ttyS"):
-            text = f"{display_name(info.text)} is a serial port of Linux"
-            draft.add_todo("foreign-device", info, path, text, "write the port of the new hosts, like /dev/cua/a")
+            text = msg("{display_name} is a serial port of Linux", display_name=display_name(info.text))
+            draft.add_todo("foreign-device", info, path, text, msg("write the port of the new hosts, like /dev/cua/a"))
         else:
             info.mark_carried(path)
     return path[1]

@@ -15,6 +15,7 @@ from sundog.clusterpro.importer.sections.monitor_timing import Polling
 from sundog.clusterpro.importer.sections.monitor_types import MonitorJob
 from sundog.clusterpro.importer.sections.settings import DEFAULT_MOVES, DEFAULT_RESTARTS
 from sundog.config.fields import Duration
+from sundog.messages import msg
 
 _FINAL_ACTIONS = {
     monitor_recovery.STOP_GROUP: "stop-group",
@@ -65,29 +66,33 @@ def record_comparison(
 ) -> None:
     comparison = _identify(element)._replace(target=".".join(path), clusterpro=before, sundog=after)
     draft.comparisons.append(comparison)
-    action = "see its table in the report, and accept the difference or change its keys"
+    action = msg("see its table in the report, and accept the difference or change its keys")
     if set(comparison.differences) - {"actions"}:
-        text = f"monitor {comparison.name} does not act after the same time as under CLUSTERPRO"
+        text = msg(
+            "monitor {comparison} does not act after the same time as under CLUSTERPRO", comparison=comparison.name
+        )
         draft.add_note(TODO, "monitor-timing", element, path, text, action)
     if "actions" in comparison.differences:
-        text = f"monitor {comparison.name} does not take the same actions as under CLUSTERPRO"
+        text = msg(
+            "monitor {comparison} does not take the same actions as under CLUSTERPRO", comparison=comparison.name
+        )
         draft.add_note(TODO, "monitor-actions", element, path, text, action)
 
 
 def record_omission(draft: Draft, element: Element, text: str, action: str) -> None:
     """Leave a monitor that is not imported to a person."""
     draft.comparisons.append(_identify(element))
-    text = f"monitor {display_name(element.key)} is not imported; {text}"
+    text = msg("monitor {display_name} is not imported; {text}", display_name=display_name(element.key), text=text)
     draft.add_todo("unsupported-monitor", element, (), text, action)
 
 
 def note_general_differences(draft: Draft, checks: list[ImportedCheck]) -> None:
     """State the rules that are a TODO only if they can shift a recovery by more than one check interval."""
     if any(check.group is not None for check in checks):
-        text = (
+        text = msg(
             "start_wait ends at the first good check; a monitor waits while the health check of a needed resource fails"
         )
-        draft.add_note(SAFETY, "recovery-waits", draft.root, (), text, "see docs/reference/recovery.md")
+        draft.add_note(SAFETY, "recovery-waits", draft.root, (), text, msg("see docs/reference/recovery.md"))
 
 
 def _identify(element: Element) -> MonitorComparison:

@@ -11,11 +11,12 @@ from sundog.clusterpro.importer.draft import TODO
 from sundog.clusterpro.importer.elements import KeyPath
 from sundog.clusterpro.importer.sections.monitor_comparison import ImportedCheck
 from sundog.clusterpro.importer.sections.monitor_timing import MAX_START_WAIT_S
+from sundog.messages import msg
 
 _NETWORK_MONITORS = ("ipw", "miiw")
 #: The health checks that can fail for the same cause as a monitor. For a monitor that is not listed, all can.
 _SAME_CAUSE = {"ipw": ("fipw",), "miiw": ("fipw",), "diskw": ("volmgrw",), "psw": ("pidw", "vmw")}
-ACCEPT = "check that the site can accept this"
+ACCEPT = msg("check that the site can accept this")
 
 
 class DescribedCheck(NamedTuple):
@@ -56,16 +57,16 @@ def add_todos_for_interactions(checks: list[DescribedCheck]) -> None:
             continue
         # The table already shows a wait that was shortened or dropped.
         if polling.interval_s < polling.start_wait_s <= MAX_START_WAIT_S and not monitor.check.is_health_check:
-            text = "the monitor also runs during start_wait; start_wait ends at the first good check"
+            text = msg("the monitor also runs during start_wait; start_wait ends at the first good check")
             monitor.add_todo("start-wait", text, ACCEPT)
         if monitor.check.group and monitor.check.job.draft.get((*monitor.check.group.path, "after")):
-            text = "this monitor's recovery waits while a group in 'after' is down or fails a check"
+            text = msg("this monitor's recovery waits while a group in 'after' is down or fails a check")
             monitor.add_todo("waits-for-group", text, ACCEPT)
         of_group = [one for one in health_checks if one.check.group is monitor.check.group and one is not monitor]
         if not monitor.check.is_health_check:
             _check_waiting(monitor, of_group, monitor.tolerance_s + polling.interval_s)
         if monitor.tag in _NETWORK_MONITORS and monitor.check.group and len(monitor.check.group.servers) > 1:
-            text = "a ping or NIC monitor starts recovery only if another node has a better result"
+            text = msg("a ping or NIC monitor starts recovery only if another node has a better result")
             monitor.add_todo("compared-monitors", text, ACCEPT)
             _check_link_tolerance(monitor, of_group)
 
@@ -80,8 +81,12 @@ def _check_waiting(monitor: DescribedCheck, health_checks: list[DescribedCheck],
     ]
     names = ", ".join(sorted(_list_needed(monitor.check).intersection(slower))) if slower else ""
     if names:
-        text = f"if {names} fails too, this monitor waits for its health check, which acts later or never"
-        monitor.add_todo("waits-for-health-check", text, "give that resource the tries and recovery of this monitor")
+        text = msg(
+            "if {names} fails too, this monitor waits for its health check, which acts later or never", names=names
+        )
+        monitor.add_todo(
+            "waits-for-health-check", text, msg("give that resource the tries and recovery of this monitor")
+        )
 
 
 def _list_needed(check: ImportedCheck) -> set[str]:
@@ -99,17 +104,19 @@ def _check_link_test(address: DescribedCheck, checks: list[DescribedCheck]) -> N
     """A lost link makes no difference if it neither moves the group nor holds up the recovery of another check."""
     others = (one for one in checks if one is not address and one.check.group is address.check.group)
     if address.has_failover:
-        effect = "a lost link causes a failover, but no restart and no final action"
+        effect = msg("a lost link causes a failover, but no restart and no final action")
     elif any(one.behaviour.actions and address.check.resource in _list_needed(one.check) for one in others):
-        effect = "a monitor waits while the health check of a needed resource fails"
+        effect = msg("a monitor waits while the health check of a needed resource fails")
     else:
         return
-    address.add_todo("link-test", f"the health check always tests the link; {effect}", ACCEPT, ("watch",))
+    address.add_todo(
+        "link-test", msg("the health check always tests the link; {effect}", effect=effect), ACCEPT, ("watch",)
+    )
 
 
 def _check_link_tolerance(monitor: DescribedCheck, health_checks: list[DescribedCheck]) -> None:
     if any(
         one.has_extra_link_test and one.has_failover and one.tolerance_s < monitor.tolerance_s for one in health_checks
     ):
-        text = "if this link carries a floating address, that address's health check fails the group over sooner"
-        monitor.add_todo("link-tolerance", text, "give the address's 'watch' the same tries and retry_every")
+        text = msg("if this link carries a floating address, that address's health check fails the group over sooner")
+        monitor.add_todo("link-tolerance", text, msg("give the address's 'watch' the same tries and retry_every"))

@@ -11,6 +11,7 @@ from sundog.clusterpro.importer.sections.settings import DEFAULT_MOVES, DEFAULT_
 from sundog.clusterpro.importer.yaml_writer import format_duration
 from sundog.config.script_files import SCRIPTS_PREFIX
 from sundog.config.sections.recovery import MAX_FAILOVERS, MAX_RESTARTS
+from sundog.messages import msg
 
 #: NEC's final actions. Every other number above STOP_SERVICE takes the host down.
 DO_NOTHING, STOP_GROUP, STOP_SERVICE, STOP_RESOURCE = 1, 2, 3, 16
@@ -18,7 +19,7 @@ REBOOT = 5
 #: The final actions that restart the host without a shutdown, as Sundog's does: panics, resets and a power cycle.
 RESETS = (8, 9, 10, 11, 13, 14)
 LOCAL_SERVER = "cls"
-ALL_GROUPS = "All Groups"
+ALL_GROUPS = msg("All Groups")
 _SCRIPT_TIMEOUT_S = 60
 _SCRIPT_SWITCHES = {"userestart": "restart", "usefailover": "move", "use": "final"}
 _DISPATCHER_NAME = "dispatch.sh"
@@ -54,7 +55,7 @@ def convert_recovery(job: MonitorJob, group: Optional[ImportedGroup], cycle_s: i
         restarts = 0
         draft.set(path, {"restarts": 0, "moves": 0})
         for element in (restart, failover):
-            element.mark_carried(path, "it has no effect with this recovery target, or while recovery is disabled")
+            element.mark_carried(path, msg("it has no effect with this recovery target, or while recovery is disabled"))
     if restarts and job.path[2] == "monitors" and job.element.child("relation/type").text == "grp":
         draft.set((*path, "restart_scope"), "group")
     if 2 * restarts * cycle_s > RESTART_WINDOW_S:
@@ -67,7 +68,9 @@ def convert_recovery(job: MonitorJob, group: Optional[ImportedGroup], cycle_s: i
     if draft.get(path) == {"restarts": 0} and group is None:
         del draft.get(job.path)["recovery"]
     for tag in ("dumpcollect", "infocollect"):
-        job.element.child(f"emergency/{tag}").mark_unsupported("Sundog takes no dump", "collect it in recovery.script")
+        job.element.child(f"emergency/{tag}").mark_unsupported(
+            msg("Sundog takes no dump"), msg("collect it in recovery.script")
+        )
 
 
 def prevent_inheritance(job: MonitorJob, group: ImportedGroup) -> None:
@@ -89,17 +92,21 @@ def _convert_final_action(job: MonitorJob, group: Optional[ImportedGroup], can_m
     if action <= DO_NOTHING:
         element.mark_carried(path)
     elif group is None and not (job.draft.is_single and takes_server_out(action) and action != STOP_SERVICE):
-        element.mark_unsupported("a host monitor stops no group and resets no node", "move the monitor into a group")
+        element.mark_unsupported(
+            msg("a host monitor stops no group and resets no node"), msg("move the monitor into a group")
+        )
     elif action == STOP_GROUP:
         job.draft.set(path, "stop-group")
         element.mark_carried(path)
     elif action == STOP_RESOURCE:
         job.draft.set(path, "stop-group")
-        element.mark_changed(path, "the whole group stops, not only the resource", "write 'nothing' to keep it online")
+        element.mark_changed(
+            path, msg("the whole group stops, not only the resource"), msg("write 'nothing' to keep it online")
+        )
     elif action == STOP_SERVICE:
         job.draft.set(path, "stop-group")
         _allow_one_move(job, job.key("recovery"), can_move)
-        element.mark_changed(path, "the group fails over or stops, and the node stays in the cluster")
+        element.mark_changed(path, msg("the group fails over or stops, and the node stays in the cluster"))
     elif action in RESETS and job.path[-2] == "monitors":
         # A health check needs the failover below, because it takes no final action for a lost link or disk.
         job.draft.set(path, "reset-host")
@@ -107,7 +114,7 @@ def _convert_final_action(job: MonitorJob, group: Optional[ImportedGroup], can_m
     else:
         job.draft.set(path, "reset-host")
         _allow_one_move(job, job.key("recovery"), can_move)
-        element.mark_changed(path, "the group fails over first; if that does not help, the host is reset")
+        element.mark_changed(path, msg("the group fails over first; if that does not help, the host is reset"))
 
 
 def _allow_one_move(job: MonitorJob, recovery: KeyPath, can_move: bool) -> None:
@@ -125,7 +132,7 @@ def _convert_script(job: MonitorJob, group: Optional[ImportedGroup]) -> None:
     runs.mark_carried(path)
     script = section.child("path")
     if not (steps or run_count) or not script.text or draft.is_recovery_disabled:
-        section.mark_unsupported("no recovery action is set to run the script")
+        section.mark_unsupported(msg("no recovery action is set to run the script"))
         return
     job.convert_script(script, (*path, "script"))
     draft.set((*path, "script_environment"), CLUSTERPRO)
@@ -135,7 +142,7 @@ def _convert_script(job: MonitorJob, group: Optional[ImportedGroup]) -> None:
         draft.set((*path, "restarts"), min(run_count or 1, MAX_RESTARTS))
         _add_dispatcher(job, ["RECOVERY" if run_count else "FINALACTION"])
         if run_count:
-            section.child("use").mark_unsupported("a host monitor has no final action to run the script before")
+            section.child("use").mark_unsupported(msg("a host monitor has no final action to run the script before"))
     elif run_count:
         draft.set((*path, "script_before"), list(dict.fromkeys(["restart", *steps])))
         _add_dispatcher(job, ["RECOVERY", "RESTART"] if "restart" in steps else ["RECOVERY"])
@@ -143,7 +150,7 @@ def _convert_script(job: MonitorJob, group: Optional[ImportedGroup]) -> None:
     else:
         draft.set((*path, "script_before"), steps)
     timeout = section.child("timeout")
-    timeout.mark_unsupported("the timeout of a recovery script is fixed", "see docs/reference/daemons.md")
+    timeout.mark_unsupported(msg("the timeout of a recovery script is fixed"), msg("see docs/reference/daemons.md"))
     if draft.read_number(timeout, _SCRIPT_TIMEOUT_S) != _SCRIPT_TIMEOUT_S:
         draft.add_difference(timeout, path)
 
@@ -152,10 +159,10 @@ def _account_for_script_step(job: MonitorJob, runs: Element) -> None:
     """CLUSTERPRO runs the script as a recovery action of its own. Sundog runs it only before a restart."""
     path = job.key("recovery")
     if job.draft.get((*path, "restarts")):
-        runs.mark_changed(path, "the script runs before each restart, and is not a step of its own")
+        runs.mark_changed(path, msg("the script runs before each restart, and is not a step of its own"))
     else:
-        text = "Sundog runs the recovery script before a restart, and this monitor allows no restart"
-        action = "raise restarts, or let the monitor's own script try the repair"
+        text = msg("Sundog runs the recovery script before a restart, and this monitor allows no restart")
+        action = msg("raise restarts, or let the monitor's own script try the repair")
         job.draft.add_todo("recovery-script", runs, path, text, action)
 
 

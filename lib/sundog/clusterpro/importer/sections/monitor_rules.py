@@ -7,6 +7,7 @@ from typing import Any, Mapping
 
 from sundog.clusterpro.importer.sections.monitor_interactions import ACCEPT, DescribedCheck
 from sundog.clusterpro.importer.sections.monitor_types import MONITOR_TYPES, MonitorJob
+from sundog.messages import msg
 
 _SERVER_TYPES = {kind.name for kind in MONITOR_TYPES.values() if kind.asks_server}
 
@@ -22,12 +23,12 @@ def _check_counts(monitor: DescribedCheck) -> None:
     """CLUSTERPRO counts for each monitor until its next good check. No length of a window has that effect."""
     job = monitor.check.job
     if job.draft.get((*job.key("recovery"), "restarts")):
-        text = "restarts are counted for each resource within restart_window, also after a good check"
+        text = msg("restarts are counted for each resource within restart_window, also after a good check")
         monitor.add_todo("restart-count", text, ACCEPT, ("recovery", "restarts"))
     if monitor.has_failover:
-        text = (
-            "a failover is counted within recovery.window, also after a good check; "
-            "a group does not fail over again when it has failed on two nodes"
+        text = msg(
+            "a failover is counted within recovery.window, also after a good check; a group does not fail "
+            "over again when it has failed on two nodes"
         )
         monitor.add_todo("failover-count", text, ACCEPT, ("recovery", "moves"))
 
@@ -37,12 +38,12 @@ def _check_refusals(monitor: DescribedCheck) -> None:
     if monitor.check.is_health_check:
         return
     servers = [spec for spec in _list_members(monitor.check.job) if spec["type"] in _SERVER_TYPES]
-    action = "accept this, or add a monitor of type command that fails on a refusal"
+    action = msg("accept this, or add a monitor of type command that fails on a refusal")
     if any(spec.get("user") for spec in servers):
-        text = "a refused login, or a database without a free connection, starts no recovery"
+        text = msg("a refused login, or a database without a free connection, starts no recovery")
         monitor.add_todo("refused-login", text, action, ("type",))
     elif servers:
-        text = "a server that denies access, or replies that it is busy, starts no recovery"
+        text = msg("a server that denies access, or replies that it is busy, starts no recovery")
         monitor.add_todo("refused-request", text, action, ("type",))
 
 

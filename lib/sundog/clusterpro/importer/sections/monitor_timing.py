@@ -13,6 +13,7 @@ from sundog.clusterpro.importer.sections.monitor_recovery import LOCAL_SERVER
 from sundog.clusterpro.importer.sections.monitor_types import MonitorJob
 from sundog.clusterpro.importer.yaml_writer import format_duration
 from sundog.config.sections.monitors import MAX_TRIES
+from sundog.messages import msg
 
 MAX_INTERVAL_S = MAX_START_WAIT_S = 3600
 MAX_TIMEOUT_S = 600
@@ -77,7 +78,7 @@ def _mark(job: MonitorJob, path: str, key: str, is_same: bool) -> None:
     if is_same:
         job.element.child(path).mark_carried(job.key(key))
     else:
-        job.element.child(path).mark_changed(job.key(key), "it became the nearest value that Sundog allows")
+        job.element.child(path).mark_changed(job.key(key), msg("it became the nearest value that Sundog allows"))
 
 
 def _note_defaults(job: MonitorJob) -> None:
@@ -90,6 +91,6 @@ def _note_defaults(job: MonitorJob) -> None:
         keys["emergency/action"] = "final"
     omitted = ", ".join(key for path, key in keys.items() if not job.element.child(path).text)
     if omitted:
-        text = f"clp.conf leaves {omitted} to NEC's defaults, which are not confirmed"
-        action = "compare the values with the monitor's properties under CLUSTERPRO"
+        text = msg("clp.conf leaves {omitted} to NEC's defaults, which are not confirmed", omitted=omitted)
+        action = msg("compare the values with the monitor's properties under CLUSTERPRO")
         job.draft.add_note(ASSUMED, "monitor-defaults", job.element, job.path, text, action)

@@ -11,6 +11,7 @@ from sundog.clusterpro.importer.passwords import convert_password
 from sundog.clusterpro.importer.scripts import convert_script
 from sundog.clusterpro.importer.sections.devices import convert_device
 from sundog.clusterpro.importer.sections.resource_types import CLUSTERPRO
+from sundog.messages import msg
 
 MONITOR_SCRIPTS = "monitor.s"
 _MAX_PROGRAM_NAME = 15
@@ -56,8 +57,8 @@ class MonitorJob(NamedTuple):
         if password.text or needs_password or secret in self.draft.options.passwords:
             convert_password(self.draft, password, self.key("password_file"), secret, is_encrypted)
         else:
-            password.mark_carried(self.path, "it is empty")
-        flag.mark_changed(self.path, "a password file is protected by its mode, and is not encrypted")
+            password.mark_carried(self.path, msg("it is empty"))
+        flag.mark_changed(self.path, msg("a password file is protected by its mode, and is not encrypted"))
 
 
 class MonitorType(NamedTuple):
@@ -77,7 +78,7 @@ class MonitorType(NamedTuple):
 def _convert_ping(job: MonitorJob) -> None:
     addresses = [element for element in job.element.all("parameters/list/ip") if element.text]
     if not addresses:
-        job.draft.copy_required(job.parameter("list/ip"), job.key("targets"), "the addresses to ping")
+        job.draft.copy_required(job.parameter("list/ip"), job.key("targets"), msg("the addresses to ping"))
         return
     job.draft.set(job.key("targets"), list(dict.fromkeys(element.text for element in addresses)), addresses[0])
     for element in addresses:
@@ -86,29 +87,31 @@ def _convert_ping(job: MonitorJob) -> None:
 
 def _convert_nic(job: MonitorJob) -> None:
     link = job.parameter("object")
-    job.draft.copy_required(link, job.key("link"), "the interface")
+    job.draft.copy_required(link, job.key("link"), msg("the interface"))
     if re.fullmatch(r"ipmp\d+", link.text):
         job.set("type", "ipmp")
         job.draft.set(job.key("interface"), job.draft.get(job.path).pop("link"), link)
         link.mark_carried(job.key("interface"))
     elif re.fullmatch(r"(eth|ens|eno|enp|bond)\d\w*", link.text):
-        text = "the interface has a name of Linux"
-        job.draft.add_todo("foreign-device", link, job.key("link"), text, "write the name from 'dladm show-link'")
+        text = msg("the interface has a name of Linux")
+        job.draft.add_todo("foreign-device", link, job.key("link"), text, msg("write the name from 'dladm show-link'"))
 
 
 def _convert_disk(job: MonitorJob) -> None:
     target = job.parameter("object")
     if target.text.startswith("/") and not target.text.startswith("/dev/"):
         job.draft.set(job.key("write"), posixpath.dirname(target.text), target)
-        target.mark_changed(job.key("write"), "Sundog writes a file of its own in the same directory")
+        target.mark_changed(job.key("write"), msg("Sundog writes a file of its own in the same directory"))
         if job.parameter("method").text.upper().startswith("READ"):
             job.draft.add_difference(target)
     else:
         job.draft.set(job.key("read"), convert_device(job.draft, target, job.key("read"), is_raw=True), target)
     job.draft.read_number(job.parameter("size"), 0)
     for tag in ("method", "size", "rawdevice"):
-        job.parameter(tag).mark_changed(job.path, "Sundog reads 8 KiB from the raw device, or writes and syncs 8 KiB")
-    job.mark_unsupported("diskfullerr", "a full disk is a warning, because it would move with the group")
+        job.parameter(tag).mark_changed(
+            job.path, msg("Sundog reads 8 KiB from the raw device, or writes and syncs 8 KiB")
+        )
+    job.mark_unsupported("diskfullerr", msg("a full disk is a warning, because it would move with the group"))
 
 
 def _convert_custom(job: MonitorJob) -> None:
@@ -116,7 +119,7 @@ def _convert_custom(job: MonitorJob) -> None:
     if script.text:
         job.convert_script(script, job.key("run"))
     else:
-        job.draft.copy_required(script, job.key("run"), "the monitor's script")
+        job.draft.copy_required(script, job.key("run"), msg("the monitor's script"))
     job.set("environment", CLUSTERPRO)
     job.parameter("default").mark_carried(job.key("run"))
     sync = job.parameter("sync")
@@ -127,14 +130,18 @@ def _convert_custom(job: MonitorJob) -> None:
     normal = job.parameter("normalval")
     words = [word for word in re.split(r"[\s,]+", normal.text) if word]
     if not all(re.fullmatch(r"[0-9]{1,3}", word) and int(word) < 256 for word in words):
-        job.draft.add_fault("not-a-number", normal, "this is not a list of exit statuses", "write numbers like 0,2")
+        job.draft.add_fault(
+            "not-a-number", normal, msg("this is not a list of exit statuses"), msg("write numbers like 0,2")
+        )
     elif is_synchronous:
         # Also for 0 alone: without the key, the statuses above 125 would not count as failures.
         job.set("good_statuses", sorted(set(map(int, words))) or [0])
     normal.mark_carried(job.key("good_statuses"))
-    job.parameter("userlog").mark_changed(job.path, "the first line of output is shown", "see 'sundog monitor answers'")
-    job.mark_unsupported("logrotate", "Sundog writes no log file for a monitor")
-    job.mark_unsupported("waitstop", "a monitor always ends before its group stops")
+    job.parameter("userlog").mark_changed(
+        job.path, msg("the first line of output is shown"), msg("see 'sundog monitor answers'")
+    )
+    job.mark_unsupported("logrotate", msg("Sundog writes no log file for a monitor"))
+    job.mark_unsupported("waitstop", msg("a monitor always ends before its group stops"))
 
 
 def _convert_process(job: MonitorJob) -> None:
@@ -145,16 +152,18 @@ def _convert_process(job: MonitorJob) -> None:
     is_interpreter = re.fullmatch(r"(ba|k|c|z)?sh|java|perl|python[\d.]*|ruby|node", program) and len(words) > 1
     if is_interpreter or not re.fullmatch(r"\w[\w.-]*", program, re.ASCII):
         job.set("name", PLACEHOLDER)
-        text = "Sundog matches a program's exact name, which does not identify this process"
-        action = "write the name, or use a monitor of type command with 'pgrep -f'"
+        text = msg("Sundog matches a program's exact name, which does not identify this process")
+        action = msg("write the name, or use a monitor of type command with 'pgrep -f'")
         job.draft.add_todo("process-pattern", element, job.key("name"), text, action)
     else:
         job.set("name", program)
         if program == element.text:
             element.mark_carried(job.key("name"))
         else:
-            text = f"every process of the program {program} counts, whatever its path and arguments"
-            element.mark_changed(job.key("name"), text, "compare with 'ps -e -o fname'")
+            text = msg(
+                "every process of the program {program} counts, whatever its path and arguments", program=program
+            )
+            element.mark_changed(job.key("name"), text, msg("compare with 'ps -e -o fname'"))
             element.is_public = False  # the arguments may be confidential
             if len(words) > 1:
                 job.draft.add_difference(element)
@@ -166,15 +175,17 @@ def _convert_level(job: MonitorJob) -> None:
     number = job.draft.read_number(element, 0, most=3)
     job.set("level", _LEVELS[number])
     if number == _CREATE_AND_DROP:
-        element.mark_changed(job.key("level"), "Sundog updates one row, and creates its table only once")
+        element.mark_changed(job.key("level"), msg("Sundog updates one row, and creates its table only once"))
     else:
         element.mark_carried(job.key("level"))
-    text = "Sundog reads the catalogue, and writes to its own table sundog_monitor"
-    job.parameter("table").mark_changed(job.key("level"), text, "drop NEC's table when there is no way back")
+    text = msg("Sundog reads the catalogue, and writes to its own table sundog_monitor")
+    job.parameter("table").mark_changed(job.key("level"), text, msg("drop NEC's table when there is no way back"))
     job.mark_unsupported(
-        "libraryfullpath libraryname characterset engine oraclehome", "Sundog's driver does not need it"
+        msg("libraryfullpath libraryname characterset engine oraclehome"), msg("Sundog's driver does not need it")
     )
-    job.mark_unsupported("ignoreuse ignoreerrorflg", "a database that is starting or stopping never counts as failed")
+    job.mark_unsupported(
+        msg("ignoreuse ignoreerrorflg"), msg("a database that is starting or stopping never counts as failed")
+    )
 
 
 def _database(default_port: int, default_user: str) -> Callable[[MonitorJob], None]:
@@ -183,7 +194,7 @@ def _database(default_port: int, default_user: str) -> Callable[[MonitorJob], No
         job.draft.copy_text(job.parameter("database"), job.key("database"))
         job.convert_login(default_user)
         if not job.draft.get(job.key("user")):
-            job.draft.copy_required(job.parameter("username"), job.key("user"), "the database user")
+            job.draft.copy_required(job.parameter("username"), job.key("user"), msg("the database user"))
         _convert_level(job)
 
     return convert
@@ -208,13 +219,13 @@ def _convert_oracle(job: MonitorJob) -> None:
                 job.set(key, value)
         connect.mark_carried(job.key("service"))
         if not match[1]:
-            text = "the connect string is taken to be a service of the listener at 127.0.0.1:1521"
-            action = "compare it with tnsnames.ora, and set host, port and service"
+            text = msg("the connect string is taken to be a service of the listener at 127.0.0.1:1521")
+            action = msg("compare it with tnsnames.ora, and set host, port and service")
             job.draft.add_note(ASSUMED, "oracle-service", connect, job.key("service"), text, action)
     else:  # it may also be USER/PASSWORD, so it is not copied
         job.set("service", PLACEHOLDER)
-        text = "the connect string names no service in a form that Sundog knows"
-        job.draft.add_todo("missing-value", connect, job.key("service"), text, "set host, port and service")
+        text = msg("the connect string names no service in a form that Sundog knows")
+        job.draft.add_todo("missing-value", connect, job.key("service"), text, msg("set host, port and service"))
     job.convert_login("sys", needs_password=True)
     authority = job.parameter("authority")
     if job.draft.read_number(authority, 0, most=1) == 0:
@@ -224,7 +235,7 @@ def _convert_oracle(job: MonitorJob) -> None:
     method = job.parameter("monmethod")
     if job.draft.read_number(method, 0, most=2):
         method.mark_changed(
-            job.path, "Sundog checks the listener and the instance", "for a listener alone, use type tcp"
+            job.path, msg("Sundog checks the listener and the instance"), msg("for a listener alone, use type tcp")
         )
     else:
         method.mark_carried(job.path)
@@ -237,10 +248,12 @@ def _odbc(parameter: str, default_user: str) -> Callable[[MonitorJob], None]:
             job.draft.copy_text(source, job.key("source"))
         else:  # a connection string may hold a password
             job.set("source", "")
-            job.draft.add_todo("missing-value", source, job.key("source"), "this names no data source", "fill it in")
+            job.draft.add_todo(
+                "missing-value", source, job.key("source"), msg("this names no data source"), msg("fill it in")
+            )
         if job.element.tag != "odbcw":
-            text = "the database is taken to have an ODBC data source of the same name"
-            action = "install its ODBC driver and pyodbc, and add the source to odbc.ini"
+            text = msg("the database is taken to have an ODBC data source of the same name")
+            action = msg("install its ODBC driver and pyodbc, and add the source to odbc.ini")
             job.draft.add_note(ASSUMED, "odbc-source", source, job.key("source"), text, action)
         instance = job.parameter("instance")
         if job.element.tag == "db2w":
@@ -249,7 +262,7 @@ def _odbc(parameter: str, default_user: str) -> Callable[[MonitorJob], None]:
         job.convert_login(default_user)
         _convert_level(job)
         for tag in {"servername", "dbservername", "odbcdriver", "database"} - {parameter}:
-            job.parameter(tag).mark_unsupported("the data source holds this", "put it into odbc.ini")
+            job.parameter(tag).mark_unsupported(msg("the data source holds this"), msg("put it into odbc.ini"))
 
     return convert
 
@@ -277,14 +290,16 @@ def _convert_http(job: MonitorJob) -> None:
     if job.draft.read_number(method, 0, most=1):
         method.mark_carried(job.path)
     else:
-        method.mark_changed(job.path, "Sundog sends GET, not HEAD")
+        method.mark_changed(job.path, msg("Sundog sends GET, not HEAD"))
 
 
 def _application_server(default_port: int) -> Callable[[MonitorJob], None]:
     def convert(job: MonitorJob) -> None:
         _convert_url(job, default_port)
-        text = "the server is taken to serve its status page at this address; CLUSTERPRO ran its admin tool instead"
-        job.draft.add_note(ASSUMED, "status-page", job.element, job.key("url"), text, "try 'sundog monitor test'")
+        text = msg(
+            "the server is taken to serve its status page at this address; CLUSTERPRO ran its admin tool instead"
+        )
+        job.draft.add_note(ASSUMED, "status-page", job.element, job.key("url"), text, msg("try 'sundog monitor test'"))
         if job.element.tag == "wasw":
             job.set("edition", "traditional")
 
@@ -315,19 +330,21 @@ def _convert_nfs(job: MonitorJob) -> None:
         job.set("version", int(version.text.lstrip("v")))
         version.mark_carried(job.key("version"))
     else:
-        version.mark_changed(job.path, "the monitor uses NFS version 4", "set 'version: 3' if the server has no other")
+        version.mark_changed(
+            job.path, msg("the monitor uses NFS version 4"), msg("set 'version: 3' if the server has no other")
+        )
 
 
 def _convert_samba(job: MonitorJob) -> None:
     job.convert_server(445)
     if job.draft.get(job.key("port")) == 139:
         job.set("port", 445)
-        job.parameter("port").mark_changed(job.key("port"), "Sundog speaks SMB 2 and 3, on port 445")
+        job.parameter("port").mark_changed(job.key("port"), msg("Sundog speaks SMB 2 and 3, on port 445"))
     job.convert_login()
     if job.draft.get(job.key("user")):
         job.draft.copy_text(job.parameter("sharename"), job.key("share"))
     else:
-        job.mark_unsupported("sharename", "Sundog opens a share only after a login", "add user and share")
+        job.mark_unsupported("sharename", msg("Sundog opens a share only after a login"), msg("add user and share"))
 
 
 MONITOR_TYPES: Mapping[str, MonitorType] = {

@@ -22,6 +22,7 @@ from sundog.clusterpro.importer.sections.overrides import convert_overrides
 from sundog.clusterpro.importer.sections.settings import read_heartbeat_timeout_s
 from sundog.clusterpro.importer.yaml_writer import format_duration
 from sundog.config.fields import quoted
+from sundog.messages import msg
 from sundog.resource import RESOURCES
 
 MAX_MONITORS = 1024
@@ -37,20 +38,20 @@ _HEALTH_CHECKS = {
     "vmw": ("vm", 10, 30, 0),
     "ddnsw": ("ddns", 60, 120, 0),
 }
-_OWN_MONITOR = "write a monitor of type command, or do without"
-_MIRROR = ("it watches a mirror disk", "a zfs-replica resource has its own health check")
-_SYSTEM = ("Sundog has one monitor for each system resource", "add some of docs/reference/host-monitors.md")
+_OWN_MONITOR = msg("write a monitor of type command, or do without")
+_MIRROR = (msg("it watches a mirror disk"), msg("a zfs-replica resource has its own health check"))
+_SYSTEM = (msg("Sundog has one monitor for each system resource"), msg("add some of docs/reference/host-monitors.md"))
 #: Why a monitor is not imported, and what to do.
 _OMITTED = {
     **dict.fromkeys(("mdw", "mdnw", "hdw", "hdnw"), _MIRROR),
     **dict.fromkeys(("sraw", "psrw"), _SYSTEM),
-    "arpw": ("the kernel announces a floating address", _OWN_MONITOR),
-    "vipw": ("it watches a virtual IP resource", _OWN_MONITOR),
+    "arpw": (msg("the kernel announces a floating address"), _OWN_MONITOR),
+    "vipw": (msg("it watches a virtual IP resource"), _OWN_MONITOR),
 }
 _REPLACEMENTS = {
-    "mrw": "see the events of docs/reference/cluster-links.md, or use a monitor of type command",
-    "jraw": "use a monitor of type tomcat, wildfly, weblogic or http",
-    "otxw": "use a monitor of type http",
+    "mrw": msg("see the events of docs/reference/cluster-links.md, or use a monitor of type command"),
+    "jraw": msg("use a monitor of type tomcat, wildfly, weblogic or http"),
+    "otxw": msg("use a monitor of type http"),
 }
 
 
@@ -84,7 +85,9 @@ class MonitorConverter:
             elif element.tag in _OMITTED:
                 record_omission(self.draft, element, *_OMITTED[element.tag])
             elif element.tag != COMBINATION:
-                text = f"Sundog has no monitor for {quoted(element.tag)}, so what it watched is not watched"
+                text = msg(
+                    "Sundog has no monitor for {quoted}, so what it watched is not watched", quoted=quoted(element.tag)
+                )
                 record_omission(self.draft, element, text, _REPLACEMENTS.get(element.tag, _OWN_MONITOR))
         for element in self.monitors.values():
             if element.tag == COMBINATION:
@@ -112,15 +115,24 @@ class MonitorConverter:
                 if "watch" not in spec and not is_script and spec["type"] != PLACEHOLDER:
                     spec["watch"] = "off"
                     path = (*group.path, "resources", name)
-                    text = f"{group.name}.{name} had no monitor of its own, so its health check is off"
-                    action = "remove 'watch' to have Sundog check and recover it"
+                    text = msg(
+                        "{group}.{name} had no monitor of its own, so its health check is off",
+                        group=group.name,
+                        name=name,
+                    )
+                    action = msg("remove 'watch' to have Sundog check and recover it")
                     draft.add_note(SAFETY, "health-checks", draft.origins[path], (*path, "watch"), text, action)
         for probe in ("processes", "root_disk"):
             key = ("protection", probe)
             if not draft.get(key):
                 draft.set(key, {"action": "report"})
-                text = f"no user space monitor had the test of protection.{probe}, so a failure is only reported"
-                draft.add_note(SAFETY, "host-protection", draft.root, key, text, "remove the key to reset the host")
+                text = msg(
+                    "no user space monitor had the test of protection.{probe}, so a failure is only reported",
+                    probe=probe,
+                )
+                draft.add_note(
+                    SAFETY, "host-protection", draft.root, key, text, msg("remove the key to reset the host")
+                )
 
     def record(self, element: Element, path: KeyPath, checks: list[KeyPath]) -> None:
         names = [f"{check[1]}.{check[3]}" if check[0] == "groups" else check[1] for check in checks]
@@ -148,36 +160,40 @@ class MonitorConverter:
         for part in (target, timing, kind, name, element.child("relation/target")):
             part.mark_carried(path)
         if target.text and owner is None:
-            target.mark_unsupported("there is no such resource", "check that the monitor is in the right group")
+            target.mark_unsupported(
+                msg("there is no such resource"), msg("check that the monitor is in the right group")
+            )
         elif owner is not None and all(owner is not group for group in placement.groups):
-            text = "the monitor runs with one group and recovers another; in Sundog it runs with the one it recovers"
-            self.draft.add_todo("monitor-of-two-groups", target, path, text, "check that it can work on that node")
+            text = msg(
+                "the monitor runs with one group and recovers another; in Sundog it runs with the one it recovers"
+            )
+            self.draft.add_todo("monitor-of-two-groups", target, path, text, msg("check that it can work on that node"))
         is_known = name.text in (self.owners if kind.text == "rsc" else self.groups) or _is_for_all_groups(element)
         if kind.text in ("rsc", "grp") and not is_known:
-            text = "the recovery target does not exist, or has no resources"
+            text = msg("the recovery target does not exist, or has no resources")
             self.draft.add_todo(
-                "unknown-target", name, path, text, "move the monitor to the group that it should recover"
+                "unknown-target", name, path, text, msg("move the monitor to the group that it should recover")
             )
         if placement.groups and owner is None:
-            where = "each group has a copy, which runs" if len(placement.groups) > 1 else "it runs"
-            text = f"{where} only where the group is online, not on standby nodes"
-            element.mark_changed(path, text, "to be alerted about standbys too, add a host monitor")
+            where = msg("each group has a copy, which runs") if len(placement.groups) > 1 else msg("it runs")
+            text = msg("{where} only where the group is online, not on standby nodes", where=where)
+            element.mark_changed(path, text, msg("to be alerted about standbys too, add a host monitor"))
             if kind.text == monitor_recovery.LOCAL_SERVER:  # its final action also took a standby out
                 self.draft.add_difference(element)
         servers = {server.text for server in element.all("polling/servers/name")}
         needed = {server for group in placement.groups for server in group.servers} or set(self.draft.nodes)
         if servers and not servers.issuperset(needed):
-            text = "the monitor runs only on some servers, and Sundog runs it on all"
-            action = "check that it can pass on every node"
+            text = msg("the monitor runs only on some servers, and Sundog runs it on all")
+            action = msg("check that it can pass on every node")
             self.draft.add_todo("monitor-servers", element.child("polling/servers"), path, text, action)
         for server in element.all("polling/servers/name"):
-            server.mark_changed(path, "a monitor runs on every node of its group")
+            server.mark_changed(path, msg("a monitor runs on every node of its group"))
 
     def allocate_paths(self, element: Element, placement: Placement) -> list[KeyPath]:
         self.copies += len(placement.groups)
         if self.copies > MAX_COPIES:
-            text = f"the groups would have more than {MAX_COPIES} monitors"
-            self.draft.add_fault("too-large", element, text, "let each monitor recover one group")
+            text = msg("the groups would have more than {max_copies} monitors", max_copies=MAX_COPIES)
+            self.draft.add_fault("too-large", element, text, msg("let each monitor recover one group"))
         if not placement.groups or self.copies > MAX_COPIES:
             return [("monitors", self.host_names.allocate(element.key, "monitor"))]
         # CLUSTERPRO lets a monitor have the name of a resource.
@@ -221,23 +237,25 @@ class MonitorConverter:
         resource_type, interval_s, timeout_s, retries = _HEALTH_CHECKS[element.tag]
         draft, key = self.draft, self.find_watched_resource(element, resource_type)
         if not key:
-            text = f"it names no {resource_type} resource"
+            text = msg("it names no {resource_type} resource", resource_type=resource_type)
             record_omission(draft, element, text, _OWN_MONITOR)
             return
         group = self.owners[key]
         path = (*group.path, "resources", group.converted[key])
         if draft.get((*path, "type")) == PLACEHOLDER or draft.get((*path, "watch")):
-            text = "its resource is not supported, or another monitor is already its health check"
+            text = msg("its resource is not supported, or another monitor is already its health check")
             record_omission(draft, element, text, _OWN_MONITOR)
             return
         job = MonitorJob(draft, element, path, self.unique_names.allocate(element.key, "monitor"))
         self.record(element, (*path, "watch"), [path])
         self.account_for_placement(element, Placement([group], key), path)
-        element.mark_changed((*path, "watch"), f"it is the health check of {group.name}.{path[-1]}")
+        element.mark_changed(
+            (*path, "watch"), msg("it is the health check of {group}.{path}", group=group.name, path=path[-1])
+        )
         draft.get(path).pop("oneshot", None)
         polling = monitor_timing.read_polling(job, interval_s, timeout_s, retries)
         cycle_s = monitor_timing.convert_polling(job._replace(path=job.key("watch")), polling)
-        element.child("firstmonwait").mark_changed(job.key("watch"), "a health check begins right after the start")
+        element.child("firstmonwait").mark_changed(job.key("watch"), msg("a health check begins right after the start"))
         for tag in ("object", "devname", "type"):
             job.parameter(tag).mark_carried(path)
         monitor_recovery.convert_recovery(job, group, cycle_s)
@@ -246,14 +264,14 @@ class MonitorConverter:
         self.checks.append(ImportedCheck(job, group, polling))
         is_for_others = _is_for_all_groups(element) and len(self.groups) > 1
         if is_for_others or any(other is not group for other in self.find_placement(element).groups):
-            text = "a health check recovers only the group of its resource"
+            text = msg("a health check recovers only the group of its resource")
             draft.add_note(TODO, "monitor-of-two-groups", element, path, text, _OWN_MONITOR)
 
     def convert_user_space_monitor(self, element: Element) -> None:
         draft, path = self.draft, ("protection", "processes")
         job = MonitorJob(draft, element, path, "")
         if draft.get(path):
-            record_omission(draft, element, "Sundog has only one such probe", "check protection.processes")
+            record_omission(draft, element, msg("Sundog has only one such probe"), msg("check protection.processes"))
             return
         resets = all(job.parameter(tag).text.lower() != "none" for tag in ("method", "action"))
         job.set("action", "reset" if resets else "report")
@@ -269,14 +287,16 @@ class MonitorConverter:
         before = MonitorBehaviour(tolerates_hang_s=timeout_s, actions=(RecoveryStage("reset-host"),) if resets else ())
         monitor_comparison.record_comparison(draft, element, path, before, before._replace(tolerates_hang_s=within_s))
         self.record(element, path, [])
-        element.mark_changed(path, "Sundog resets a host that runs a group and can start no process for this long")
+        element.mark_changed(path, msg("Sundog resets a host that runs a group and can start no process for this long"))
         for part in ("target", "relation/type", "relation/name", "parameters/usehb"):
             element.child(part).mark_carried(path)
         for part in ("parameters/method", "parameters/action", "polling/interval"):
-            text = "the failfast daemon does this"
-            element.child(part).mark_changed(path, text, "for a hardware watchdog, set protection.watchdog")
+            text = msg("the failfast daemon does this")
+            element.child(part).mark_changed(path, text, msg("for a hardware watchdog, set protection.watchdog"))
         for tag in ("repopen", "repwrite", "writesize", "mkthread"):
-            job.parameter(tag).mark_changed(("protection",), "Sundog always probes the root disk and new processes")
+            job.parameter(tag).mark_changed(
+                ("protection",), msg("Sundog always probes the root disk and new processes")
+            )
 
     def convert_combination(self, element: Element) -> None:
         """A multi-target monitor fails when all its members do, or a given number of them.
@@ -288,8 +308,8 @@ class MonitorConverter:
         members = list(dict.fromkeys(part.text for part in references))
         paths = [self.paths.get(member, []) for member in members]
         if len(members) < 2 or len(placement.groups) > 1 or any(len(found) != 1 for found in paths):
-            text = "a combination needs two or more members that are monitors of one group in Sundog"
-            record_omission(draft, element, text, "add a monitor of type any: docs/reference/monitors.md")
+            text = msg("a combination needs two or more members that are monitors of one group in Sundog")
+            record_omission(draft, element, text, msg("add a monitor of type any: docs/reference/monitors.md"))
             return
         (path,) = self.allocate_paths(element, placement)
         job = MonitorJob(draft, element, path, self.unique_names.allocate(element.key, "monitor"))
@@ -303,7 +323,7 @@ class MonitorConverter:
         for part in (*references, threshold):
             part.mark_carried(path)
         self.account_for_placement(element, placement, path)
-        element.child("polling").mark_unsupported("a combination follows the timing of its members")
+        element.child("polling").mark_unsupported(msg("a combination follows the timing of its members"))
         group = placement.groups[0] if placement.groups else None
         monitor_recovery.convert_recovery(job, group, 0)
         self.checks.append(ImportedCheck(job, group, None))
@@ -327,10 +347,10 @@ class MonitorConverter:
 
 def _account_for_link_test(job: MonitorJob) -> None:
     switch = job.parameter("monmii")
-    switch.mark_changed(job.key("watch"), "the health check always tests the link")
+    switch.mark_changed(job.key("watch"), msg("the health check always tests the link"))
     recovery = job.draft.get(job.key("recovery"))
     if job.draft.read_switch(switch, False) and (recovery["restarts"] or "final" in recovery):
-        switch.mark_changed(job.key("watch"), "a lost link causes a failover, but no restart and no final action")
+        switch.mark_changed(job.key("watch"), msg("a lost link causes a failover, but no restart and no final action"))
         job.draft.add_difference(switch)
 
 

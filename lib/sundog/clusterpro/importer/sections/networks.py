@@ -8,6 +8,7 @@ from sundog.clusterpro.importer.elements import Element, KeyPath
 from sundog.clusterpro.importer.names import Namespace
 from sundog.clusterpro.importer.options import Question
 from sundog.config.fields import Address, BadValue, Network, quoted
+from sundog.messages import msg
 
 IpAddress = Union[ipaddress.IPv4Address, ipaddress.IPv6Address]
 IpNetwork = Union[ipaddress.IPv4Network, ipaddress.IPv6Network]
@@ -68,8 +69,8 @@ class NetworkPlan:
         for name, text in self.draft.options.addresses:
             if name not in servers:
                 raise BadValue(
-                    f"--address names {quoted(name)}, which is not a server",
-                    f"the servers are {', '.join(map(display_name, self.draft.nodes))}",
+                    msg("--address names {quoted}, which is not a server", quoted=quoted(name)),
+                    msg("the servers are {nodes}", nodes=", ".join(map(display_name, self.draft.nodes))),
                 )
             self.addresses.insert(0, (servers[name], ipaddress.ip_address(text), None))
 
@@ -85,9 +86,14 @@ class NetworkPlan:
 
         def check(answer: str) -> None:
             if not all(address in ipaddress.ip_network(Network.parse(answer)) for address in addresses):
-                raise BadValue(f"{answer} does not contain {listed}", f"write it like {guess}")
+                raise BadValue(
+                    msg("{answer} does not contain {listed}", answer=answer, listed=listed),
+                    msg("write it like {guess}", guess=guess),
+                )
 
-        answer = self.draft.options.ask(Question("network", listed, f"Network of {listed}", str(guess), check))
+        answer = self.draft.options.ask(
+            Question("network", listed, msg("Network of {listed}", listed=listed), str(guess), check)
+        )
         network = ipaddress.ip_network(answer) if answer else guess
         if not answer:
             self.assumed.add(network)
@@ -96,10 +102,10 @@ class NetworkPlan:
 
     def note_if_assumed(self, network: IpNetwork, element: Element, path: KeyPath) -> None:
         if network in self.assumed:
-            text = f"the network is taken to be {network}, because clp.conf has no prefix lengths"
+            text = msg("the network is taken to be {network}, because clp.conf has no prefix lengths", network=network)
             if self.draft.options.networks:
-                text += ", and no --network contains the address"
-            action = "compare it with 'ipadm show-addr'; import on one of the servers, or with --network"
+                text += msg(", and no --network contains the address")
+            action = msg("compare it with 'ipadm show-addr'; import on one of the servers, or with --network")
             self.draft.add_note(ASSUMED, "prefix-length", element, path, text, action)
 
     def add_service_network(self, network: IpNetwork, element: Element, servers: Sequence[str]) -> None:
@@ -122,14 +128,25 @@ class NetworkPlan:
 
         def check(answer: str) -> None:
             if ipaddress.ip_address(Address.parse(answer)) not in network:
-                raise BadValue(f"{answer} is not in {network}", "give the server's own address in that network")
+                raise BadValue(
+                    msg("{answer} is not in {network}", answer=answer, network=network),
+                    msg("give the server's own address in that network"),
+                )
 
         name = display_name(server)
-        answer = self.draft.options.ask(Question("address", server, f"Address of {name} in {network}", "", check))
+        answer = self.draft.options.ask(
+            Question("address", server, msg("Address of {name} in {network}", name=name, network=network), "", check)
+        )
         if answer:
             return answer
-        text = f"{name} needs an address in {network}, the network of a floating address, and clp.conf has none"
-        action = f"fill it in, or import with '--address {name}=ADDRESS'; if that network is wrong, with --network"
+        text = msg(
+            "{name} needs an address in {network}, the network of a floating address, and clp.conf has none",
+            name=name,
+            network=network,
+        )
+        action = msg(
+            "fill it in, or import with '--address {name}=ADDRESS'; if that network is wrong, with --network", name=name
+        )
         self.draft.add_note(TODO, "node-address", element, path, text, action)
         return PLACEHOLDER
 

@@ -2,6 +2,7 @@
 
 from sundog.clusterpro.importer.draft import Draft, display_name
 from sundog.clusterpro.importer.elements import Element, KeyPath
+from sundog.messages import msg
 
 
 def convert_overrides(draft: Draft, owner: Element, path: KeyPath) -> None:
@@ -10,8 +11,13 @@ def convert_overrides(draft: Draft, owner: Element, path: KeyPath) -> None:
     """
     for server in owner.all("server"):
         if not _matches_common(server, owner):
-            text = f"{display_name(server.key)} has its own parameters, and Sundog has one set for all nodes"
-            action = "make the nodes alike, for example with 'dladm rename-link', or use a script that tests the node"
+            text = msg(
+                "{display_name} has its own parameters, and Sundog has one set for all nodes",
+                display_name=display_name(server.key),
+            )
+            action = msg(
+                "make the nodes alike, for example with 'dladm rename-link', or use a script that tests the node"
+            )
             draft.add_todo("per-server-value", server, path, text, action)
 
 

@@ -12,19 +12,24 @@ from sundog.clusterpro.importer.elements import Element
 from sundog.clusterpro.importer.names import Namespace
 from sundog.clusterpro.importer.sections.heartbeats import MAX_HEARTBEATS, find_devices
 from sundog.clusterpro.importer.sections.networks import NetworkPlan
+from sundog.messages import msg
 
 PING_MONITOR = "ping-targets"
-ADD_TIE_BREAKER = "import with '--vote-disk DEVICE', or add a witness: docs/choose-votes.md"
+ADD_TIE_BREAKER = msg("import with '--vote-disk DEVICE', or add a witness: docs/choose-votes.md")
 
 
 def convert_quorum(draft: Draft, servers: dict[str, Element], plan: NetworkPlan, host_monitors: Namespace) -> None:
     pings = []
-    for resolver in draft.index_by_name(draft.list_typed("networkpartition"), "NP resource", MAX_HEARTBEATS).values():
+    for resolver in draft.index_by_name(
+        draft.list_typed("networkpartition"), msg("NP resource"), MAX_HEARTBEATS
+    ).values():
         if resolver.tag == "pingnp":
             pings.append(resolver)
             continue
         for element in (resolver, *find_devices(draft, servers, resolver).values()):
-            element.mark_unsupported("Sundog resolves a partition by a majority of votes", "see docs/choose-votes.md")
+            element.mark_unsupported(
+                msg("Sundog resolves a partition by a majority of votes"), msg("see docs/choose-votes.md")
+            )
     targets = list(dict.fromkeys(ip.text for ping in pings for ip in ping.all("grp/list/ip") if ip.text))
     disks = [name for name, link in draft.get(("links",)).items() if link["type"] == "disk"]
     needs_vote = len(draft.nodes) % 2 == 0
@@ -43,8 +48,10 @@ def convert_quorum(draft: Draft, servers: dict[str, Element], plan: NetworkPlan,
     if targets:
         _convert_pings(draft, servers, pings, targets, "" if uses_ping else host_monitors.allocate(PING_MONITOR, ""))
     if len(draft.nodes) > 2:
-        text = "a node runs groups only while it is part of a majority; under CLUSTERPRO the last server carried on"
-        action = "if most nodes are lost for good, run 'sundog quorum force'"
+        text = msg(
+            "a node runs groups only while it is part of a majority; under CLUSTERPRO the last server carried on"
+        )
+        action = msg("if most nodes are lost for good, run 'sundog quorum force'")
         draft.add_note(SAFETY, "majority", draft.root, (), text, action)
 
 
@@ -54,7 +61,7 @@ def _add_given_disk(draft: Draft, disks: list[str], names: Namespace) -> None:
     disk = {"type": "disk", "device": device}
     draft.set(("quorum", "holders", link or names.allocate("quorum-disk", "")), disk)
     if not link:
-        text = "After 'sundog apply', label the quorum disk on one node. A partition that is not blank is refused"
+        text = msg("After 'sundog apply', label the quorum disk on one node. A partition that is not blank is refused")
         draft.add_note(STEP, "label-disk", draft.root, (), text, f"sundog quorum init-disk {shlex.quote(device)}")
 
 
@@ -63,9 +70,11 @@ def _add_quorum_disk(draft: Draft, link: str) -> None:
     heartbeat = draft.origins["links", link]
     disk = draft.get(("links", link))
     draft.set(path, dict(disk), heartbeat)
-    draft.add_comment(path, "The partition of the disk heartbeat also breaks the tie between the nodes.")
+    draft.add_comment(path, msg("The partition of the disk heartbeat also breaks the tie between the nodes."))
     if PLACEHOLDER in _devices_of(disk):
-        draft.add_note(TODO, "foreign-device", heartbeat, path, "the quorum disk has no path", "use that of its link")
+        draft.add_note(
+            TODO, "foreign-device", heartbeat, path, msg("the quorum disk has no path"), msg("use that of its link")
+        )
 
 
 def _devices_of(disk: Mapping[str, object]) -> list[str]:
@@ -75,9 +84,10 @@ def _devices_of(disk: Mapping[str, object]) -> list[str]:
 
 def _add_disk_step(draft: Draft, disk: Mapping[str, object], element: Element) -> None:
     first_node = next(iter(draft.nodes.values()))
-    text = (
-        f"After 'sundog apply', label the partition on {first_node}. This erases it, so CLUSTERPRO must be stopped. "
-        "If it is blank, omit --force"
+    text = msg(
+        "After 'sundog apply', label the partition on {first_node}. This erases it, so CLUSTERPRO must be "
+        "stopped. If it is blank, omit --force",
+        first_node=first_node,
     )
     command = f"sundog quorum init-disk {shlex.quote(_devices_of(disk)[0])} --force unknown"
     draft.add_note(STEP, "label-disk", element, (), text, command)
@@ -85,13 +95,13 @@ def _add_disk_step(draft: Draft, disk: Mapping[str, object], element: Element) -
 
 def _report_missing_vote(draft: Draft) -> None:
     if len(draft.nodes) == 2:
-        text = (
-            "the two servers have no tie-breaker. Under CLUSTERPRO both would run the groups after a partition; "
-            "under Sundog the failure of either node stops the other, and nothing fails over"
+        text = msg(
+            "the two servers have no tie-breaker. Under CLUSTERPRO both would run the groups after a "
+            "partition; under Sundog the failure of either node stops the other, and nothing fails over"
         )
         draft.add_note(TODO, "no-tie-breaker", draft.root.child("networkpartition"), ("nodes",), text, ADD_TIE_BREAKER)
     else:
-        text = "if the cluster splits in half, both halves stop their groups"
+        text = msg("if the cluster splits in half, both halves stop their groups")
         draft.add_note(SAFETY, "even-votes", draft.root, ("nodes",), text, ADD_TIE_BREAKER)
 
 
@@ -106,20 +116,20 @@ def _convert_pings(
     for ping in pings:
         for device in find_devices(draft, servers, ping).values():
             for part in (device.child("type"), device.child("info")):
-                part.mark_changed(path, "every node pings the targets")
+                part.mark_changed(path, msg("every node pings the targets"))
         for part in (ping.child("priority"), ping.child("device"), *ping.all("grp/list/ip")):
             part.mark_carried(path)
         for tag in ("interval", "timeout", "count", "retry"):
             draft.read_number(ping.child(tag), 0)
-            ping.child(tag).mark_unsupported("Sundog times its pings itself")
+            ping.child(tag).mark_unsupported(msg("Sundog times its pings itself"))
         draft.record_name(ping, path, "heartbeats", type=ping.tag)
         if monitor:
-            text = "votes break the tie, which excludes a split brain; a host monitor reports if no target answers"
-            action = "to fail over when the targets are lost, add a ping monitor to the group"
+            text = msg("votes break the tie, which excludes a split brain; a host monitor reports if no target answers")
+            action = msg("to fail over when the targets are lost, add a ping monitor to the group")
             ping.mark_changed(path, text, action)
         elif len(pings) > 1 or len(ping.all("grp")) > 1:
-            action = "if that is too few, raise quorum.threshold"
-            ping.mark_changed(path, "all targets form one list, and one answer is enough", action)
+            action = msg("if that is too few, raise quorum.threshold")
+            ping.mark_changed(path, msg("all targets form one list, and one answer is enough"), action)
             draft.add_difference(ping)
         else:
             ping.mark_carried(path)

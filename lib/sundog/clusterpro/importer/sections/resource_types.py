@@ -10,21 +10,26 @@ from sundog.clusterpro.importer.sections.devices import convert_device
 from sundog.clusterpro.importer.sections.groups import ImportedGroup
 from sundog.clusterpro.importer.sections.networks import NetworkPlan, parse_address
 from sundog.config.fields import ZoneName, quoted
+from sundog.messages import msg
 
 DEFAULT_SCRIPT_TIMEOUT_S = 1800
 MAX_SCRIPT_TIMEOUT_S = 12 * 3600
 CLUSTERPRO = "clusterpro"
 _SOLARIS_FILE_SYSTEMS = ("ufs", "pcfs", "hsfs", "udfs", "vxfs")
 _REPLICA = (
-    "Sundog does not mirror a block device",
-    "copy the data to a ZFS dataset, and use the type zfs-replica, which replicates asynchronously; or use a "
-    "zpool that "
-    "mirrors two shared disks",
+    msg("Sundog does not mirror a block device"),
+    msg(
+        "copy the data to a ZFS dataset, and use the type zfs-replica, which replicates asynchronously; or use "
+        "a zpool that mirrors two shared disks"
+    ),
 )
 _UNSUPPORTED = {
     "md": _REPLICA,
     "hd": _REPLICA,
-    "vip": ("Sundog does not announce routes by RIP", "use a floating-ip, or the type hostname across networks"),
+    "vip": (
+        msg("Sundog does not announce routes by RIP"),
+        msg("use a floating-ip, or the type hostname across networks"),
+    ),
 }
 
 
@@ -60,7 +65,10 @@ def convert_parameters(job: ResourceJob) -> None:
     if job.element.tag in _CONVERTERS:
         _CONVERTERS[job.element.tag](job)
     else:
-        unknown = (f"Sundog has no resource type for {quoted(job.element.tag)}", "use an exec resource, or remove it")
+        unknown = (
+            msg("Sundog has no resource type for {quoted}", quoted=quoted(job.element.tag)),
+            msg("use an exec resource, or remove it"),
+        )
         job.leave_to_person(*_UNSUPPORTED.get(job.element.tag, unknown))
 
 
@@ -77,8 +85,12 @@ def _convert_floating_ip(job: ResourceJob) -> None:
         address = given = None
     if address is None:
         job.set("address", PLACEHOLDER)
-        problem = f"{quoted(element.text)} is not an IP address" if element.text else "clp.conf gives no address"
-        job.draft.add_todo("missing-value", element, path, problem, "write the address with its prefix length")
+        problem = (
+            msg("{quoted} is not an IP address", quoted=quoted(element.text))
+            if element.text
+            else msg("clp.conf gives no address")
+        )
+        job.draft.add_todo("missing-value", element, path, problem, msg("write the address with its prefix length"))
         return
     network = job.plan.find_network([address])
     job.draft.set(path, f"{address}/{(given or network).prefixlen}", element)
@@ -90,27 +102,33 @@ def _convert_floating_ip(job: ResourceJob) -> None:
         job.draft.follow_up_errors.append(path)
     if interface:
         job.draft.set(job.key("interface"), interface, element)
-    job.mark_unsupported("ping arp ifconfig", "the kernel detects duplicates, and announces the address")
-    job.mark_unsupported("monmii", "the health check always tests the link")
+    job.mark_unsupported(msg("ping arp ifconfig"), msg("the kernel detects duplicates, and announces the address"))
+    job.mark_unsupported("monmii", msg("the health check always tests the link"))
 
 
 def _convert_volume_manager(job: ResourceJob) -> None:
     kind = job.parameter("type")
     is_solaris = job.draft.root.child("all/serveros").text.lower() != "linux"
     if kind.text.lower() not in ("zfspool", "zpool", "zfs") and (kind.text or not is_solaris):
-        action = "move the data to a ZFS pool and use the type zpool, or import the volumes with an exec resource"
-        job.leave_to_person(f"Sundog does not manage volume groups of type {quoted(kind.text or 'lvm')}", action)
+        action = msg("move the data to a ZFS pool and use the type zpool, or import the volumes with an exec resource")
+        job.leave_to_person(
+            msg("Sundog does not manage volume groups of type {quoted}", quoted=quoted(kind.text or "lvm")), action
+        )
         return
     job.set("type", "zpool")
     kind.mark_carried(job.key("type"))
-    job.draft.copy_required(job.parameter("devname"), job.key("pool"), "the pool's name")
-    job.mark_unsupported("zfspool import export", "Sundog forces an import only after the old owner has lost its lease")
+    job.draft.copy_required(job.parameter("devname"), job.key("pool"), msg("the pool's name"))
+    job.mark_unsupported(
+        msg("zfspool import export"), msg("Sundog forces an import only after the old owner has lost its lease")
+    )
 
 
 def _convert_disk(job: ResourceJob) -> None:
     kind, system, device = job.parameter("disktype"), job.parameter("fs"), job.parameter("device")
     if kind.text == "raw":
-        job.leave_to_person("a raw disk needs no mount on Solaris", "remove the resource, and the 'needs' that name it")
+        job.leave_to_person(
+            msg("a raw disk needs no mount on Solaris"), msg("remove the resource, and the 'needs' that name it")
+        )
         return
     kind.mark_carried(job.key("type"))
     options = job.parameter("mount/option")
@@ -124,37 +142,41 @@ def _convert_disk(job: ResourceJob) -> None:
             system.mark_carried(job.key("fstype"))
         else:
             job.set("fstype", PLACEHOLDER)
-            text = f"Solaris cannot mount {quoted(system.text)}"
-            action = "copy the data to a ZFS pool and use the type zpool, or to UFS"
+            text = msg("Solaris cannot mount {quoted}", quoted=quoted(system.text))
+            action = msg("copy the data to a ZFS pool and use the type zpool, or to UFS")
             job.draft.add_todo("foreign-file-system", system, job.key("fstype"), text, action)
         job.draft.copy_text(options, job.key("options"))
-        job.parameter("rawdevice").mark_changed(job.key("device"), "Sundog derives the raw device")
+        job.parameter("rawdevice").mark_changed(job.key("device"), msg("Sundog derives the raw device"))
         job.mark_unsupported(
-            "fsck mount/action",
-            "fsck runs when the file system is unclean, and makes only safe repairs",
-            "set 'repair: all' for the effect of fsck -y",
+            msg("fsck mount/action"),
+            msg("fsck runs when the file system is unclean, and makes only safe repairs"),
+            msg("set 'repair: all' for the effect of fsck -y"),
         )
     _convert_mount(job)
 
 
 def _convert_dataset(job: ResourceJob) -> None:
     job.set("type", "dataset")
-    job.draft.copy_required(job.parameter("device"), job.key("dataset"), "the dataset's name")
-    text = "Sundog sets the dataset's properties mountpoint and canmount"
-    job.parameter("fs").mark_changed(job.key("type"), text, "note their values now, for the way back")
-    job.mark_unsupported("mount/option", "a dataset takes its options from its properties", "set them with 'zfs set'")
+    job.draft.copy_required(job.parameter("device"), job.key("dataset"), msg("the dataset's name"))
+    text = msg("Sundog sets the dataset's properties mountpoint and canmount")
+    job.parameter("fs").mark_changed(job.key("type"), text, msg("note their values now, for the way back"))
+    job.mark_unsupported(
+        "mount/option", msg("a dataset takes its options from its properties"), msg("set them with 'zfs set'")
+    )
 
 
 def _convert_mount(job: ResourceJob) -> None:
     point = job.parameter("mount/point")
-    job.draft.copy_required(point, job.key("mountpoint"), "the mount point")
+    job.draft.copy_required(point, job.key("mountpoint"), msg("the mount point"))
     if point.text.rstrip("/"):
         job.set("mountpoint", point.text.rstrip("/"))
     timings = "mount/timeout mount/retry umount/timeout umount/retry umount/interval"
     for path in timings.split():
         job.draft.read_number(job.parameter(path), 0)
-    job.mark_unsupported(timings, "Sundog has its own timeouts and retries for mounts")
-    job.mark_unsupported("umount/action", "Sundog kills no process that keeps a file system busy", "end it in stop.sh")
+    job.mark_unsupported(timings, msg("Sundog has its own timeouts and retries for mounts"))
+    job.mark_unsupported(
+        "umount/action", msg("Sundog kills no process that keeps a file system busy"), msg("end it in stop.sh")
+    )
 
 
 def _convert_nas(job: ResourceJob) -> None:
@@ -162,7 +184,10 @@ def _convert_nas(job: ResourceJob) -> None:
     server, share = job.parameter("servername", "server", "nasserver"), job.parameter("sharename", "share", "path")
     system = job.parameter("fs")
     if not system.text.lower().startswith("nfs") and system.text:
-        job.leave_to_person(f"Sundog mounts only NFS, not {quoted(system.text)}", "mount it with an exec resource")
+        job.leave_to_person(
+            msg("Sundog mounts only NFS, not {quoted}", quoted=quoted(system.text)),
+            msg("mount it with an exec resource"),
+        )
         return
     job.set("type", "nas")
     system.mark_carried(job.key("type"))
@@ -172,7 +197,7 @@ def _convert_nas(job: ResourceJob) -> None:
         server.mark_carried(job.key("source"))
         share.mark_carried(job.key("source"))
     else:
-        job.draft.copy_required(job.parameter("device"), job.key("source"), "the NFS server and its path")
+        job.draft.copy_required(job.parameter("device"), job.key("source"), msg("the NFS server and its path"))
     job.draft.copy_text(job.parameter("mount/option"), job.key("options"))
     _convert_mount(job)
 
@@ -182,37 +207,47 @@ def _convert_virtual_machine(job: ResourceJob) -> None:
     kind, name = job.parameter("vmtype"), job.parameter("vmname")
     is_linux = job.draft.root.child("all/serveros").text.lower() == "linux"
     if (is_linux and kind.text in ("", "0", "1", "2")) or ZoneName.objection(name.text):
-        job.leave_to_person("the virtual machine is not a zone", "make it a zone, or start it with an exec resource")
+        job.leave_to_person(
+            msg("the virtual machine is not a zone"), msg("make it a zone, or start it with an exec resource")
+        )
         return
     job.set("type", "zone")
-    kind.mark_changed(job.key("type"), "the virtual machine is taken to be a zone", "check with 'zoneadm list -cv'")
+    kind.mark_changed(
+        job.key("type"), msg("the virtual machine is taken to be a zone"), msg("check with 'zoneadm list -cv'")
+    )
     job.draft.copy_text(name, job.key("zone"))
     file = f"zones/{name.text}.cfg"
     job.set("config", file)
     commands = job.draft.options.export_zone(name.text)
     if commands:
         job.draft.files[file] = commands.encode()
-        text = "Check that no node boots the zone by itself"
+        text = msg("Check that no node boots the zone by itself")
         job.draft.add_note(STEP, "zone-autoboot", name, (), text, f"zonecfg -z {name.text} info autoboot")
     else:
-        text = f"clp.conf does not hold the configuration of zone {name.text}"
-        action = f"on a server that has the zone, run 'zonecfg -z {name.text} export > {file}'"
+        text = msg("clp.conf does not hold the configuration of zone {text}", text=name.text)
+        action = msg(
+            "on a server that has the zone, run 'zonecfg -z {text} export > {file}'", text=name.text, file=file
+        )
         job.draft.add_note(TODO, "zone-config", name, job.key("config"), text, action)
-    job.mark_unsupported("vmconfigpath uuid libpath", "the zone's file describes the zone")
-    job.mark_unsupported("reqtimeout starttimeout stoptimeout", "the zone's brand determines its timeouts")
+    job.mark_unsupported(msg("vmconfigpath uuid libpath"), msg("the zone's file describes the zone"))
+    job.mark_unsupported(msg("reqtimeout starttimeout stoptimeout"), msg("the zone's brand determines its timeouts"))
 
 
 def _convert_dynamic_dns(job: ResourceJob) -> None:
     """No published source confirms these parameter names."""
     job.set("type", "hostname")
-    job.draft.copy_required(job.parameter("ddnsname", "hostname", "name"), job.key("name"), "the DNS name")
-    job.draft.copy_required(job.parameter("dnsserver", "ddnsserver", "server"), job.key("server"), "the name server")
+    job.draft.copy_required(job.parameter("ddnsname", "hostname", "name"), job.key("name"), msg("the DNS name"))
+    job.draft.copy_required(
+        job.parameter("dnsserver", "ddnsserver", "server"), job.key("server"), msg("the name server")
+    )
     job.draft.copy_text(job.parameter("ip"), job.key("address"))
     port = job.parameter("port")
     if job.draft.read_number(port, 53) == 53:
         port.mark_carried(job.path)
     else:
-        job.draft.add_todo("dns-port", port, job.path, "Sundog sends updates to port 53", "serve updates on that port")
+        job.draft.add_todo(
+            "dns-port", port, job.path, msg("Sundog sends updates to port 53"), msg("serve updates on that port")
+        )
 
 
 def _convert_exec(job: ResourceJob) -> None:
@@ -224,9 +259,9 @@ def _convert_exec(job: ResourceJob) -> None:
         if element.text:
             convert_script(draft, element, job.key(key), *folders)
         elif key == "start":
-            draft.copy_required(element, job.key(key), "the start script")
+            draft.copy_required(element, job.key(key), msg("the start script"))
         else:
-            element.mark_carried(job.path, "there is no stop script")
+            element.mark_carried(job.path, msg("there is no stop script"))
     job.set("environment", CLUSTERPRO)
     sync = job.parameter("act/sync")
     if not draft.read_switch(sync, True):
@@ -237,7 +272,9 @@ def _convert_exec(job: ResourceJob) -> None:
     if draft.read_switch(sync, True):
         sync.mark_carried(job.key("stop"))
     else:
-        sync.mark_changed(job.key("stop"), "Sundog waits for the stop script, so that no group is active on two nodes")
+        sync.mark_changed(
+            job.key("stop"), msg("Sundog waits for the stop script, so that no group is active on two nodes")
+        )
     for key, tag in (("timeout", "start"), ("stop_timeout", "stop")):
         draft.copy_seconds(
             job.parameter(f"timeout/{tag}"), job.key(key), DEFAULT_SCRIPT_TIMEOUT_S, 1, MAX_SCRIPT_TIMEOUT_S
@@ -245,13 +282,17 @@ def _convert_exec(job: ResourceJob) -> None:
     for tag in ("act/postrunothers", "deact/prerunothers"):
         switch = job.parameter(tag)
         if draft.read_switch(switch, False):
-            text = "Sundog runs no script on the standby nodes"
-            draft.add_todo("standby-script", switch, job.path, text, "have the script reach them itself, or do without")
+            text = msg("Sundog runs no script on the standby nodes")
+            draft.add_todo(
+                "standby-script", switch, job.path, text, msg("have the script reach them itself, or do without")
+            )
         else:
             switch.mark_carried(job.path)
-    job.mark_unsupported("timeout/startothers timeout/stopothers", "Sundog runs no script on the standby nodes")
-    job.parameter("userlog").mark_changed(job.path, "the output goes to the SMF log", "find it with 'svcs -L'")
-    job.mark_unsupported("logrotate", "logadm rotates the SMF logs")
+    job.mark_unsupported("timeout/startothers timeout/stopothers", msg("Sundog runs no script on the standby nodes"))
+    job.parameter("userlog").mark_changed(
+        job.path, msg("the output goes to the SMF log"), msg("find it with 'svcs -L'")
+    )
+    job.mark_unsupported("logrotate", msg("logadm rotates the SMF logs"))
 
 
 _CONVERTERS: Mapping[str, Callable[[ResourceJob], None]] = {

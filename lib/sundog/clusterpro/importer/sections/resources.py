@@ -8,6 +8,7 @@ from sundog.clusterpro.importer.sections.monitor_recovery import RESETS
 from sundog.clusterpro.importer.sections.networks import NetworkPlan
 from sundog.clusterpro.importer.sections.overrides import convert_overrides
 from sundog.clusterpro.importer.sections.resource_types import ResourceJob, convert_parameters
+from sundog.messages import msg
 
 _ADDRESSES = ("fip", "vip", "ddns", "awsvip", "awseip", "awsdns", "azurepp", "azuredns")
 _MOUNTS = ("disk", "nas", "md", "hd")
@@ -55,16 +56,21 @@ def _account_for_start_attempts(draft: Draft, groups: dict[str, ImportedGroup]) 
         if not element.child("act/retry").text
     )
     if names:
-        text = (
-            f"clp.conf leaves the start retries of {names} to NEC's defaults; SMF makes up to three attempts at a start"
+        text = msg(
+            "clp.conf leaves the start retries of {names} to NEC's defaults; SMF makes up to three attempts at a start",
+            names=names,
         )
-        draft.add_note(TODO, "start-attempts", draft.root, ("groups",), text, "check that the site can accept this")
+        draft.add_note(
+            TODO, "start-attempts", draft.root, ("groups",), text, msg("check that the site can accept this")
+        )
     if any(element.tag == "exec" for group in groups.values() for element in group.members.values()):
-        text = (
-            "a start script that fails runs up to three times; its processes are killed in between, without the "
-            "stop script"
+        text = msg(
+            "a start script that fails runs up to three times; its processes are killed in between, "
+            "without the stop script"
         )
-        draft.add_note(SAFETY, "start-attempts", draft.root, (), text, "check that each start script can be run again")
+        draft.add_note(
+            SAFETY, "start-attempts", draft.root, (), text, msg("check that each start script can be run again")
+        )
 
 
 def _convert_order(draft: Draft, element: Element, path: KeyPath, group: ImportedGroup) -> None:
@@ -77,8 +83,8 @@ def _convert_order(draft: Draft, element: Element, path: KeyPath, group: Importe
         if rule.key in group.members:
             needed.append(rule.key)
         elif rule.key:
-            text = "the group has no such resource"
-            draft.add_fault("unknown-resource", rule, text, "correct the name, or remove the line")
+            text = msg("the group has no such resource")
+            draft.add_fault("unknown-resource", rule, text, msg("correct the name, or remove the line"))
         rule.mark_carried(target)
     if needed:
         draft.set(target, [group.converted[key] for key in dict.fromkeys(needed)], rules[0] if rules else element)
@@ -88,24 +94,26 @@ def _convert_failed_start(draft: Draft, element: Element, path: KeyPath) -> None
     for tag in ("act/timeout", "deact/timeout", "act/retry", "deact/retry", "act/fo", "act/fo2"):
         draft.read_number(element.child(tag), 0)
     for tag in ("act/timeout", "deact/timeout"):
-        element.child(tag).mark_changed(path, "Sundog derives this outer limit from the resource's own timeouts")
-    element.child("act/retry").mark_changed(path, "SMF makes up to three attempts at a start")
-    element.child("deact/retry").mark_unsupported("Sundog does not repeat a failed stop")
+        element.child(tag).mark_changed(path, msg("Sundog derives this outer limit from the resource's own timeouts"))
+    element.child("act/retry").mark_changed(path, msg("SMF makes up to three attempts at a start"))
+    element.child("deact/retry").mark_unsupported(msg("Sundog does not repeat a failed stop"))
     for tag in ("act/fo", "act/fo2"):
-        text = "after a failed start, the group tries each of its other nodes"
-        element.child(tag).mark_changed(path, text, "see docs/reference/recovery.md")
+        text = msg("after a failed start, the group tries each of its other nodes")
+        element.child(tag).mark_changed(path, text, msg("see docs/reference/recovery.md"))
     action = element.child("act/action")
     number = draft.read_number(action, _DO_NOTHING)
     if number == _CONTINUE:
-        text = "a group does not stay online without one of its resources"
-        action.mark_unsupported(text, "let the script exit with 0, or give the resource a group of its own")
+        text = msg("a group does not stay online without one of its resources")
+        action.mark_unsupported(text, msg("let the script exit with 0, or give the resource a group of its own"))
     elif number <= _STOP_GROUP:
-        action.mark_changed(path, "a group that starts on no node stays stopped, and is retried at growing intervals")
+        action.mark_changed(
+            path, msg("a group that starts on no node stays stopped, and is retried at growing intervals")
+        )
     else:
-        action.mark_unsupported("a failed start never stops the node, whose other groups keep running")
+        action.mark_unsupported(msg("a failed start never stops the node, whose other groups keep running"))
     for tag in ("act/preaction", "deact/preaction", "preact", "postact", "predeact", "postdeact"):
-        text = "Sundog runs no extra script around a start or stop"
-        element.child(tag).mark_unsupported(text, "add an exec resource with 'needs', or an alert of type command")
+        text = msg("Sundog runs no extra script around a start or stop")
+        element.child(tag).mark_unsupported(text, msg("add an exec resource with 'needs', or an alert of type command"))
 
 
 def _convert_failed_stops(draft: Draft, resources: list[Element]) -> None:
@@ -116,27 +124,31 @@ def _convert_failed_stops(draft: Draft, resources: list[Element]) -> None:
     draft.set(_STOP_FAILED, "fence" if any(resets) or not resets else "block")
     for action, number, does_reset in zip(actions, numbers, resets):
         if does_reset:
-            action.mark_changed(_STOP_FAILED, "a node whose group fails to stop resets itself, without a shutdown")
+            action.mark_changed(_STOP_FAILED, msg("a node whose group fails to stop resets itself, without a shutdown"))
         elif any(resets):
-            text = "a failed stop resets the node, because another resource asks for that and Sundog has one setting"
-            action.mark_changed(_STOP_FAILED, text, "write 'block' to have all groups wait for an operator")
+            text = msg(
+                "a failed stop resets the node, because another resource asks for that and Sundog has one setting"
+            )
+            action.mark_changed(_STOP_FAILED, text, msg("write 'block' to have all groups wait for an operator"))
         else:
-            action.mark_changed(_STOP_FAILED, "a group that fails to stop waits for an operator")
+            action.mark_changed(_STOP_FAILED, msg("a group that fails to stop waits for an operator"))
         if does_reset != any(resets) or number in (_CONTINUE, _STOP_SERVICE):
             draft.add_difference(action)
     if any(number >= _SHUT_DOWN and number not in RESETS for number in numbers):
-        text = (
-            "a node whose group fails to stop resets itself, without a shutdown; "
-            "a start or stop that times out counts as failed"
+        text = msg(
+            "a node whose group fails to stop resets itself, without a shutdown; a start or stop that "
+            "times out counts as failed"
         )
-        remedy = "check that the site can accept this; write 'block' to have all groups wait for an operator"
+        remedy = msg("check that the site can accept this; write 'block' to have all groups wait for an operator")
         draft.add_note(TODO, "failed-stop", draft.root, _STOP_FAILED, text, remedy)
     if any(resource.tag == "disk" and resource.child("parameters/fs").text.lower() != "zfs" for resource in resources):
-        text = "fsck runs when the file system is unclean, and makes only safe repairs"
-        draft.add_note(SAFETY, "fsck", draft.root, (), text, "set 'repair: all' for the effect of fsck -y")
+        text = msg("fsck runs when the file system is unclean, and makes only safe repairs")
+        draft.add_note(SAFETY, "fsck", draft.root, (), text, msg("set 'repair: all' for the effect of fsck -y"))
     if any(resource.tag in _MOUNTS or resource.tag == "volmgr" for resource in resources):
-        text = "Sundog kills no process that keeps a pool or file system busy; such a process can make a stop fail"
-        draft.add_note(SAFETY, "busy-storage", draft.root, (), text, "let each stop script end all that uses the data")
+        text = msg("Sundog kills no process that keeps a pool or file system busy; such a process can make a stop fail")
+        draft.add_note(
+            SAFETY, "busy-storage", draft.root, (), text, msg("let each stop script end all that uses the data")
+        )
 
 
 def _check_pools_of_datasets(draft: Draft, group: ImportedGroup) -> None:
@@ -146,5 +158,5 @@ def _check_pools_of_datasets(draft: Draft, group: ImportedGroup) -> None:
         pool = spec.get("dataset", PLACEHOLDER).partition("/")[0]
         if pool != PLACEHOLDER and pool not in pools:
             path = (*group.path, "resources", name)
-            text = "no resource of the group imports the pool of this dataset"
-            draft.add_note(TODO, "no-pool", draft.origins[path], path, text, "add a zpool resource, and need it")
+            text = msg("no resource of the group imports the pool of this dataset")
+            draft.add_note(TODO, "no-pool", draft.origins[path], path, text, msg("add a zpool resource, and need it"))

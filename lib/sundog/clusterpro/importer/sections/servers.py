@@ -4,6 +4,7 @@ from sundog.clusterpro.importer.draft import ASSUMED, TODO, Draft, display_name
 from sundog.clusterpro.importer.elements import Element
 from sundog.clusterpro.importer.names import Namespace
 from sundog.config.fields import Address
+from sundog.messages import msg
 
 MAX_SERVERS = 32
 
@@ -13,12 +14,12 @@ def convert_servers(draft: Draft) -> dict[str, Element]:
     cluster = _convert_cluster_name(draft)
     servers = draft.index_by_name(draft.root.all("server"), "server", MAX_SERVERS)
     if not draft.root.all("server"):
-        draft.add_fault("not-clusterpro", draft.root, "there is no server", "is it clp.conf?")
+        draft.add_fault("not-clusterpro", draft.root, msg("there is no server"), msg("is it clp.conf?"))
     ranks = {name: draft.read_number(server.child("priority"), MAX_SERVERS) for name, server in servers.items()}
     servers = {name: servers[name] for name in sorted(servers, key=ranks.__getitem__)}
     names = Namespace(servers)
     for name, server in servers.items():
-        server.child("priority").mark_carried(("clusterpro", "servers"), "as the order of the nodes")
+        server.child("priority").mark_carried(("clusterpro", "servers"), msg("as the order of the nodes"))
         if len(servers) == 1:
             _convert_single_server(draft, server, cluster)
             continue
@@ -28,8 +29,13 @@ def convert_servers(draft: Draft) -> dict[str, Element]:
         draft.set(("nodes", node, "addresses"), [], server)
         draft.record_name(server, ("nodes", node), "servers", node=node)
         if node != host:
-            text = f"a node's name must be its host name, and Sundog does not accept {display_name(host)}"
-            draft.add_note(TODO, "host-name", server, ("nodes", node), text, f"rename the host to {node}")
+            text = msg(
+                "a node's name must be its host name, and Sundog does not accept {display_name}",
+                display_name=display_name(host),
+            )
+            draft.add_note(
+                TODO, "host-name", server, ("nodes", node), text, msg("rename the host to {node}", node=node)
+            )
     return servers
 
 
@@ -39,13 +45,17 @@ def _convert_cluster_name(draft: Draft) -> str:
     draft.set(("cluster",), name, element)
     draft.copy_comment(draft.root.child("cluster"), ("cluster",))
     if not element.text:
-        draft.add_note(ASSUMED, "cluster-name", element, ("cluster",), "clp.conf names no cluster", "choose a name")
+        draft.add_note(
+            ASSUMED, "cluster-name", element, ("cluster",), msg("clp.conf names no cluster"), msg("choose a name")
+        )
         return name
     draft.set(("clusterpro", "cluster"), display_name(element.text))
     if name == element.text:
         element.mark_carried(("cluster",))
     else:
-        element.mark_changed(("cluster",), f"the name is {name}; the clp commands still show the old one")
+        element.mark_changed(
+            ("cluster",), msg("the name is {name}; the clp commands still show the old one", name=name)
+        )
     return name
 
 
@@ -53,6 +63,6 @@ def _convert_single_server(draft: Draft, server: Element, cluster: str) -> None:
     draft.nodes[server.key] = cluster
     draft.set(("mode",), "single")
     draft.record_name(server, ("mode",), "servers", node=cluster)
-    server.mark_changed(("mode",), "one server runs in single mode, where the node has the cluster's name")
+    server.mark_changed(("mode",), msg("one server runs in single mode, where the node has the cluster's name"))
     for element in (*server.all("device"), *draft.root.all("heartbeat"), *draft.root.all("networkpartition")):
-        element.mark_unsupported("a single host has no heartbeats and no tie-breaker")
+        element.mark_unsupported(msg("a single host has no heartbeats and no tie-breaker"))

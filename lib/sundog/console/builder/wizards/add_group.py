@@ -14,6 +14,7 @@ from sundog.console.builder.wizards.group_answers import GroupAnswers
 from sundog.console.builder.wizards.offers import build_offers
 from sundog.control.operation_table import BadRequest
 from sundog.errors import ConfigProblem
+from sundog.messages import msg
 from sundog.platforms import SOLARIS
 from sundog.resource import parameters
 
@@ -30,12 +31,14 @@ def plan_group(
     try:
         cluster = parse(base[FILE], name=FILE, types=parameters(), files=base)
     except ConfigError as error:
-        raise ConfigProblem(f"the draft has errors: {error.what}", "correct them in the editor first") from None
+        raise ConfigProblem(
+            msg("the draft has errors: {what}", what=error.what), msg("correct them in the editor first")
+        ) from None
     old = yaml_editor.value_of(yaml_editor.parse_root(base[FILE]))
     try:
         offers = build_offers(cluster, old, inventory, platform)
     except SHAPE_ERRORS as error:
-        raise BadRequest("inventory is not a reply of the operation 'inventory'") from error
+        raise BadRequest(msg("inventory is not a reply of the operation 'inventory'")) from error
     answers = GroupAnswers(given, offers)
     plan = {
         "offers": answers.offers.plain(),

@@ -13,8 +13,9 @@ from sundog.config.install import FILE
 from sundog.config.script_files import decode_script
 from sundog.config.size_limits import MAX_FILE_BYTES
 from sundog.errors import ConfigProblem
+from sundog.messages import msg
 
-_TAR_REMEDY = "create it with 'tar cf clp.tar clp.conf scripts', uncompressed"
+_TAR_REMEDY = msg("create it with 'tar cf clp.tar clp.conf scripts', uncompressed")
 
 
 def convert_upload(name: str, raw: bytes) -> dict[str, Any]:
@@ -34,14 +35,16 @@ def _read_archive(name: str, raw: bytes) -> Source:
         with tarfile.open(fileobj=io.BytesIO(raw), mode="r:") as archive:
             members = {PurePosixPath(member.name): member for member in archive if not member.isdir()}
     except tarfile.TarError as error:
-        raise ConfigProblem(f"{quoted(name)} is not a tar archive", _TAR_REMEDY) from error
+        raise ConfigProblem(msg("{quoted} is not a tar archive", quoted=quoted(name)), _TAR_REMEDY) from error
 
     def read(member: tarfile.TarInfo) -> bytes:
         return raw[member.offset_data : member.offset_data + member.size]
 
     configs = [path for path, member in members.items() if path.name == CONFIG_NAME and member.isfile()]
     if not configs:
-        raise ConfigProblem(f"{quoted(name)} has no {CONFIG_NAME}", _TAR_REMEDY)
+        raise ConfigProblem(
+            msg("{quoted} has no {config_name}", quoted=quoted(name), config_name=CONFIG_NAME), _TAR_REMEDY
+        )
     config = min(configs, key=lambda path: len(path.parts))
     folder = config.parent
     if folder.name == "etc" and not any(folder / SCRIPTS in path.parents for path in members):
@@ -53,14 +56,19 @@ def _read_archive(name: str, raw: bytes) -> Source:
         if folder / SCRIPTS in path.parents and ".." not in path.parts and not path.name.startswith("._")
     }
     if len(scripts) > MAX_FILES:
-        raise ConfigProblem(f"{quoted(name)} has more than {MAX_FILES} scripts", "pack only the scripts that are used")
+        raise ConfigProblem(
+            msg("{quoted} has more than {max_files} scripts", quoted=quoted(name), max_files=MAX_FILES),
+            msg("pack only the scripts that are used"),
+        )
     files = {}
     unreadable = {}
     for path, member in scripts.items():
         if not member.isfile():
-            unreadable[path] = Unreadable("it is not a regular file")
+            unreadable[path] = Unreadable(msg("it is not a regular file"))
         elif member.size > MAX_FILE_BYTES:
-            unreadable[path] = Unreadable(f"it is larger than {MAX_FILE_BYTES >> 20} MiB")
+            unreadable[path] = Unreadable(
+                msg("it is larger than {max_file_bytes} MiB", max_file_bytes=MAX_FILE_BYTES >> 20)
+            )
         else:
             files[path] = read(member)
     return Source(CONFIG_NAME, read(members[config]), files, unreadable)

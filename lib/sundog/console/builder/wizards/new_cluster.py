@@ -21,6 +21,7 @@ from sundog.console.builder.wizards.survival import describe_survival
 from sundog.console.builder.wizards.typed_text import read_answer
 from sundog.control.operation_table import BadRequest
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.resource import parameters
 
 MAX_ROWS = 32
@@ -44,7 +45,7 @@ def plan_cluster(imported: Optional[drafts.Draft], given: Mapping[str, str]) -> 
     except SHAPE_ERRORS as error:
         if not imported:
             raise
-        raise BadRequest("imported is not the result of an import", "upload clp.conf again") from error
+        raise BadRequest(msg("imported is not the result of an import"), msg("upload clp.conf again")) from error
     files = {**base, FILE: builder.write()}
     report = drafts.check_draft(files)
     findings = builder.findings
@@ -124,7 +125,11 @@ class _ClusterBuilder:
         """Return the IDs of a table's rows. Those of an import are fixed, because other sections name them."""
         rows = default if self._is_import or table not in self._given else split_list(self._given[table])
         if len(rows) > MAX_ROWS:
-            raise SundogError(f"there are more than {MAX_ROWS} {table}", "remove some of them", code="too-large")
+            raise SundogError(
+                msg("there are more than {max_rows} {table}", max_rows=MAX_ROWS, table=table),
+                msg("remove some of them"),
+                code="too-large",
+            )
         self.values[table] = ",".join(rows)
         if not rows and not self._is_import:
             self.findings.refuse(table, "required")

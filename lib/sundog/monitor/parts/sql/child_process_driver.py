@@ -10,6 +10,7 @@ from abc import abstractmethod
 from typing import Any, Optional
 
 from sundog import version
+from sundog.messages import msg
 from sundog.method_args import format_param
 from sundog.monitor.parts import zone_shell
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive
@@ -36,10 +37,10 @@ class IsolatedDatabase(Database):
     def login(self, call: CheckContext, password: str) -> None:
         if self._socket is None:
             self._start(call)
-        self.product = self._request(call, "the database", {"password": password}, heard=False)
+        self.product = self._request(call, msg("the database"), {"password": password}, heard=False)
 
     def run(self, call: CheckContext, statement: str) -> Rows:
-        rows: Rows = self._request(call, "the database", {"statement": statement})
+        rows: Rows = self._request(call, msg("the database"), {"statement": statement})
         return rows
 
     def close(self) -> None:
@@ -58,11 +59,15 @@ class IsolatedDatabase(Database):
                 )
             except OSError as error:
                 ours.close()
-                raise CheckInconclusive(f"the driver's process cannot be started: {error.strerror}") from None
+                raise CheckInconclusive(
+                    msg("the driver's process cannot be started: {error}", error=error.strerror)
+                ) from None
         self._socket = ours
         params = {name: format_param(value) for name, value in self.params._asdict().items() if value is not None}
         self._request(
-            call, "the driver", {"type": self.TYPE, "params": params, "zone": call.zone, "zlogin": zone_shell.ZLOGIN}
+            call,
+            msg("the driver"),
+            {"type": self.TYPE, "params": params, "zone": call.zone, "zlogin": zone_shell.ZLOGIN},
         )
 
     def _request(self, call: CheckContext, subject: str, request: dict[str, Any], heard: bool = True) -> Any:
@@ -84,7 +89,7 @@ class IsolatedDatabase(Database):
         except (OSError, ValueError):
             self.close()
             raise CheckInconclusive(
-                "the driver's process exited without a reply", "check the driver's installation", tells=True
+                msg("the driver's process exited without a reply"), msg("check the driver's installation"), tells=True
             ) from None
         call.progress()
         if "refused" in reply:

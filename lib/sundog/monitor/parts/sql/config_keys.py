@@ -5,18 +5,19 @@ from typing import Annotated, Optional
 
 from sundog.config.fields import AbsPath, Duration, Field, Word
 from sundog.config.monitor_fields import Count, DatabaseLevel
+from sundog.messages import msg
 
 
 class TableName(Field):
     """A table name that needs no quoting, so that it cannot alter the statement that contains it."""
 
-    kind = "the name of a table"
-    example = "orders or shop.orders"
+    kind = msg("the name of a table")
+    example = msg("orders or shop.orders")
 
     @classmethod
     def objection(cls, text: str) -> str:
         plain = re.fullmatch(r"[^\W\d][\w$]{0,127}(\.[^\W\d][\w$]{0,127})?", text)
-        return "" if plain else "only letters, digits, '_', '$' and one '.' are allowed"
+        return "" if plain else msg("only letters, digits, '_', '$' and one '.' are allowed")
 
 
 class ConnectionPolicy(Word):
@@ -27,7 +28,7 @@ class ConnectionPolicy(Word):
 
 def validate_socket(socket: Optional[str], zone: str) -> str:
     if socket and zone:
-        return "'socket' and 'zone' exclude each other: give the socket's path as the global zone sees it"
+        return msg("'socket' and 'zone' exclude each other: give the socket's path as the global zone sees it")
     return ""
 
 

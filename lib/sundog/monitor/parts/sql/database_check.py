@@ -9,6 +9,7 @@ from enum import Enum, auto
 from typing import Any, Iterator, NamedTuple, Optional, Sequence
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, TargetMissing
 from sundog.monitor.parts.connection import CheckContext
 from sundog.net.key_files import read_password
@@ -42,13 +43,17 @@ class DatabaseError(SundogError):
     def to_check_error(self) -> SundogError:
         """Return the error that determines the check result."""
         if self.cause in (SqlErrorKind.FULL, SqlErrorKind.PASSING):
-            return CheckInconclusive(f"the database reports {self.what}")
+            return CheckInconclusive(msg("the database reports {what}", what=self.what))
         if self.cause is SqlErrorKind.FAILURE:
-            return CheckFailed(f"database failure: {self.what}")
+            return CheckFailed(msg("database failure: {what}", what=self.what))
         if self.cause in (SqlErrorKind.NO_TABLE, SqlErrorKind.NO_DATABASE) and _HIDDEN_TABLE not in self.what:
-            return TargetMissing(f"the database refuses: {self.what}", "correct the monitor, or restore the data")
+            return TargetMissing(
+                msg("the database refuses: {what}", what=self.what), msg("correct the monitor, or restore the data")
+            )
         return CheckInconclusive(
-            f"the database refuses: {self.what}", "correct the monitor, or its user's privileges", tells=True
+            msg("the database refuses: {what}", what=self.what),
+            msg("correct the monitor, or its user's privileges"),
+            tells=True,
         )
 
 
@@ -101,7 +106,7 @@ class Database(ABC):
 
 def statement_timeout_s(call: CheckContext) -> float:
     """Return a statement timeout just below the monitor's, so that no statement outlives its check."""
-    return max(0.9 * call.left_s("the database", True), 0.001)
+    return max(0.9 * call.left_s(msg("the database"), True), 0.001)
 
 
 def check_database(kind: type[Database], params: Any, call: CheckContext) -> str:
@@ -147,27 +152,35 @@ def _login(database: Database, call: CheckContext, password: str) -> Optional[Da
 
 
 def _query_reserved(database: Database, call: CheckContext, full: DatabaseError) -> str:
-    call.warn(f"the database has no free connection: {full.what}")
+    call.warn(msg("the database has no free connection: {what}", what=full.what))
     if database.params.level == "connect":
         raise full
     try:
-        return _query(database, call) + " on the reserved connection"
+        return _query(database, call) + msg(" on the reserved connection")
     except (CheckFailed, DatabaseError) as error:
         if isinstance(error, DatabaseError) and error.cause is not SqlErrorKind.FAILURE:
             raise
         # A server may close an idle connection, which is not a failure.
         raise CheckInconclusive(
-            f"the database reports {full.what}, and the reserved connection fails: {error.what}"
+            msg(
+                "the database reports {what}, and the reserved connection fails: {what2}",
+                what=full.what,
+                what2=error.what,
+            )
         ) from None
 
 
 def _query(database: Database, call: CheckContext) -> str:
     params = database.params
     if params.level == "connect":
-        return f"login as {params.user or 'the monitor'} succeeded"
+        return msg("login as {user} succeeded", user=params.user or msg("the monitor"))
     database.read(call)
     _check_replicas(database, call)
-    return "read and write succeeded" if params.level == "write" and _try_write(database, call) else "read succeeded"
+    return (
+        msg("read and write succeeded")
+        if params.level == "write" and _try_write(database, call)
+        else msg("read succeeded")
+    )
 
 
 def _try_write(database: Database, call: CheckContext) -> bool:
@@ -182,11 +195,17 @@ def _try_write(database: Database, call: CheckContext) -> bool:
         return True
     except DatabaseError as error:
         if error.cause is SqlErrorKind.READ_ONLY:
-            call.warn(f"the database is read-only, so the monitor falls back to level read: {error.what}")
+            call.warn(
+                msg("the database is read-only, so the monitor falls back to level read: {what}", what=error.what)
+            )
         elif error.cause is SqlErrorKind.NO_RIGHT:
             call.warn(
-                f"{database.params.user or 'its user'} may not write, so the monitor falls back to level read: run "
-                f"'{database.CREATE}' and grant select, insert, update, delete on it"
+                msg(
+                    "{user} may not write, so the monitor falls back to level read: run '{create}' and grant "
+                    "select, insert, update, delete on it",
+                    user=database.params.user or msg("its user"),
+                    create=database.CREATE,
+                )
             )
         else:
             raise
@@ -198,18 +217,18 @@ def _check_replicas(database: Database, call: CheckContext) -> None:
     connected = 0
     try:
         for name, lag_s in database.replicas(call):
-            subject = f"replica {name}" if name else "this replica"
+            subject = msg("replica {name}", name=name) if name else msg("this replica")
             connected += bool(name) and lag_s is not None
             if lag_s is None:
-                call.warn(f"{subject} is not connected")
+                call.warn(msg("{subject} is not connected", subject=subject))
             elif lag_s > database.params.lag.seconds:
                 # The text omits the actual lag, because every changed warning is a new journal entry.
-                call.warn(f"{subject} is more than {database.params.lag} behind")
+                call.warn(msg("{subject} is more than {lag} behind", subject=subject, lag=database.params.lag))
     except DatabaseError as error:
         if error.cause is SqlErrorKind.PASSING:
             raise
         if wanted is not None:
-            call.warn(f"replication cannot be checked: {error.what}")
+            call.warn(msg("replication cannot be checked: {what}", what=error.what))
         return
     if wanted is not None and connected < int(wanted):
-        call.warn(f"{connected} of {wanted} replicas are connected")
+        call.warn(msg("{connected} of {wanted} replicas are connected", connected=connected, wanted=wanted))

@@ -5,6 +5,7 @@ from typing import Any, Optional
 from pg8000.native import Connection
 from scramp import ScramException
 
+from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, wrong_protocol_error
 from sundog.monitor.parts.connection import ServerConnection
 from sundog.monitor.parts.connection_file_adapter import DriverFile
@@ -21,7 +22,7 @@ def start_tls(transport: ServerConnection, certificate: str) -> None:
     if transport.until(bool).startswith(b"E"):
         _check_first_answer(transport)
     if transport.exactly(1) != b"S":
-        raise CheckInconclusive("the server does not offer TLS", "see ssl in postgresql.conf", tells=True)
+        raise CheckInconclusive(msg("the server does not offer TLS"), msg("see ssl in postgresql.conf"), tells=True)
     transport.encrypt(certificate)
 
 
@@ -84,7 +85,7 @@ class _Connection(Connection):  # type: ignore[misc]
     def handle_AUTHENTICATION_REQUEST(self, data: bytes, context: Any) -> None:
         request = int.from_bytes(data[:4], "big")
         if request in NEED_PASSWORD and self.password is None:
-            raise CheckInconclusive("the server asks for a password", "set password_file", tells=True)
+            raise CheckInconclusive(msg("the server asks for a password"), msg("set password_file"), tells=True)
         try:
             super().handle_AUTHENTICATION_REQUEST(data, context)
         except ScramException:
@@ -92,7 +93,7 @@ class _Connection(Connection):  # type: ignore[misc]
             if request not in SCRAM_STEPS or self.password.isascii():
                 raise
             raise CheckInconclusive(
-                "the password has a character that the driver cannot use for SCRAM, such as an emoji",
-                "give the monitor's user another password",
+                msg("the password has a character that the driver cannot use for SCRAM, such as an emoji"),
+                msg("give the monitor's user another password"),
                 tells=True,
             ) from None

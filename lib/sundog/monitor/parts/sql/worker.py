@@ -18,6 +18,7 @@ from contextlib import ExitStack, suppress
 from typing import Any, Callable, Optional
 
 from sundog.kinds import MONITORS
+from sundog.messages import msg
 from sundog.method_args import build_params
 from sundog.monitor.parts import name_lookup, zone_shell
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive
@@ -49,7 +50,14 @@ class DriverWorker:
             return {"not_told": [error.what, error.remedy, error.silent, error.tells]}
         except Exception as error:  # noqa: BLE001 (a driver may raise any error on another protocol's data)
             if self._driver is None:
-                return {"not_told": [f"the driver cannot be loaded: {error}", "reinstall the driver", False, True]}
+                return {
+                    "not_told": [
+                        msg("the driver cannot be loaded: {error}", error=error),
+                        msg("reinstall the driver"),
+                        False,
+                        True,
+                    ]
+                }
             cause, code, message = self._driver.explain(error)
             return {"refused": [cause.name, code, shorten(self._with_server_address(message), MAX_MESSAGE_LENGTH)]}
 

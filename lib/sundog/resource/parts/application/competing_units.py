@@ -6,6 +6,7 @@ from sundog.errors import SundogError
 from sundog.kinds import Problem
 from sundog.linux import systemctl
 from sundog.linux.host_unit import is_started_at_boot
+from sundog.messages import msg
 from sundog.resource.parts.application.server import Application
 from sundog.system.log import log
 
@@ -16,16 +17,23 @@ def stop_competing_units(server: Application, timeout_s: float) -> None:
     """Stop the units, because systemd might restart their processes. Raises SundogError."""
     run = server.shell.host.run
     for name in _find_competing_units(server):
-        log(f"sundog: stopping {name}, because it also runs {server.title}")
+        log(msg("sundog: stopping {name}, because it also runs {title}", name=name, title=server.title))
         if not run([systemctl.SYSTEMCTL, "stop", "--", name], timeout_s=timeout_s / server.shell.host.stretch).ok:
-            raise SundogError(f"service {name} also runs {server.title}, and does not stop", f"systemctl status {name}")
+            raise SundogError(
+                msg("service {name} also runs {title}, and does not stop", name=name, title=server.title),
+                f"systemctl status {name}",
+            )
 
 
 def check_competing_units(server: Application) -> list[Problem]:
     """The remedy is a mask, because the upgrade of a package may start a unit that is only disabled."""
     return [
         Problem(
-            f"service {name} is enabled on this host, and runs {server.title} without its group",
+            msg(
+                "service {name} is enabled on this host, and runs {title} without its group",
+                name=name,
+                title=server.title,
+            ),
             f"systemctl mask --now {name}",
         )
         for name in _find_competing_units(server)

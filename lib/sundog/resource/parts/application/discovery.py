@@ -4,6 +4,7 @@ import json
 from typing import Optional
 
 from sundog.errors import ConfigProblem
+from sundog.messages import msg
 from sundog.resource.parts.application.server import Application, Installation, ServerSetup
 from sundog.resource.parts.application.shell import ServerAccount, ServerShell
 
@@ -39,18 +40,26 @@ def find_user(server: Application) -> ServerAccount:
     status = shell.read_owner_and_size(server.owned_path)
     if status is None:
         raise ConfigProblem(
-            f"{server.owned_path} does not exist {shell.where}",
-            "correct the path, or add the storage that has it to the group",
+            msg("{owned_path} does not exist {where}", owned_path=server.owned_path, where=shell.where),
+            msg("correct the path, or add the storage that has it to the group"),
         )
     name = server.params.user
     user = shell.find_account(name or str(status[0]))
     if user is not None:
         return user
     if name is not None:
-        raise ConfigProblem(f"there is no user {name} {shell.where}", "create the user, or correct the name")
+        raise ConfigProblem(
+            msg("there is no user {name} {where}", name=name, where=shell.where),
+            msg("create the user, or correct the name"),
+        )
     raise ConfigProblem(
-        f"{server.owned_path} belongs to user ID {status[0]}, which does not exist {shell.where}",
-        f"give the server's user the same ID on every node: usermod -u {status[0]} USER",
+        msg(
+            "{owned_path} belongs to user ID {status}, which does not exist {where}",
+            owned_path=server.owned_path,
+            status=status[0],
+            where=shell.where,
+        ),
+        msg("give the server's user the same ID on every node: usermod -u {status} USER", status=status[0]),
     )
 
 
@@ -58,8 +67,13 @@ def _require_home(shell: ServerShell, user: ServerAccount) -> None:
     """In a zone, the user's commands run through `su -`, which fails without a home. useradd(8) creates none."""
     if shell.zone and user.uid and user.can_log_in and not shell.exists(user.home):
         raise ConfigProblem(
-            f"the home directory {user.home} of user {user.name} does not exist {shell.where}",
-            f"create it, or run '{shell.for_operator(f'usermod -d / {user.name}')}'",
+            msg(
+                "the home directory {home} of user {user} does not exist {where}",
+                home=user.home,
+                user=user.name,
+                where=shell.where,
+            ),
+            msg("create it, or run '{for_operator}'", for_operator=shell.for_operator(f"usermod -d / {user.name}")),
         )
 
 
@@ -68,13 +82,20 @@ def find_programs(server: Application) -> list[str]:
     directory = server.program_directory
     if directory is not None:
         output = server.shell.require(_FIND_FIRST, *(f"{directory}/{name}" for name in server.PROGRAMS))
-        problem = f"there is no {directory}/{server.PROGRAMS[0]} {server.shell.where}"
-        remedy = f"install {server.PRODUCT} there, or correct the path"
+        problem = msg(
+            "there is no {directory}/{programs} {where}",
+            directory=directory,
+            programs=server.PROGRAMS[0],
+            where=server.shell.where,
+        )
+        remedy = msg("install {product} there, or correct the path", product=server.PRODUCT)
     else:
         patterns = [f"{pattern}/{name}" for pattern in server.DIRECTORIES for name in server.PROGRAMS]
         output = server.shell.require(_FIND_BY_PATTERN, *patterns)
-        problem = f"{server.PRODUCT} is not installed {server.shell.where}"
-        remedy = f"install its package, or set bin to the directory that has {server.PROGRAMS[0]}"
+        problem = msg("{product} is not installed {where}", product=server.PRODUCT, where=server.shell.where)
+        remedy = msg(
+            "install its package, or set bin to the directory that has {programs}", programs=server.PROGRAMS[0]
+        )
     if not output:
         raise ConfigProblem(problem, remedy)
     return output.splitlines()
@@ -88,8 +109,13 @@ def list_installations(server: Application, user: ServerAccount) -> list[Install
     if not installed:
         program, result = next(iter(results.items()))
         raise ConfigProblem(
-            f"{program} does not report its version to user {user.name} {server.shell.where}",
-            "check that this user may run it, and that its libraries are installed",
+            msg(
+                "{program} does not report its version to user {user} {where}",
+                program=program,
+                user=user.name,
+                where=server.shell.where,
+            ),
+            msg("check that this user may run it, and that its libraries are installed"),
             result.last_line or None,
         )
     return installed

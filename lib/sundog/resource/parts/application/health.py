@@ -9,6 +9,7 @@ import time
 from typing import Optional, Sequence
 
 from sundog.kinds import Condition, State
+from sundog.messages import join, msg
 from sundog.platforms.processes import StoppedProcesses
 from sundog.resource.parts.application import discovery
 from sundog.resource.parts.application.processes import ProcessTracker, ServerProcess
@@ -33,11 +34,11 @@ def check_server(
     hang = Condition.FAILED if is_second_look else Condition.UNKNOWN
     running = ProcessTracker(server.shell, server.select_processes).list_current()
     if not running:
-        return State(Condition.OFFLINE, f"{server.title} is not running")
+        return State(Condition.OFFLINE, msg("{title} is not running", title=server.title))
     setup = discovery.load_setup(server) or discovery.discover_setup(server)
     main = server.find_main(running, setup)
     if not main:
-        return State(Condition.FAILED, f"{server.title} has lost its main process")
+        return State(Condition.FAILED, msg("{title} has lost its main process", title=server.title))
     stopped = _select_stopped(server, running, main)
     if stopped is not None:
         return State(hang, stopped.description, code=STOPPED)
@@ -46,13 +47,15 @@ def check_server(
         time.sleep(RETRY_PAUSE_S)
         reply = server.ask(setup, deadline - time.monotonic())
     if reply.kind is ReplyKind.SILENT:
-        return State(hang, f"{server.title} did not respond within {timeout_s:g} s")
+        return State(
+            hang, msg("{title} did not respond within {timeout_s:g} s", title=server.title, timeout_s=timeout_s)
+        )
     condition = hang if reply.kind is ReplyKind.REFUSED else _CONDITIONS.get(reply.kind, Condition.UNKNOWN)
     warnings = [reply.warning]
     if check_host is not None and condition is Condition.ONLINE:
         survey_s = max(SURVEY_FRACTION * (deadline - time.monotonic()), SHORTEST_QUERY_S)
         warnings.append(survey_if_due(check_host, server, setup, main[0].pid, survey_s))
-    return State(condition, reply.text, warning="; ".join(filter(None, warnings)))
+    return State(condition, reply.text, warning=join("; ", filter(None, warnings)))
 
 
 def find_stopped(server: Application) -> Optional[StoppedProcesses]:
@@ -74,5 +77,7 @@ def _select_stopped(
         stopped = workers
     if not stopped:
         return None
-    description = f"process {stopped[0].pid} of {server.title} is stopped, by a signal or a debugger"
+    description = msg(
+        "process {pid} of {title} is stopped, by a signal or a debugger", pid=stopped[0].pid, title=server.title
+    )
     return StoppedProcesses(tuple(process.pid for process in stopped), description)

@@ -8,6 +8,7 @@ from enum import Enum, auto
 from typing import Any, ClassVar, Collection, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.errors import ConfigProblem
+from sundog.messages import msg
 from sundog.resource.parts.application import processes
 from sundog.resource.parts.application.facts import ServerFacts
 from sundog.resource.parts.application.processes import ServerProcess
@@ -111,7 +112,7 @@ class Application(ABC):
 
     @property
     def title(self) -> str:
-        return f"{self.PRODUCT} ({self.subject})"
+        return msg("{product} ({subject})", product=self.PRODUCT, subject=self.subject)
 
     @property
     def owned_path(self) -> str:
@@ -161,8 +162,12 @@ class Application(ABC):
         found = next((path for path in candidates if self.shell.exists(path)), None)
         if found is None:
             raise ConfigProblem(
-                f"there is no {candidates[0]} {self.shell.where}, which the health check needs",
-                f"install the client package of {self.PRODUCT}",
+                msg(
+                    "there is no {candidates} {where}, which the health check needs",
+                    candidates=candidates[0],
+                    where=self.shell.where,
+                ),
+                msg("install the client package of {product}", product=self.PRODUCT),
             )
         return found
 

@@ -4,6 +4,7 @@ import re
 from typing import Mapping
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.resource.parts.application.server import Application, ServerSetup
 from sundog.text import clean
 
@@ -12,18 +13,22 @@ READ_BYTES = 4000
 MAX_QUOTE_LENGTH = 200
 #: Remedies for the errors of the operating system, which all servers report in the same words.
 COMMON_REMEDIES = {
-    r"(?i)address already in use": "another server uses its port: stop that server, or give each its own port "
-    "or address",
-    r"(?i)can(not|'t) assign requested address": "add the floating-ip resource of that address to this "
-    "resource's needs",
+    r"(?i)address already in use": msg(
+        "another server uses its port: stop that server, or give each its own port or address"
+    ),
+    r"(?i)can(not|'t) assign requested address": msg(
+        "add the floating-ip resource of that address to this resource's needs"
+    ),
     r"(?i)permission denied.*bind|bind.*permission denied": (
-        "allow its user to use ports below 1024: usermod -K defaultpriv=basic,net_privaddr USER"
+        msg("allow its user to use ports below 1024: usermod -K defaultpriv=basic,net_privaddr USER")
     ),
     r"(?i)shmget|semget|shared memory|cannot allocate memory|not enough space": (
-        "raise the limits of its user's project (projmod), or lower the server's memory settings"
+        msg("raise the limits of its user's project (projmod), or lower the server's memory settings")
     ),
-    r"(?i)no space left|quota exceeded": "free some space on its storage",
-    r"(?i)permission denied": "correct the owner and mode of that file, and give the user the same ID on every node",
+    r"(?i)no space left|quota exceeded": msg("free some space on its storage"),
+    r"(?i)permission denied": msg(
+        "correct the owner and mode of that file, and give the user the same ID on every node"
+    ),
 }
 #: The time, process ID and similar fields in front of a message.
 _PREFIX = re.compile(
@@ -55,17 +60,39 @@ def explain_failure(server: Application, problem: str, output: str, log: str = "
     """Return an error that quotes the most telling line of `output`. `log` is the file that has the rest."""
     lines = [line for line in output.splitlines() if line.strip()]
     errors = [index for index, line in enumerate(lines) if re.search(server.ERROR_LINE, line)]
-    fallback = f"see {log} {server.shell.where}" if log else "correct the server's configuration"
+    fallback = (
+        msg("see {log} {where}", log=log, where=server.shell.where)
+        if log
+        else msg("correct the server's configuration")
+    )
     for pattern, remedy in {**server.REMEDIES, **COMMON_REMEDIES}.items():
         for index in errors:
             if re.search(pattern, lines[index]):
-                return ServerStartFailed(f"{server.title} {problem}: {quote_line(lines[index])}", remedy)
+                return ServerStartFailed(
+                    msg(
+                        "{title} {problem}: {quote_line}",
+                        title=server.title,
+                        problem=problem,
+                        quote_line=quote_line(lines[index]),
+                    ),
+                    remedy,
+                )
     if not lines:
-        return ServerStartFailed(f"{server.title} {problem}, and has logged nothing", fallback)
+        return ServerStartFailed(
+            msg("{title} {problem}, and has logged nothing", title=server.title, problem=problem), fallback
+        )
     chosen = errors[0] if errors else len(lines) - 1
     # A line that ends with a colon is continued, as in Apache's "Syntax error on line 3 of httpd.conf:".
     count = 2 if lines[chosen].rstrip().endswith(":") else 1
-    return ServerStartFailed(f"{server.title} {problem}: {quote_line(' '.join(lines[chosen:][:count]))}", fallback)
+    return ServerStartFailed(
+        msg(
+            "{title} {problem}: {quote_line}",
+            title=server.title,
+            problem=problem,
+            quote_line=quote_line(" ".join(lines[chosen:][:count])),
+        ),
+        fallback,
+    )
 
 
 def quote_line(line: str) -> str:

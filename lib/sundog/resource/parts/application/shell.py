@@ -12,6 +12,7 @@ import re
 from typing import NamedTuple, Optional, Sequence
 
 from sundog.errors import ConfigProblem
+from sundog.messages import msg
 from sundog.solaris.host import Host
 from sundog.system.run import CommandFailed, CommandResult
 
@@ -52,11 +53,11 @@ class ServerShell:
 
     @property
     def where(self) -> str:
-        return f"in zone {self.zone}" if self.zone else "on this host"
+        return msg("in zone {zone}", zone=self.zone) if self.zone else msg("on this host")
 
     def for_operator(self, command: str) -> str:
         """Return a command as an operator types it in the global zone."""
-        return f"zlogin {self.zone} {command}" if self.zone else command
+        return msg("zlogin {zone} {command}", zone=self.zone, command=command) if self.zone else command
 
     def attempt(self, argv: Sequence[str], user: Optional[ServerAccount], timeout_s: float) -> CommandResult:
         """Run a command as `user` or root, and return its result even after a timeout.
@@ -73,7 +74,9 @@ class ServerShell:
         try:
             entry = pwd.getpwnam(account.name)
         except KeyError:
-            raise ConfigProblem(f"there is no user {account.name} on this host", "create the user again") from None
+            raise ConfigProblem(
+                msg("there is no user {account} on this host", account=account.name), msg("create the user again")
+            ) from None
         return self.host.run_as(entry, argv, timeout_s=timeout_s)
 
     def _run_in_zone(self, argv: Sequence[str], user: Optional[ServerAccount], timeout_s: float) -> CommandResult:
@@ -93,7 +96,7 @@ class ServerShell:
     def run(self, argv: Sequence[str], user: Optional[ServerAccount] = None) -> CommandResult:
         result = self.attempt(argv, user, self.timeout_s)
         if result.timed_out:
-            raise CommandFailed(result, f"check the load and the storage {self.where}")
+            raise CommandFailed(result, msg("check the load and the storage {where}", where=self.where))
         return result
 
     def script(self, text: str, *arguments: str, user: Optional[ServerAccount] = None) -> CommandResult:
@@ -103,7 +106,7 @@ class ServerShell:
         """Run a script that must succeed, and return its output."""
         result = self.script(text, *arguments, user=user)
         if not result.ok:
-            raise CommandFailed(result, f"check the permissions and the free space {self.where}")
+            raise CommandFailed(result, msg("check the permissions and the free space {where}", where=self.where))
         return result.out
 
     def read(self, *paths: str) -> str:

@@ -7,6 +7,7 @@ from typing import Mapping, NamedTuple, Optional
 
 from sundog.errors import ConfigProblem
 from sundog.kinds import Activity, Problem
+from sundog.messages import msg
 from sundog.resource.parts import zone_requirements
 from sundog.resource.parts.application import discovery, supervisor
 from sundog.resource.parts.application.processes import list_processes
@@ -27,7 +28,7 @@ class ServerRequirements(NamedTuple):
 
 def identity_key(server: Application) -> str:
     """Return the server's key among the group's resource identities. For a "program", the latest report counts."""
-    return f"program {server.name}"
+    return msg("program {server}", server=server.name)
 
 
 def describe_requirements(server: Application) -> dict[str, str]:
@@ -54,7 +55,10 @@ def find_stray(server: Application) -> Optional[Activity]:
     if not running:
         return None
     command = supervisor.show_process_tree(running[0].pid)
-    return Activity(f"{server.title} is running", f"shut it down; '{command}' shows its processes")
+    return Activity(
+        msg("{title} is running", title=server.title),
+        msg("shut it down; '{command}' shows its processes", command=command),
+    )
 
 
 def check_standby(server: Application, known: Mapping[str, str]) -> list[Problem]:
@@ -77,7 +81,10 @@ def _check_user_and_programs(server: Application, required: Optional[ServerRequi
     is_owners_user = required is not None and name == required.user
     if name and user is None:
         option = f"-u {required.uid} " if required and is_owners_user else ""
-        raise ConfigProblem(f"there is no user {name} on this host", f"useradd {option}{name}")
+        raise ConfigProblem(
+            msg("there is no user {name} on this host", name=name),
+            msg("useradd {option}{name}", option=option, name=name),
+        )
     if required is None or user is None:
         # Before the first start, a configured directory may be on storage that is not here yet.
         if server.program_directory is None:
@@ -85,7 +92,13 @@ def _check_user_and_programs(server: Application, required: Optional[ServerRequi
         return
     if is_owners_user and str(user.uid) != required.uid:
         raise ConfigProblem(
-            f"user {name} has ID {user.uid} on this host, but the files of {server.title} belong to ID {required.uid}",
+            msg(
+                "user {name} has ID {uid} on this host, but the files of {title} belong to ID {uid2}",
+                name=name,
+                uid=user.uid,
+                title=server.title,
+                uid2=required.uid,
+            ),
             f"usermod -u {required.uid} {name}",
         )
     if required.location == ON_SHARED_STORAGE and server.program_directory is not None:
@@ -95,7 +108,12 @@ def _check_user_and_programs(server: Application, required: Optional[ServerRequi
     fitting = [installation for installation in installed if server.can_replace(installation, owners)]
     if not fitting:
         raise ConfigProblem(
-            f"{server.subject} was last run by {owners}, but this host has only {', '.join(map(str, installed))}",
-            f"install {owners} on this host",
+            msg(
+                "{subject} was last run by {owners}, but this host has only {installed}",
+                subject=server.subject,
+                owners=owners,
+                installed=", ".join(map(str, installed)),
+            ),
+            msg("install {owners} on this host", owners=owners),
         )
     server.find_client(fitting[0])

@@ -4,6 +4,7 @@ import time
 from typing import Mapping, NamedTuple, Sequence
 
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.resource.parts.application import discovery, server_log, supervisor
 from sundog.resource.parts.application.processes import ProcessTracker, ServerProcess
 from sundog.resource.parts.application.server import Application, ServerSetup
@@ -47,7 +48,7 @@ def start_server(server: Application) -> None:
     # A supervised start finds only processes that someone else has started, and which the supervisor would not watch.
     must_be_own = not shell.zone and bool(supervisor.current_unit())
     if running and (must_be_own or not server.find_main(running, setup)):
-        log(f"sundog: stopping the processes of {server.title} that this start has found")
+        log(msg("sundog: stopping the processes of {title} that this start has found", title=server.title))
         stop_processes(server, setup)
         running = []
     discovery.save_setup(server, setup)
@@ -56,8 +57,13 @@ def start_server(server: Application) -> None:
         launched = 0
         if not running:
             log(
-                f"sundog: starting {setup.installation.program} as {setup.user.name}; see {server.log_file} "
-                f"{shell.where}"
+                msg(
+                    "sundog: starting {program} as {user}; see {log_file} {where}",
+                    program=setup.installation.program,
+                    user=setup.user.name,
+                    log_file=server.log_file,
+                    where=shell.where,
+                )
             )
             launched = server.launch(setup)
             tracker.follow(launched)
@@ -100,12 +106,14 @@ def _wait_until_ready(
         output = server_log.read_since(server, setup, log_sizes)
         main_log = [server.log_file, *server.list_logs(setup)][-1]
         if has_ended:
-            raise server_log.explain_failure(server, "has failed to start", output, main_log)
+            raise server_log.explain_failure(server, msg("has failed to start"), output, main_log)
         problem = (
-            f"is not ready after {now - began_at:.0f} s" if is_overdue else f"has made no progress for {timeout_s:g} s"
+            msg("is not ready after {now:.0f} s", now=now - began_at)
+            if is_overdue
+            else msg("has made no progress for {timeout_s:g} s", timeout_s=timeout_s)
         )
         error = server_log.explain_failure(server, problem, output, main_log)
-        error.remedy += "" if is_overdue else "; if it needs more time, raise timeout"
+        error.remedy += "" if is_overdue else msg("; if it needs more time, raise timeout")
         raise error
 
 

@@ -5,6 +5,7 @@ from typing import Optional
 
 from sundog import platforms
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.resource.parts.application import discovery, supervisor
 from sundog.resource.parts.application.processes import ProcessTracker, ServerProcess, send_signal
 from sundog.resource.parts.application.server import Application, ServerSetup
@@ -34,7 +35,7 @@ def stop_server(server: Application) -> None:
     try:
         supervisor.disable_competing_services(server, server.params.stop_timeout.seconds * shell.host.stretch / 2)
     except SundogError as error:
-        log(f"sundog: {error}")
+        log(msg("sundog: {error}", error=error))
     stop_processes(server, discovery.load_setup(server), began_at)
 
 
@@ -56,23 +57,30 @@ def stop_processes(server: Application, setup: Optional[ServerSetup], began_at: 
         try:
             is_requested = server.request_stop(stage, running, setup, max(deadline - time.monotonic(), 1.0))
         except SundogError as error:
-            log(f"sundog: {server.title}: {stage.name} cannot be requested: {error}")
+            log(
+                msg(
+                    "sundog: {title}: {stage} cannot be requested: {error}",
+                    title=server.title,
+                    stage=stage.name,
+                    error=error,
+                )
+            )
             is_requested = False
         if is_requested:
-            log(f"sundog: {server.title}: {stage.name}")
+            log(msg("sundog: {title}: {stage}", title=server.title, stage=stage.name))
             running = _wait_for_exit(server, tracker, deadline, stage != server.STOP_STAGES[-1])
         else:
             running = tracker.list_current()
     deadline = time.monotonic() + KILL_TIMEOUT_S * shell.host.stretch
     if running:
-        log(f"sundog: {server.title}: killing {len(running)} remaining processes")
+        log(msg("sundog: {title}: killing {count} remaining processes", title=server.title, count=len(running)))
     while running:
         if time.monotonic() >= deadline:
             pid = running[0].pid
             command = shell.for_operator(platforms.current().commands.show_stack(pid))
             raise ProcessStuck(
-                f"process {pid} of {server.title} does not exit after SIGKILL",
-                f"'{command}' shows where it is blocked",
+                msg("process {pid} of {title} does not exit after SIGKILL", pid=pid, title=server.title),
+                msg("'{command}' shows where it is blocked", command=command),
             )
         send_signal(shell, "KILL", running)
         time.sleep(FIRST_PAUSE_S)

@@ -12,6 +12,7 @@ from typing import Iterator, Mapping, Optional
 from sundog import platforms
 from sundog.errors import SundogError
 from sundog.kinds import Problem
+from sundog.messages import msg
 from sundog.resource.parts import host_dependencies, unit_processes
 from sundog.resource.parts.application.server import Application
 from sundog.resource.parts.application.shell import ServerShell
@@ -29,11 +30,11 @@ def unit_properties(zone: str, start_s: int, stop_s: int) -> Mapping[str, Mappin
     """Return the properties of the resource's instance. A server replaces a crashed worker itself."""
     return {
         **host_dependencies.stop_before(*host_dependencies.ACCOUNT_SERVICES),
-        "start method": {"timeout_seconds": f"count: {start_s}"},
-        "stop method": {"timeout_seconds": f"count: {stop_s}"},
+        "start method": {"timeout_seconds": msg("count: {start_s}", start_s=start_s)},
+        "stop method": {"timeout_seconds": msg("count: {stop_s}", stop_s=stop_s)},
         "startd framework": {
-            "duration": f"astring: {'transient' if zone else 'contract'}",
-            "ignore_error": 'astring: "core,signal"',
+            "duration": msg("astring: {value}", value="transient" if zone else "contract"),
+            "ignore_error": msg('astring: "core,signal"'),
         },
     }
 
@@ -69,7 +70,13 @@ def wait_for_zone_services(shell: ServerShell, timeout_s: float) -> None:
         return
     while shell.run([smf.SVCS, "-H", "-o", "state", MULTI_USER]).out.strip() not in (smf.ONLINE, smf.DEGRADED):
         if time.monotonic() >= deadline:
-            log(f"sundog: {MULTI_USER} is not online {shell.where}; starting the server anyway")
+            log(
+                msg(
+                    "sundog: {multi_user} is not online {where}; starting the server anyway",
+                    multi_user=MULTI_USER,
+                    where=shell.where,
+                )
+            )
             return
         time.sleep(_POLL_INTERVAL_S)
 
@@ -84,12 +91,19 @@ def disable_competing_services(server: Application, timeout_s: float) -> None:
     run = _runner(server.shell)
     deadline = time.monotonic() + timeout_s
     for fmri in list(_find_competing_services(server)):
-        log(f"sundog: disabling {fmri} {server.shell.where} until the next boot, because it also runs {server.title}")
+        log(
+            msg(
+                "sundog: disabling {fmri} {where} until the next boot, because it also runs {title}",
+                fmri=fmri,
+                where=server.shell.where,
+                title=server.title,
+            )
+        )
         smf.disable(run, [fmri])
         while _is_active(smf.read_states(run, fmri).get(fmri)):
             if time.monotonic() >= deadline:
                 raise SundogError(
-                    f"service {fmri} also runs {server.title}, and does not stop",
+                    msg("service {fmri} also runs {title}, and does not stop", fmri=fmri, title=server.title),
                     server.shell.for_operator(f"svcs -xp {fmri}"),
                 )
             time.sleep(_POLL_INTERVAL_S)
@@ -102,7 +116,11 @@ def check_competing_services(server: Application) -> list[Problem]:
         return check_competing_units(server)
     return [
         Problem(
-            f"service {fmri} is enabled on this host, and runs {server.title} without its group",
+            msg(
+                "service {fmri} is enabled on this host, and runs {title} without its group",
+                fmri=fmri,
+                title=server.title,
+            ),
             f"svcadm disable {fmri}",
         )
         for fmri in _find_competing_services(server)
@@ -137,7 +155,7 @@ def _runner(shell: ServerShell) -> Run:
     def run(argv: list[str], *, timeout_s: float) -> CommandResult:
         result = shell.attempt(argv, None, timeout_s * shell.host.stretch)
         if result.rc == 127:
-            raise CommandMissing(f"there is no {argv[0]} {shell.where}")
+            raise CommandMissing(msg("there is no {argv} {where}", argv=argv[0], where=shell.where))
         return result
 
     return run

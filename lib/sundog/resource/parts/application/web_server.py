@@ -16,6 +16,7 @@ from sundog.config.application_fields import (
 )
 from sundog.config.fields import Field
 from sundog.errors import ConfigProblem
+from sundog.messages import msg
 from sundog.resource.parts.application.processes import ServerProcess, select_in_directory
 from sundog.resource.parts.application.server import (
     START_QUERY_S,
@@ -52,13 +53,13 @@ def parse_address(text: str) -> Optional[tuple[str, int]]:
 
 
 class ListenAddress(Field):
-    kind = "a port, or an address with a port"
-    example = "8080, 10.0.0.100:80 or [fd00::100]:80"
+    kind = msg("a port, or an address with a port")
+    example = msg("8080, 10.0.0.100:80 or [fd00::100]:80")
     follows_site = True
 
     @classmethod
     def objection(cls, text: str) -> str:
-        return "" if parse_address(text) else "it does not end with a port from 1 to 65535"
+        return "" if parse_address(text) else msg("it does not end with a port from 1 to 65535")
 
 
 class WebServerParams(NamedTuple):
@@ -145,7 +146,10 @@ class WebServer(Application):
         first = next(is_open, None)
         if first is None and self.params.listen is not None:
             raise ConfigProblem(
-                f"{self.title} has started, but does not listen at {self.params.listen}", "correct listen"
+                msg(
+                    "{title} has started, but does not listen at {listen}", title=self.title, listen=self.params.listen
+                ),
+                msg("correct listen"),
             )
         has_page = first and setup.settings.get("may_request_page") and self._has_start_page(first)
         found = {
@@ -166,8 +170,11 @@ class WebServer(Application):
 
     def ask(self, setup: ServerSetup, timeout_s: float) -> ServerReply:
         if not setup.settings["addresses"]:
-            warning = f"only the processes of {self.title} are checked, because its address is unknown; set listen"
-            return ServerReply(ReplyKind.ANSWERS, "its master process is running", warning)
+            warning = msg(
+                "only the processes of {title} are checked, because its address is unknown; set listen",
+                title=self.title,
+            )
+            return ServerReply(ReplyKind.ANSWERS, msg("its master process is running"), warning)
         reply = self._request(setup.settings["addresses"][0], timeout_s, setup.settings.get("request", SERVER_REQUEST))
         if reply.kind is ReplyKind.SILENT and setup.settings.get("request") == PAGE_REQUEST:
             # A reload may have put a slow application behind the page.
@@ -195,11 +202,13 @@ class WebServer(Application):
             return ServerReply(kind, error.what, str(error) if isinstance(error, ResolverSilent) else "")
         if not status:
             # Only a working server closes a connection: a full nginx, or one that expects another protocol.
-            return ServerReply(ReplyKind.ANSWERS, f"{where} accepts and closes connections")
+            return ServerReply(ReplyKind.ANSWERS, msg("{where} accepts and closes connections", where=where))
         if request == SERVER_REQUEST and not _GOOD_STATUS.match(status):
             # nginx and every TLS port refuse this request by design, and log that only at the level info.
-            return ServerReply(ReplyKind.ANSWERS, f"{where} answers requests")
-        return ServerReply(ReplyKind.ANSWERS, f"{where} answers {quote_output(status)}")
+            return ServerReply(ReplyKind.ANSWERS, msg("{where} answers requests", where=where))
+        return ServerReply(
+            ReplyKind.ANSWERS, msg("{where} answers {quote_output}", where=where, quote_output=quote_output(status))
+        )
 
     def _exchange(self, address: tuple[str, int], timeout_s: float, request: str) -> tuple[str, bytes]:
         """Return the address as text, and the status line, which is empty if the server closes the connection."""

@@ -9,6 +9,7 @@ from typing import Any, Mapping, Optional, Sequence
 
 from sundog import platforms
 from sundog.config.ocf_fields import OCF_ROOT
+from sundog.messages import msg
 from sundog.resource.parts.ocf.exit_codes import ActionResult, OcfCode
 from sundog.system.run import CommandFailed, CommandResult, run, spawn
 from sundog.text import clean
@@ -22,7 +23,7 @@ PATH = "/usr/gnu/bin:/usr/sbin:/usr/bin:/sbin:/bin:/opt/ooce/bin:/opt/local/sbin
 EXIT_REASON_PREFIX = "ocf-exit-reason:"
 MAX_REASON_LENGTH = 200
 MAX_OUTPUT_BYTES = 1_000_000
-_LOG_HEADER = "sundog: action"
+_LOG_HEADER = msg("sundog: action")
 _ERROR_MESSAGE = re.compile(r"(?:ERROR|CRIT): *(\S.*)")
 _STANDARD_PATH = re.compile(r"(.+)/resource\.d/([^/]+)/[^/]+")
 
@@ -81,7 +82,7 @@ class OcfAgent:
 
     @property
     def where(self) -> str:
-        return f"in zone {self.zone}" if self.zone else "on this host"
+        return msg("in zone {zone}", zone=self.zone) if self.zone else msg("on this host")
 
     def call(self, action: str, timeout_s: float, interval_s: float = 0.0, depth: int = 0) -> ActionResult:
         """Run an action. A monitor action without an interval is a probe, which expects a stopped resource."""
@@ -145,7 +146,11 @@ class OcfAgent:
 
         zlogin, zone, line = zone_shell.build_command(self.zone, "", argv, timeout_s)
         # No shell can set a variable with a dash in its name.
-        exports = [f"export {name}={shlex.quote(value)}\n" for name, value in environment.items() if "-" not in name]
+        exports = [
+            msg("export {name}={value}\n", name=name, value=shlex.quote(value))
+            for name, value in environment.items()
+            if "-" not in name
+        ]
         command = [zlogin, "-S", zone, f'eval "$(cat)" && {line}']
         result = run(command, timeout_s=timeout_s, input="".join(exports), most=limit)
         if result.rc == 1 and result.err.startswith("zlogin:"):
@@ -156,7 +161,7 @@ class OcfAgent:
 def find_exit_reason(result: CommandResult) -> str:
     """Return the last exit reason. Many agents give none, so an error message or the last line may replace it."""
     if result.flooded:
-        return "it prints too much output"
+        return msg("it prints too much output")
     _, header, text = result.err.rpartition(_LOG_HEADER)
     lines = [line for line in text.splitlines()[1 if header else 0 :] if line.strip()]
     reasons = [line.partition(EXIT_REASON_PREFIX)[2] for line in lines if EXIT_REASON_PREFIX in line]

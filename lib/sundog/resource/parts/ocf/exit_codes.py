@@ -3,6 +3,8 @@
 from enum import IntEnum
 from typing import Mapping, NamedTuple, Optional
 
+from sundog.messages import msg
+
 
 class OcfCode(IntEnum):
     SUCCESS = 0
@@ -21,11 +23,11 @@ class OcfCode(IntEnum):
 
 #: Pacemaker's hard errors, and its fatal one: another try on this node cannot succeed. All other errors are soft.
 PERMANENT_ERRORS: Mapping[Optional[int], str] = {
-    OcfCode.ERR_ARGS: "correct params, or create what they name on this node",
-    OcfCode.ERR_UNIMPLEMENTED: "use an agent that implements start, stop and monitor",
-    OcfCode.ERR_PERM: "check the permissions of the files that the agent uses",
-    OcfCode.ERR_INSTALLED: "install the agent and what it needs on this node",
-    OcfCode.ERR_CONFIGURED: "correct params; with these, no node can run the resource",
+    OcfCode.ERR_ARGS: msg("correct params, or create what they name on this node"),
+    OcfCode.ERR_UNIMPLEMENTED: msg("use an agent that implements start, stop and monitor"),
+    OcfCode.ERR_PERM: msg("check the permissions of the files that the agent uses"),
+    OcfCode.ERR_INSTALLED: msg("install the agent and what it needs on this node"),
+    OcfCode.ERR_CONFIGURED: msg("correct params; with these, no node can run the resource"),
 }
 #: With these codes, an agent refuses to work at all with its parameters, or without its programs.
 REFUSALS = (OcfCode.ERR_ARGS, OcfCode.ERR_INSTALLED, OcfCode.ERR_CONFIGURED)
@@ -47,11 +49,13 @@ class ActionResult(NamedTuple):
 
     def __str__(self) -> str:
         if self.code is None:
-            outcome = f"timed out after {self.timeout_s:g} s"
+            outcome = msg("timed out after {timeout_s:g} s", timeout_s=self.timeout_s)
         elif self.code < 0:
-            outcome = f"was killed by signal {-self.code}"
+            outcome = msg("was killed by signal {value}", value=-self.code)
         elif self.code in list(OcfCode):
-            outcome = f"returned OCF_{OcfCode(self.code).name} ({self.code})"
+            outcome = msg("returned OCF_{ocfcode} ({code})", ocfcode=OcfCode(self.code).name, code=self.code)
         else:
-            outcome = f"returned status {self.code}"
-        return f"{self.action} of agent {self.agent} {outcome}" + (f": {self.reason}" if self.reason else "")
+            outcome = msg("returned status {code}", code=self.code)
+        return msg("{action} of agent {agent} {outcome}", action=self.action, agent=self.agent, outcome=outcome) + (
+            msg(": {reason}", reason=self.reason) if self.reason else ""
+        )

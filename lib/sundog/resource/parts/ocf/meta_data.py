@@ -6,6 +6,7 @@ import re
 from typing import TYPE_CHECKING, Mapping, NamedTuple
 
 from sundog.errors import ConfigProblem, SundogError
+from sundog.messages import msg
 from sundog.resource.parts.ocf.agent import SHELL_MISSING_STATUS, OcfAgent
 from sundog.resource.parts.ocf.exit_codes import OcfCode
 
@@ -27,8 +28,13 @@ class AgentMissing(ConfigProblem):
     def __init__(self, agent: OcfAgent) -> None:
         self.suggestion = _suggest_agent(agent)
         super().__init__(
-            f"agent {agent.name} is not installed {agent.where}: there is no executable {agent.path}",
-            f"{self.suggestion}install it on every node of the group, or correct its name",
+            msg(
+                "agent {agent} is not installed {where}: there is no executable {path}",
+                agent=agent.name,
+                where=agent.where,
+                path=agent.path,
+            ),
+            msg("{suggestion}install it on every node of the group, or correct its name", suggestion=self.suggestion),
         )
 
 
@@ -71,18 +77,28 @@ def read_meta_data(agent: OcfAgent) -> AgentMetaData:
         raise AgentMissing(agent)
     if result.code == SHELL_MISSING_STATUS and agent.shell:
         raise ConfigProblem(
-            f"agent {agent.name} needs the interpreter {agent.shell!r}, which does not exist {agent.where}",
-            "install it, or set shell to another shell that can run the agent",
+            msg(
+                "agent {agent} needs the interpreter {shell!r}, which does not exist {where}",
+                agent=agent.name,
+                shell=agent.shell,
+                where=agent.where,
+            ),
+            msg("install it, or set shell to another shell that can run the agent"),
         )
-    remedy = f"run it by hand: OCF_ROOT={agent.root} {agent.path} meta-data"
+    remedy = msg("run it by hand: OCF_ROOT={root} {path} meta-data", root=agent.root, path=agent.path)
     if result.code is None:
         raise SundogError(str(result), remedy)
     try:
         meta_data = parse_meta_data(result.output)
     except ValueError as error:
         _require_interpreter(agent)
-        reason = f" ({result.reason})" if result.reason else ""
-        raise ConfigProblem(f"agent {agent.name} prints no valid meta-data: {error}{reason}", remedy) from None
+        reason = msg(" ({reason})", reason=result.reason) if result.reason else ""
+        raise ConfigProblem(
+            msg(
+                "agent {agent} prints no valid meta-data: {error}{reason}", agent=agent.name, error=error, reason=reason
+            ),
+            remedy,
+        ) from None
     if version is not None:
         _cache[key] = (version, meta_data)
     return meta_data
@@ -99,8 +115,15 @@ def _require_interpreter(agent: OcfAgent) -> None:
     if match and not os.path.exists(match[1]):
         is_crlf = match[1].endswith(b"\r")
         raise ConfigProblem(
-            f"agent {agent.name} needs the interpreter {os.fsdecode(match[1])!r}, which does not exist {agent.where}",
-            "save the agent with Unix line endings" if is_crlf else "install it, or correct the agent's first line",
+            msg(
+                "agent {agent} needs the interpreter {fsdecode!r}, which does not exist {where}",
+                agent=agent.name,
+                fsdecode=os.fsdecode(match[1]),
+                where=agent.where,
+            ),
+            msg("save the agent with Unix line endings")
+            if is_crlf
+            else msg("install it, or correct the agent's first line"),
         )
 
 
@@ -112,7 +135,7 @@ def _suggest_agent(agent: OcfAgent) -> str:
     with contextlib.suppress(OSError):
         names = {} if agent.zone else {name.lower(): name for name in os.listdir(directory) if name != wanted}
     near = closest_match(wanted, names)
-    return f"did you mean '{names[near]}'? " if near else ""
+    return msg("did you mean '{names}'? ", names=names[near]) if near else ""
 
 
 def parse_meta_data(text: str) -> AgentMetaData:
@@ -121,7 +144,7 @@ def parse_meta_data(text: str) -> AgentMetaData:
 
     begin, end = text.find("<resource-agent"), text.rfind("</resource-agent>")
     if not 0 <= begin < end:
-        raise ValueError("it has no complete element resource-agent")
+        raise ValueError(msg("it has no complete element resource-agent"))
     try:
         root = ElementTree.fromstring(f"{text[begin:end]}</resource-agent>")
     except ElementTree.ParseError as error:

@@ -7,6 +7,7 @@ from sundog.config.fields import quoted
 from sundog.config.host_review import ReviewFinding
 from sundog.config.schema_shapes import closest_match
 from sundog.config.validation_errors import WARNING
+from sundog.messages import join, msg
 from sundog.resource.parts.ocf.meta_data import LONGEST_TIMEOUT_S, AgentMetaData, DeclaredParameter
 
 #: The shell functions of all ClusterLabs agents read these, and no agent declares them.
@@ -17,32 +18,40 @@ _FALSE = ("false", "no", "off", "0")
 
 
 def check_parameters(params: Any, meta_data: AgentMetaData) -> Iterator[ReviewFinding]:
-    agent = f"agent {params.agent}"
+    agent = msg("agent {agent}", agent=params.agent)
     if "promote" in meta_data.actions and params.promotable is None:
         yield ReviewFinding(
             "",
-            f"{agent} is promotable, but Sundog runs no clones, and never promotes or demotes",
-            "if the agent also works as an ordinary resource, on shared data, add 'promotable: false'",
+            msg("{agent} is promotable, but Sundog runs no clones, and never promotes or demotes", agent=agent),
+            msg("if the agent also works as an ordinary resource, on shared data, add 'promotable: false'"),
         )
     for action, key in (("start", "timeout"), ("stop", "stop_timeout")):
         advised_s = meta_data.actions.get(action, 0.0)
         if advised_s > LONGEST_TIMEOUT_S and getattr(params, key) is None:
-            text = f"{agent} advises {advised_s:g} s for its {action}, but gets only {LONGEST_TIMEOUT_S:g} s by default"
-            yield ReviewFinding("", text, f"add '{key}: {advised_s:g}s'", WARNING)
+            text = msg(
+                "{agent} advises {advised_s:g} s for its {action}, but gets only {longest_timeout_s:g} s by default",
+                agent=agent,
+                advised_s=advised_s,
+                action=action,
+                longest_timeout_s=LONGEST_TIMEOUT_S,
+            )
+            yield ReviewFinding("", text, msg("add '{key}: {advised_s:g}s'", key=key, advised_s=advised_s), WARNING)
     if params.validate == "none":
         return
     values = {parameter.name: parameter.value for parameter in params.params or ()}
     secrets = [secret.name for secret in params.secrets or ()]
     for name in (name for name in secrets if name in values):
-        yield ReviewFinding(name, f"parameter {name} is in both params and secrets", "keep it under secrets only")
+        yield ReviewFinding(
+            name, msg("parameter {name} is in both params and secrets", name=name), msg("keep it under secrets only")
+        )
     for name in dict.fromkeys((*values, *secrets)):
         yield from _check_parameter(agent, name, values.get(name, ""), meta_data)
     given = {*secrets, *(name for name, value in values.items() if value)}
     given.update(new for name, old in meta_data.parameters.items() if name in given for new in old.replacements)
     for name, declared in meta_data.parameters.items():
         if declared.is_required and not declared.is_deprecated and name not in given:
-            remedy = f"add '{name}: {declared.default or '…'}' to params"
-            yield ReviewFinding(name, f"{agent} requires the parameter {name}", remedy)
+            remedy = msg("add '{name}: {default}' to params", name=name, default=declared.default or "…")
+            yield ReviewFinding(name, msg("{agent} requires the parameter {name}", agent=agent, name=name), remedy)
 
 
 def _check_parameter(agent: str, name: str, value: str, meta_data: AgentMetaData) -> Iterator[ReviewFinding]:
@@ -51,19 +60,37 @@ def _check_parameter(agent: str, name: str, value: str, meta_data: AgentMetaData
         if name not in _UNDECLARED:
             names = {known.lower(): known for known in meta_data.parameters}
             near = closest_match(name, names)
-            suggestion = f"did you mean '{names[near]}'? " if near else ""
-            remedy = f"{suggestion}its parameters are {', '.join(meta_data.parameters)}" if names else "it has none"
-            yield ReviewFinding(name, f"{agent} has no parameter {quoted(name)}", remedy)
+            suggestion = msg("did you mean '{names}'? ", names=names[near]) if near else ""
+            remedy = (
+                msg(
+                    "{suggestion}its parameters are {parameters}",
+                    suggestion=suggestion,
+                    parameters=", ".join(meta_data.parameters),
+                )
+                if names
+                else msg("it has none")
+            )
+            yield ReviewFinding(
+                name, msg("{agent} has no parameter {quoted}", agent=agent, quoted=quoted(name)), remedy
+            )
         return
     if declared.is_deprecated:
-        remedy = f"use {' or '.join(declared.replacements)}" if declared.replacements else "remove it"
-        yield ReviewFinding(name, f"parameter {name} of {agent} is deprecated", remedy, WARNING)
+        remedy = (
+            msg("use {replacements}", replacements=join(msg(" or "), declared.replacements))
+            if declared.replacements
+            else msg("remove it")
+        )
+        yield ReviewFinding(
+            name, msg("parameter {name} of {agent} is deprecated", name=name, agent=agent), remedy, WARNING
+        )
     expected = _describe_mismatch(declared, value)
     # An agent whose own default does not fit has declared the wrong type.
     if expected and not _describe_mismatch(declared, declared.default):
-        default = f"; the default is {declared.default}" if declared.default else ""
+        default = msg("; the default is {default}", default=declared.default) if declared.default else ""
         yield ReviewFinding(
-            name, f"parameter {name} of {agent} cannot be {quoted(value)}", f"write {expected}{default}"
+            name,
+            msg("parameter {name} of {agent} cannot be {quoted}", name=name, agent=agent, quoted=quoted(value)),
+            msg("write {expected}{default}", expected=expected, default=default),
         )
 
 
@@ -73,9 +100,9 @@ def _describe_mismatch(declared: DeclaredParameter, value: str) -> str:
     if not value or any(f"{mark}{value}{mark}" in declared.description for mark in "\"'"):
         return ""
     if declared.type == "integer" and not re.fullmatch(r"[-+]?[0-9]+", value):
-        return "a whole number"
+        return msg("a whole number")
     if declared.type == "boolean" and value not in _TRUE and value.lower() not in _FALSE:
-        return "true or false"
+        return msg("true or false")
     if declared.type == "select" and declared.options and value not in declared.options:
-        return " or ".join(declared.options)
+        return join(msg(" or "), declared.options)
     return ""

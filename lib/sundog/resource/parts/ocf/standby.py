@@ -12,6 +12,7 @@ from sundog.config.host_review import ReviewFinding
 from sundog.config.validation_errors import ERROR, WARNING
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Problem
+from sundog.messages import msg
 from sundog.resource.parts import zone_requirements
 from sundog.resource.parts.exec_program_checks import ON_HOST, ON_SHARED_STORAGE, SYSTEM_DIRECTORIES, identity_key
 from sundog.resource.parts.ocf.agent import OcfAgent
@@ -26,16 +27,25 @@ HOST_CHECK_LEVEL = 10
 
 def review_parameters(agent: OcfAgent) -> list[ReviewFinding]:
     """Return the findings for `sundog check`, which may run on a machine without the agent."""
-    unchecked = f"the parameters of agent {agent.name} are not checked here"
+    unchecked = msg("the parameters of agent {agent} are not checked here", agent=agent.name)
     if agent.zone:
         return []
     try:
         return list(check_parameters(agent.params, read_meta_data(agent)))
     except AgentMissing as error:
-        remedy = f"{error.suggestion}each node checks them at 'sundog apply'"
-        return [ReviewFinding("", f"{unchecked}, because this machine has no executable {agent.path}", remedy, WARNING)]
+        remedy = msg("{suggestion}each node checks them at 'sundog apply'", suggestion=error.suggestion)
+        return [
+            ReviewFinding(
+                "",
+                msg("{unchecked}, because this machine has no executable {path}", unchecked=unchecked, path=agent.path),
+                remedy,
+                WARNING,
+            )
+        ]
     except SundogError as error:
-        return [ReviewFinding("", f"{unchecked}: {error.what}", error.remedy, WARNING)]
+        return [
+            ReviewFinding("", msg("{unchecked}: {what}", unchecked=unchecked, what=error.what), error.remedy, WARNING)
+        ]
 
 
 def list_errors(agent: OcfAgent) -> list[Problem]:
@@ -71,7 +81,9 @@ def check_standby(agent: OcfAgent, known: Mapping[str, str]) -> list[Problem]:
     result = agent.call("validate-all", DEFAULT_TIMEOUT_S, depth=HOST_CHECK_LEVEL)
     if result.is_success or result.code == OcfCode.ERR_UNIMPLEMENTED:
         return []
-    return [Problem(str(result), "correct that; if the resource can start here all the same, set validate: meta-data")]
+    return [
+        Problem(str(result), msg("correct that; if the resource can start here all the same, set validate: meta-data"))
+    ]
 
 
 def _check_secrets(agent: OcfAgent) -> Iterator[Problem]:

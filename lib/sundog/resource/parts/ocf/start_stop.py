@@ -7,6 +7,7 @@ import time
 
 from sundog.directories import PRIVATE, RUN, make_directory
 from sundog.errors import ConfigProblem, SundogError
+from sundog.messages import msg
 from sundog.resource.parts import unit_processes
 from sundog.resource.parts.ocf.agent import OcfAgent
 from sundog.resource.parts.ocf.exit_codes import PERMANENT_ERRORS, REFUSALS, ActionResult, OcfCode
@@ -50,7 +51,7 @@ def start_resource(host: Host, agent: OcfAgent, unit: str) -> None:
     try:
         stop_resource(host, agent, unit)
     except SundogError as error:
-        log(f"sundog: after the failed start: {error}")
+        log(msg("sundog: after the failed start: {error}", error=error))
     if result.code in PERMANENT_ERRORS:
         raise ConfigProblem(str(result), PERMANENT_ERRORS[result.code])
     raise _describe_failure(agent, result, "timeout")
@@ -84,7 +85,7 @@ def stop_resource(host: Host, agent: OcfAgent, unit: str) -> None:
     except SundogError as error:
         if not _signal_processes(host, unit, signal.SIGKILL):
             raise
-        log(f"sundog: {error.what}; killing its processes, and trying again")
+        log(msg("sundog: {what}; killing its processes, and trying again", what=error.what))
         unit_processes.kill_all(host.run, unit)
         _run_stop_action(agent, timeout_s)
     if unit:
@@ -106,7 +107,7 @@ def _run_stop_action(agent: OcfAgent, timeout_s: float) -> None:
         return
     if was_started or result.code is None or agent.call("monitor", DEFAULT_TIMEOUT_S).is_success:
         raise _describe_failure(agent, result, "stop_timeout")
-    log(f"sundog: ignored, because the resource has not been started: {result}")
+    log(msg("sundog: ignored, because the resource has not been started: {result}", result=result))
 
 
 def _stop_timeout_s(agent: OcfAgent) -> float:
@@ -119,8 +120,13 @@ def _stop_timeout_s(agent: OcfAgent) -> float:
 
 
 def _describe_failure(agent: OcfAgent, result: ActionResult, timeout_key: str) -> ActionFailed:
-    more_time = f"; if it needs more time, raise {timeout_key}" if result.code is None else ""
-    return ActionFailed(str(result), f"see {agent.log_file} {agent.where}{more_time}")
+    more_time = (
+        msg("; if it needs more time, raise {timeout_key}", timeout_key=timeout_key) if result.code is None else ""
+    )
+    return ActionFailed(
+        str(result),
+        msg("see {log_file} {where}{more_time}", log_file=agent.log_file, where=agent.where, more_time=more_time),
+    )
 
 
 def _signal_processes(host: Host, unit: str, number: int) -> list[int]:

@@ -3,6 +3,7 @@
 import ipaddress
 from typing import Iterator, Sequence
 
+from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive
 from sundog.monitor.parts.connection import CheckContext
 from sundog.resource.parts.application.facts import ServerListener
@@ -31,16 +32,25 @@ def find_address_warnings(
     for address, listener in named:
         if _is_refused(shell, address, listener):
             yield (
-                f"{server.title} does not listen at port {listener.port} of {address}, which its configuration names; "
-                "put the address's resource into the server's needs, not the reverse, and restart the server"
+                msg(
+                    "{title} does not listen at port {port} of {address}, which its configuration names; put "
+                    "the address's resource into the server's needs, not the reverse, and restart the server",
+                    title=server.title,
+                    port=listener.port,
+                    address=address,
+                )
             )
     if named or not surroundings.is_only_server:
         return
     wildcards = {listener for listener in listeners if listener.host in _WILDCARDS}
     if all(_is_refused(shell, address, listener) for listener in wildcards for address in addresses):
         yield (
-            f"{server.title} does not listen at {addresses[0]}, and its group has no other server; "
-            "let it listen there and restart it, or add the service that uses the address to the group"
+            msg(
+                "{title} does not listen at {addresses}, and its group has no other server; let it listen "
+                "there and restart it, or add the service that uses the address to the group",
+                title=server.title,
+                addresses=addresses[0],
+            )
         )
 
 

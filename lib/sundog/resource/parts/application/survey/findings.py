@@ -4,6 +4,7 @@ import time
 from typing import Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.errors import SundogError
+from sundog.messages import join, msg
 from sundog.resource.parts.application.facts import PathRole, ServerPath
 from sundog.resource.parts.application.server import Application, ServerSetup
 from sundog.resource.parts.application.shell import ServerAccount, ServerShell
@@ -52,7 +53,7 @@ def survey_server(
         return _survey(shell.global_zone(), type(server)(shell, server.params), setup, surroundings)
     except SundogError as error:
         return ServerSurvey(
-            f"the files and addresses of {server.title} cannot be checked: {error.what}",
+            msg("the files and addresses of {title} cannot be checked: {what}", title=server.title, what=error.what),
             has_timed_out=isinstance(error, CommandFailed) and error.done.timed_out,
         )
 
@@ -77,7 +78,7 @@ def _survey(host: Host, server: Application, setup: ServerSetup, surroundings: G
         if surroundings.may_record and not server.shell.zone:
             text = host_paths.build_record(server.subject, paths, traces, places, surroundings.follows_script)
             record = {host_paths.record_key(server): text}
-    return ServerSurvey("; ".join(filter(None, dict.fromkeys(warnings))), record)
+    return ServerSurvey(join("; ", filter(None, dict.fromkeys(warnings))), record)
 
 
 def list_missing_paths(server: Application, paths: Sequence[ServerPath]) -> list[str]:
@@ -98,7 +99,11 @@ def _find_lost_paths(
     for path, role, _ in paths:
         if role is not PathRole.OPTIONAL and not traces[path].exists:
             shown = f"{path} -> {traces[path].target}" if traces[path].links else path
-            yield f"{server.title} uses {shown}, which is missing; restore it, or move the group to a node that has it"
+            yield msg(
+                "{title} uses {shown}, which is missing; restore it, or move the group to a node that has it",
+                title=server.title,
+                shown=shown,
+            )
 
 
 def _find_outside_data(
@@ -110,6 +115,10 @@ def _find_outside_data(
         if places.locate(path) not in safe and not any(storage.is_within(path, top) for top in reported):
             reported.append(path)
             yield (
-                f"{server.title} has data in {path}, which a failover would leave behind; "
-                "move that data to the group's storage"
+                msg(
+                    "{title} has data in {path}, which a failover would leave behind; move that data to the "
+                    "group's storage",
+                    title=server.title,
+                    path=path,
+                )
             )

@@ -10,6 +10,7 @@ import os
 from typing import Collection, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.kinds import Problem, accept
+from sundog.messages import msg
 from sundog.resource.parts.application.facts import PathRole, ServerPath
 from sundog.resource.parts.application.server import Application
 from sundog.resource.parts.application.survey.files import PathTrace
@@ -29,7 +30,7 @@ class HostPath(NamedTuple):
 
 
 def record_key(server: Application) -> str:
-    return f"program {server.name} paths"
+    return msg("program {server} paths", server=server.name)
 
 
 def read_host_name() -> str:
@@ -99,9 +100,14 @@ def find_missing(server: Application, known: Mapping[str, str], is_essential: bo
 
 
 def _describe_missing(server: Application, missing: HostPath) -> Problem:
-    what = f"{server.title} uses {missing.path}, which this host lacks"
+    what = msg("{title} uses {path}, which this host lacks", title=server.title, path=missing.path)
     if missing.role == PathRole.DATA:
-        return Problem(what, f"move that data to the group's storage, or if it has moved or is lost, run '{accept()}'")
+        return Problem(
+            what,
+            msg(
+                "move that data to the group's storage, or if it has moved or is lost, run '{accept}'", accept=accept()
+            ),
+        )
     if missing.role == PathRole.START:
-        return Problem(what, f"create it here as well, or if it is no longer used, run '{accept()}'")
-    return Problem(what, "create it here as well, or keep it on the group's pool")
+        return Problem(what, msg("create it here as well, or if it is no longer used, run '{accept}'", accept=accept()))
+    return Problem(what, msg("create it here as well, or keep it on the group's pool"))

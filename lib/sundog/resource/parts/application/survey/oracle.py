@@ -2,17 +2,22 @@
 
 import re
 
+from sundog.messages import msg
 from sundog.resource.parts.application.facts import PathRole, ServerFacts, ServerListener, ServerPath
 from sundog.resource.parts.application.server import Application
 
 STATEMENTS = (
-    "set linesize 600",
-    "select 'ACCESS=' || database_role || ',' || open_mode || ',' || logins from v$instance, v$database;",
-    "select distinct 'DATA=' || substr(name, 1, instr(name, '/', -1)) from (select name from v$datafile "
-    "union select member from v$logfile union select name from v$controlfile);",
-    "select 'PATH=' || value from v$parameter "
-    "where name in ('spfile', 'audit_file_dest', 'diagnostic_dest', 'db_recovery_file_dest') "
-    "union select 'PATH=' || destination from v$archive_dest where status = 'VALID';",
+    msg("set linesize 600"),
+    msg("select 'ACCESS=' || database_role || ',' || open_mode || ',' || logins from v$instance, v$database;"),
+    msg(
+        "select distinct 'DATA=' || substr(name, 1, instr(name, '/', -1)) from (select name from v$datafile "
+        "union select member from v$logfile union select name from v$controlfile);"
+    ),
+    msg(
+        "select 'PATH=' || value from v$parameter where name in ('spfile', 'audit_file_dest', "
+        "'diagnostic_dest', 'db_recovery_file_dest') union select 'PATH=' || destination from v$archive_dest "
+        "where status = 'VALID';"
+    ),
 )
 
 
@@ -31,4 +36,8 @@ def parse_facts(server: Application, instance_output: str, listener_output: str)
     mode = re.search(r"(?m)^ACCESS=PRIMARY,.*?(READ ONLY|RESTRICTED)", instance_output)
     if mode is None:
         return ServerFacts(paths, listeners)
-    return ServerFacts(paths, listeners, f"{server.title} is open in the mode {mode[1]}; a restart opens it normally")
+    return ServerFacts(
+        paths,
+        listeners,
+        msg("{title} is open in the mode {mode}; a restart opens it normally", title=server.title, mode=mode[1]),
+    )
