@@ -19,7 +19,10 @@ LIB = TOP / "lib"
 SUNDOG = LIB / "sundog"
 
 #: The modules that every layer may import.
-SHARED = "directories errors fmris json_types kinds method_args method_files records runtime text units version"
+SHARED = """
+atomic_files directories durations errors fmris json_lines json_types kinds message_codec messages method_args
+method_files polling records runtime text units version
+"""
 #: Every layer except these may also import `platforms`. These are pure, or are imported by `platforms`.
 PLATFORM_FREE = f"config core health system {SHARED}"
 #: The layers that import no other layer, except those in SHARED and `platforms`.
@@ -147,7 +150,7 @@ def test_layer_imports_only_the_layers_listed_for_it(layer: str) -> None:
     if layer not in PLATFORM_FREE.split():
         allowed.add("platforms")
     if layer in ("core", "health"):
-        allowed.remove("runtime")
+        allowed -= {"atomic_files", "polling", "runtime"}
     if layer == "kinds":
         allowed.remove("method_args")
     for path in (path for path in sources(SUNDOG) if layer_of(path) == layer):

@@ -14,7 +14,7 @@ SUNDOG = Path(__file__).parents[2] / "lib/sundog"
 #: The code that runs in virtual time.
 PATTERNS = """
 daemon/**/*.py control/**/*.py journal/*.py incident/*.py secret/*.py clusterpro/commands/*.py method.py
-peer_requests.py net/heartbeat_links.py monitord/loop.py monitord/coordinator_client.py
+peer_requests.py polling.py net/heartbeat_links.py monitord/loop.py monitord/coordinator_client.py
 """
 FORBIDDEN = re.compile(
     r"time\.(time|monotonic|sleep|perf_counter|thread_time|process_time|clock_gettime)(_ns)?"

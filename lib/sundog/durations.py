@@ -1,0 +1,42 @@
+"""Formats durations for people, as messages. Pure."""
+
+from __future__ import annotations
+
+from sundog.messages import msg
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from typing import Callable
+
+_UNITS = ((86400, msg("{days} d")), (3600, msg("{hours} h")), (60, msg("{minutes} min")))
+
+
+def format_duration(seconds: float, *, smallest_count: int = 2, rounding: Callable[[float], object] = int) -> str:
+    """Format a duration in the largest unit of which it has `smallest_count`: 90 s, 12 min, 3 h, 9 d."""
+    for length_s, template in _UNITS:
+        if seconds >= smallest_count * length_s:
+            count = rounding(seconds / length_s)
+            return template.format(days=count, hours=count, minutes=count)
+    return msg("{seconds} s", seconds=rounding(seconds))
+
+
+def format_downtime(seconds: float) -> str:
+    """Format a duration more exactly: 2.5 s, 90 s, 12 min, 50 h 20 min."""
+    if seconds < 10:
+        return format_seconds(seconds, 1)
+    if seconds < 2 * 3600:
+        return format_duration(seconds)
+    hours, minutes = divmod(int(seconds) // 60, 60)
+    return msg("{hours} h {minutes} min", hours=hours, minutes=minutes)
+
+
+def format_latency(seconds: float) -> str:
+    """Format a duration that is usually below a second: 12 ms, 2.5 s."""
+    if seconds < 1:
+        return msg("{milliseconds:.0f} ms", milliseconds=seconds * 1000)
+    return format_seconds(seconds, 1)
+
+
+def format_seconds(seconds: float, decimals: int | None = None) -> str:
+    """Format a duration in seconds, by default without trailing zeros: 0.5 s, 300 s."""
+    return msg("{seconds} s", seconds=f"{seconds:g}" if decimals is None else f"{seconds:.{decimals}f}")
