@@ -18,6 +18,8 @@ from sundog.config.model import Cluster
 from sundog.config.sections import heartbeat_links
 from sundog.config.size_limits import MAX_MESSAGE_BYTES
 from sundog.control.client import CLUSTER_FILE, Refused
+from sundog.control.connection import ask_for_ids
+from sundog.control.message_transport import encode_document, encode_with_ids, restore_ids
 from sundog.errors import SundogError
 from sundog.json_types import Answer
 from sundog.messages import msg
@@ -205,7 +207,7 @@ async def exchange(
             connection = await wait_for(_connect_first(peer_name, addresses, key), _CONNECT_TIMEOUT_S)
         stream, writer = connection
         try:
-            await write(stream, request)
+            await _write_encoded(stream, await encode_with_ids(ask_for_ids(request)))
             reply = await read(stream)
         except BaseException:
             writer.close()
@@ -214,7 +216,7 @@ async def exchange(
             idle.keep(connection)
         else:
             writer.close()
-        return reply
+        return await restore_ids(reply)
 
     try:
         return await wait_for(send_and_receive(), min(within_s, MAX_TIMEOUT_S))
@@ -300,7 +302,10 @@ async def await_next_request(stream: node_tls.TlsStream) -> bool:
 
 async def write(stream: node_tls.TlsStream, message: Mapping[str, Any]) -> None:
     """Send one length-prefixed JSON message. Raises one of `CONNECTION_ERRORS`."""
-    text = json.dumps(message, separators=(",", ":")).encode()
+    await _write_encoded(stream, encode_document(message))
+
+
+async def _write_encoded(stream: node_tls.TlsStream, text: bytes) -> None:
     if len(text) > MAX_BYTES:
         raise ValueError(msg("a message is longer than {max_bytes} bytes", max_bytes=MAX_BYTES))
     await stream.write(len(text).to_bytes(4, "big") + text)

@@ -5,6 +5,8 @@ import socketserver
 import threading
 from typing import Any, Callable, Optional
 
+from sundog.message_codec import restore
+
 Entry = dict[str, Any]
 #: The prefix of the reason for an aborted stop, from a coordinator that sends no `cause`.
 GIVEN_UP = "its stop was given up: "
@@ -110,7 +112,7 @@ class RequestHandler(socketserver.StreamRequestHandler):
         line = self.rfile.readline()
         if not line:
             return
-        request = json.loads(line)
+        request = restore(json.loads(line))
         self.server.by = request.pop("by", "")
         self.server.asked.append(request)
         try:

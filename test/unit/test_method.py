@@ -14,6 +14,7 @@ import pytest
 from sundog import method
 from sundog.errors import SundogError
 from sundog.kinds import Condition, State
+from sundog.message_codec import restore
 
 LIB = Path(__file__).parents[2] / "lib"
 FMRI = "svc:/system/sundog/resource/exec:web,app"
@@ -39,7 +40,7 @@ class RequestHandler(socketserver.StreamRequestHandler):
 
     def handle(self) -> None:
         for line in self.rfile:
-            request = json.loads(line)
+            request = restore(json.loads(line))
             self.server.asked.append(request)
             answer = self.server.permit if request["op"] == "permit" else self.server.told
             self.wfile.write(json.dumps(answer).encode() + b"\n")

@@ -10,7 +10,7 @@ from typing import Any, Callable, Iterator, Mapping, Optional
 from sundog import platforms, runtime
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.connection import CONTROL as CONTROL
-from sundog.control.connection import Connection, ConnectionClosed, MalformedReply
+from sundog.control.connection import Connection, ConnectionClosed, MalformedReply, ask_for_ids
 from sundog.errors import SundogError
 from sundog.messages import msg
 
@@ -67,7 +67,7 @@ class ReplyStream:
         self._connection: Optional[Connection] = None
         try:
             self._connection = Connection(path, answer_s)
-            self._connection.say(request)
+            self._connection.say(ask_for_ids(request))
         except BrokenPipeError:
             pass  # the coordinator refused and closed before all was sent; `next` reads the reason
         except (FileNotFoundError, ConnectionRefusedError) as error:

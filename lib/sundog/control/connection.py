@@ -6,12 +6,12 @@ twice as long.
 
 from __future__ import annotations
 
-from sundog import runtime
+from sundog import message_codec, runtime
 from sundog.messages import msg
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from typing import Any
+    from typing import Any, Mapping
 
 CONTROL = "/var/run/sundog/control"
 #: The name of a file beside the socket. While a timeout multiplier is active, it has a line "GROUP FACTOR" for each.
@@ -51,6 +51,11 @@ except ImportError:  # PyPy, under which the simulation runs
     _encode = json.JSONEncoder().iterencode
 
 
+def ask_for_ids(request: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the request with the key that asks for the message IDs of its replies. Earlier releases ignore the key."""
+    return {**request, message_codec.KEY: []}
+
+
 def encode_line(request: dict[str, Any]) -> bytes:
     return "".join(_encode(request, 0)).encode() + b"\n"
 
@@ -82,7 +87,7 @@ class Connection:
             raise
 
     def say(self, request: dict[str, Any]) -> None:
-        self._socket.sendall(encode_line(request))
+        self._socket.sendall(encode_line(message_codec.attach(request)))
 
     def hear(self, within_s: float | None) -> dict[str, Any]:
         """Return the next object. If `within_s` is None, wait without a limit.
@@ -100,7 +105,7 @@ class Connection:
             if not parts[-1]:
                 raise ConnectionClosed(msg("the connection was closed"))
         line, _, self._rest = b"".join(parts).partition(b"\n")
-        return decode_line(line)
+        return dict(message_codec.restore(decode_line(line)))
 
     def close(self) -> None:
         self._socket.close()

@@ -13,9 +13,9 @@ import traceback
 from abc import ABC, abstractmethod
 from collections import Counter
 from contextlib import contextmanager
-from typing import Any, Collection, Iterator, Mapping, Optional
+from typing import Collection, Iterator, Mapping, Optional
 
-from sundog import runtime
+from sundog import message_codec, runtime
 from sundog.config.size_limits import MAX_MESSAGE_BYTES
 from sundog.control.operation_table import MANAGE, OPERATIONS, READ, BadRequest, parse_request, required_right
 from sundog.control.rights import (
@@ -192,7 +192,7 @@ class BaseControlServer(ABC):
                     msg("end some of them; to list them, run 'ps -ef | grep sundog'"),
                 )
             )
-            writer.write(json.dumps(error_reply(error)).encode() + b"\n")
+            writer.write(json.dumps(message_codec.attach(error_reply(error))).encode() + b"\n")
             writer.close()
             return
         if self._connected >= max_connections():
@@ -281,7 +281,7 @@ class BaseControlServer(ABC):
 
     async def _handle_request(self, line: bytes, call: SharedCall) -> None:
         try:
-            call.request = _parse_request(line)
+            _decode_request(line, call)
             call.name, call.params = parse_request(call.request)
             await self.authorise(call)
             check_bounds(call.caller.rights, call.params)
@@ -393,9 +393,15 @@ def error_reply(error: SundogError) -> Answer:
     return {**error.answer(), "error": error.what + output, **({"denied": True} if isinstance(error, Denied) else {})}
 
 
-def _parse_request(line: bytes) -> Any:
-    """Parse one request line. Raises BadRequest."""
+def _decode_request(line: bytes, call: SharedCall) -> None:
+    """Make the line the call's current request. Raises BadRequest.
+
+    Only root's messages keep their IDs. Other users send only their own words, and must not make the coordinator render
+    templates.
+    """
     try:
-        return json.loads(line)
+        request = json.loads(line)
+        call.wants_ids = isinstance(request, dict) and message_codec.KEY in request
+        call.request = message_codec.restore(request) if is_root(call.uid) else request
     except (ValueError, RecursionError):
         raise BadRequest(msg("not a JSON object on one line")) from None

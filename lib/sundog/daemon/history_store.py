@@ -14,6 +14,7 @@ from typing import Any, Iterable, Mapping, NamedTuple, Optional, Sequence
 from sundog.config.install import temp_path, write_atomically
 from sundog.errors import SundogError
 from sundog.incident import entry_parser, history_files, history_merge
+from sundog.incident.entry_messages import encode_entry
 from sundog.incident.history_merge import Entry, Order
 
 #: The size of the records in one reply to another node.
@@ -133,7 +134,7 @@ class HistoryStore:
                     rank,
                     bucket_of(entry),
                     digest,
-                    json.dumps(entry, separators=(",", ":")),
+                    encode_entry(entry),
                 )
                 self._toggle_digest(self._records[key])
                 added[key] = entry

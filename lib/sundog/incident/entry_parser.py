@@ -13,6 +13,7 @@ from datetime import datetime
 from typing import Any, BinaryIO, Iterator, Optional
 
 from sundog.errors import SundogError
+from sundog.incident.entry_messages import unpack_entry
 from sundog.messages import join, msg
 
 LONGEST_LINE = 256 << 10
@@ -129,7 +130,13 @@ _DECODER = json.JSONDecoder(parse_float=_finite, parse_constant=_finite, parse_i
 
 
 def parse_entry(line: bytes) -> Optional[dict[str, Any]]:
-    """Return the entry on a line, or None. A crash can leave NUL bytes before the next line."""
+    """Return the entry on a line, with the IDs of its messages, or None."""
+    stored = parse_stored_entry(line)
+    return None if stored is None else unpack_entry(stored)
+
+
+def parse_stored_entry(line: bytes) -> Optional[dict[str, Any]]:
+    """Return the entry on a line in its stored form, or None. A crash can leave NUL bytes before the next line."""
     if len(line) > LONGEST_LINE + 1:
         return None
     try:

@@ -50,7 +50,7 @@ class AuditedJournal(JournalWriter):
             for line in entry_parser.last_lines(self.path, self.largest)[0]:
                 # Only these lines are parsed: a restart has little time.
                 if line.startswith(marks, line.find(b'"code"')):
-                    entry = entry_parser.parse_entry(line)
+                    entry = entry_parser.parse_stored_entry(line)
                     copy = entry and audit_files.audit_file_for(entry)
                     if copy:
                         used[copy] += len(line) + 1

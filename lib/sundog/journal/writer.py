@@ -1,7 +1,6 @@
 """Writes a journal: one JSON object per line, in two files of limited size. Followers receive each new entry."""
 
 import errno
-import json
 import os
 from collections import deque
 from contextlib import suppress
@@ -10,6 +9,7 @@ from typing import Any, Callable, Mapping, Optional
 
 from sundog import runtime
 from sundog.incident import entry_parser
+from sundog.incident.entry_messages import as_message, encode_entry
 from sundog.text import masked, printable, shorten_message
 
 Entry = dict[str, Any]
@@ -71,7 +71,7 @@ class JournalWriter:
     def put(self, entry: Entry) -> None:
         """Write a complete entry."""
         self._recent.append(entry)
-        self._store(entry, json.dumps(entry, separators=(",", ":")).encode() + b"\n")
+        self._store(entry, encode_entry(entry).encode() + b"\n")
         for follower in list(self._followers):
             follower(entry)
 
@@ -152,7 +152,7 @@ def make_entry(code: str, severity: str, text: str, group: str, node: str, field
         "severity": severity,
         "group": printable(group),
         "node": printable(node),
-        "text": _sanitise(text),
+        "text": as_message(_sanitise(text)),
         "at": round(runtime.current().monotonic(), 6),
     }
     return {**entry, "fields": _sanitise(fields)} if fields else entry

@@ -5,6 +5,8 @@ import socketserver
 import threading
 from contextlib import contextmanager, suppress
 
+from sundog.message_codec import restore
+
 LINKS = ("private", "public")
 
 
@@ -103,7 +105,7 @@ class Client(socketserver.StreamRequestHandler):
     def handle(self):
         with suppress(OSError, ValueError):
             server = self.server
-            request = json.loads(self.rfile.readline())
+            request = restore(json.loads(self.rfile.readline()))
             server.asked.append(request)
             while status := server.status:
                 self.wfile.write(json.dumps(server.answer(request, status)).encode() + b"\n")

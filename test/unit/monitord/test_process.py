@@ -14,11 +14,13 @@ from typing import Any, Callable, Iterator
 
 import pytest
 
+from sundog.message_codec import restore
 from unit.proc_files import read_proc_file
 
 LIB = str(Path(__file__).parents[3] / "lib")
 MONITOR = """
 import functools, sys
+from sundog.message_codec import restore
 from sundog.monitord import loop, main
 from sundog.resource import exec as exec_
 exec_.SHELL, main.RESTART_DELAY_S = "/bin/sh", 0.1
@@ -58,7 +60,7 @@ class Coordinator:
 
     def answer(self, connection: socket.socket) -> None:
         for line in connection.makefile():
-            asked = json.loads(line)
+            asked = restore(json.loads(line))
             answer: dict[str, Any] = {"ok": True}
             if asked["op"] == "watched":
                 answer["watched"] = {"node": "n1", "groups": self.groups}

@@ -15,6 +15,7 @@ from sundog.daemon.health_reports.aggregator import REFRESH_S, HealthAggregator
 from sundog.daemon.health_reports.exception_guard import HEALTH, InternalErrors
 from sundog.daemon.tasks import Alarm, next_aligned
 from sundog.health import evidence_codec
+from sundog.message_codec import attach, restore
 from sundog.messages import msg
 from sundog.peer_requests import PeerClient
 from sundog.system import host_speed
@@ -140,7 +141,11 @@ class HealthExchange:
             # After an election or the loss of a node, all nodes have news at once.
             await asyncio.sleep(_STAGGER_S * sum(name < self._daemon.name for name in self._peers.others()))
         content = self._content(peer)
-        request = {"op": OPERATION, "node": self._daemon.name, "message": json.dumps(self._aggregator.message())}
+        request = {
+            "op": OPERATION,
+            "node": self._daemon.name,
+            "message": json.dumps(attach(self._aggregator.message())),
+        }
         answer = (await self._peers.ask_all(request, [peer]))[peer]
         self._busy.discard(peer)
         if answer.get("ok") and self._receive(peer, answer.get("message")):
@@ -163,7 +168,7 @@ class HealthExchange:
     def _receive(self, peer: str, text: Any) -> bool:
         before = self._aggregator.current_reports()
         try:
-            self._aggregator.receive(peer, json.loads(text))
+            self._aggregator.receive(peer, restore(json.loads(text)))
         except (*evidence_codec.MALFORMED, RecursionError):
             return False
         if self._aggregator.current_reports() != before:
@@ -181,6 +186,6 @@ class HealthExchange:
         with self._defects.convert(HEALTH):
             if not self._receive(peer, text):
                 raise BadRequest(msg("the message is not a health report"))
-            message = json.dumps(self._aggregator.message())
+            message = json.dumps(attach(self._aggregator.message()))
             self._sent[peer] = SentMessage(self._content(peer), self._refresh_at())
         return message

@@ -11,6 +11,8 @@ from functools import partial
 from typing import Any
 
 from sundog import version
+from sundog.control.message_transport import encode_with_ids, restore_ids
+from sundog.daemon.offload.call_function_main import MAX_OUTPUT_BYTES
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.messages import msg
@@ -18,7 +20,6 @@ from sundog.system.run import CommandResult, run
 
 MAX_RUNNING = 3
 MAX_PENDING = 32
-_MAX_OUTPUT_BYTES = 15 << 20
 _CHILD_COMMAND = (
     sys.executable,
     "-I",
@@ -47,23 +48,24 @@ class ChildRunner:
         self._calls += 1
         try:
             async with self._slots:
+                encoded = await encode_with_ids(arguments)
                 process: CommandResult = await in_thread(
                     self._loop,
-                    partial(run, [*_CHILD_COMMAND, function], timeout_s=limit_s, input=json.dumps(arguments)),
+                    partial(run, [*_CHILD_COMMAND, function], timeout_s=limit_s, input=encoded.decode()),
                 )
         finally:
             self._calls -= 1
-        if process.timed_out or len(process.out) > _MAX_OUTPUT_BYTES:
+        if process.timed_out or len(process.out) > MAX_OUTPUT_BYTES:
             raise SundogError(
                 msg(
                     "the result takes more than {limit_s:g} s or is larger than {max_output_bytes} MiB",
                     limit_s=limit_s,
-                    max_output_bytes=_MAX_OUTPUT_BYTES >> 20,
+                    max_output_bytes=MAX_OUTPUT_BYTES >> 20,
                 ),
                 msg("request less data"),
             )
         try:
-            result: dict[str, Any] = json.loads(process.out)
+            result = await restore_ids(json.loads(process.out))
         except ValueError:
             raise SundogError(
                 msg("{function} ended with status {rc}", function=function, rc=process.rc), said=process.last_line

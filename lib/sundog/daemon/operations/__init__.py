@@ -7,12 +7,12 @@ A handler that takes a `SharedCall` in place of a `ClientCall` also serves the P
 """
 
 import asyncio
-import json
 import os
 from importlib import import_module
 from typing import Any, Awaitable, Callable, Collection, ContextManager, Coroutine, Optional, Protocol
 
 from sundog.control.client import MAX_COMMENT_LENGTH
+from sundog.control.message_transport import encode_document, encode_with_ids
 from sundog.control.operation_table import BadRequest
 from sundog.control.rights import Rights, filter_reply
 from sundog.daemon.caller_rights import Caller, CallerDirectory
@@ -68,6 +68,7 @@ class SharedCall:
         self.request: Any = None  # the current request as it was received; the next two attributes hold its parsed form
         self.name = ""
         self.params: dict[str, Any] = {}
+        self.wants_ids = False  # the request has asked for the message IDs of its replies
 
     def log_request(self, by: str, action: str, group: str = "") -> None:
         """Write an audit entry that says who requested what.
@@ -98,7 +99,8 @@ class SharedCall:
         """Send one reply line, without the parts that the caller has no right to see."""
         filtered = filter_reply(self.caller.rights, self.name, reply)
         if filtered is not None:
-            self.writer.write(json.dumps(filtered, separators=(",", ":")).encode() + b"\n")
+            encoded = await encode_with_ids(filtered) if self.wants_ids else encode_document(filtered)
+            self.writer.write(encoded + b"\n")
             await self.writer.drain()
 
     async def await_while_connected(self, work: Coroutine[Any, Any, Any]) -> Any:

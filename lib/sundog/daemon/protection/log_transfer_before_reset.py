@@ -11,6 +11,7 @@ import zlib
 from typing import Any, Callable, Optional
 
 from sundog.daemon.tasks import sleep_aligned
+from sundog.incident.entry_messages import as_message, is_from_earlier_release, pack_entry, unpack_entry
 from sundog.incident.journal_entries import LAST_WORDS, LONGEST_LAST_WORDS
 from sundog.journal.audit_journal import AuditedJournal
 from sundog.journal.writer import Entry, JournalWriter, make_entry
@@ -104,19 +105,26 @@ class FinalLog:
         except (zlib.error, ValueError, TypeError):
             self._lan.dropped["garbage"] += 1
             return
-        for entry in lines[:LINES]:
+        for entry in map(unpack_entry, lines[:LINES]):
             self._store.put({**entry, "host": node, "seq": self._journal.next_seq()})
             if entry["code"] == "LAST-WORDS":
                 self._journal.put({**entry, "host": node})
 
 
 def _pack_lines(lines: list[Entry]) -> bytes:
-    """Return a datagram with as many of the last lines as fit."""
-    short = [
-        {**{key: shorten_message(one[key], LONGEST_TEXT) for key in _FIELDS}, "at": one.get("at")} for one in lines
-    ]
-    packed = zlib.compress(json.dumps(short).encode())
-    return packed if len(packed) < MAX_PAYLOAD_BYTES else _pack_lines(lines[1:])
+    """Return a datagram with as many of the last lines as fit, and with their message IDs if there is room."""
+    short = list(map(_shorten_entry, lines))
+    for with_ids in (True, False):
+        packed = zlib.compress(json.dumps([pack_entry(entry, with_ids) for entry in short]).encode())
+        if len(packed) < MAX_PAYLOAD_BYTES:
+            return packed
+    return _pack_lines(lines[1:])
+
+
+def _shorten_entry(entry: Entry) -> Entry:
+    short = {key: shorten_message(entry[key], LONGEST_TEXT) for key in _FIELDS}
+    text = short["text"] if is_from_earlier_release(entry) else as_message(short["text"])
+    return {**short, "text": text, "at": entry.get("at")}
 
 
 def _is_complete(entry: Any) -> bool:

@@ -22,7 +22,9 @@ from sundog.daemon.protection.failfast_deadline import DeadlineKeeper
 from sundog.daemon.tasks import in_thread, sleep_aligned
 from sundog.errors import NoThread
 from sundog.incident import history_files
+from sundog.incident.entry_messages import encode_entry
 from sundog.journal.writer import Entry, JournalWriter, make_entry
+from sundog.message_codec import restore
 from sundog.messages import msg
 from sundog.system import host_speed
 
@@ -84,7 +86,7 @@ class ResetReasonRecorder:
         if not os.path.exists(self._path):
             return
         with suppress(OSError, ValueError, KeyError, TypeError), open(self._path, "rb") as file:
-            record = json.load(file)
+            record = restore(json.load(file))
             if record["boot_id"] != self._boot_id:
                 time = record["time"]
                 reason = record["text"]
@@ -107,7 +109,7 @@ class ResetReasonRecorder:
     def _save(self, reason: str) -> None:
         record = {**make_entry("HOST-RESET", "error", reason, "", ""), "boot_id": self._boot_id}
         with suppress(OSError, MemoryError):
-            write_atomically(self._path, json.dumps(record).encode())
+            write_atomically(self._path, encode_entry(record).encode())
         self._sync_logs()
 
     def _discard(self) -> None:

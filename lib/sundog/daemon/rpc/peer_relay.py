@@ -4,7 +4,7 @@ import asyncio
 import contextlib
 import json
 
-from sundog import peer_requests
+from sundog import message_codec, peer_requests
 from sundog.control.operation_table import METHOD, MONITOR, OPERATIONS
 from sundog.errors import SundogError
 from sundog.json_types import Answer
@@ -14,6 +14,11 @@ from sundog.system.async_wait import wait_for
 
 MAX_CONCURRENT = 32
 _TRANSFER_TIMEOUT_S = 30.0
+
+
+def _make_refusal(request: Answer, reason: str) -> Answer:
+    reply = SundogError(reason).answer()
+    return message_codec.attach(reply) if message_codec.KEY in request else reply
 
 
 class PeerRelay:
@@ -34,7 +39,7 @@ class PeerRelay:
                 request = await wait_for(peer_requests.read(connection), _TRANSFER_TIMEOUT_S)
                 refusal = self._refusal_reason(request)
                 reply = (
-                    SundogError(refusal).answer()
+                    _make_refusal(request, refusal)
                     if refusal
                     else await wait_for(self._forward(request), peer_requests.MAX_TIMEOUT_S)
                 )
