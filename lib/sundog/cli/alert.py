@@ -6,12 +6,12 @@ from typing import Any, Optional
 import click
 
 from sundog.alertd import status_report
-from sundog.cli.parts import completion
+from sundog.cli.parts import completion, dialogue
 from sundog.cli.parts.command_context import EXITS, FAILED, Session, json_option, pass_session
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import FENCE_TEST_TIMEOUT_S, PACEMAKER_FILE, Control, NoDaemon
 from sundog.incident.history_files import DIRECTORY
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.terminal import formatting
 
 ACTIVE_CONFIG = "/etc/sundog/cluster.yaml"
@@ -124,7 +124,7 @@ def test(session: Session, alert: Optional[str], file: str) -> int:
         + (msg(" ({hint})", hint=result["hint"]) if result["hint"] else "")
         for result in results
     ]
-    session.print_result("\n".join(lines), {"ok": ok, "alerts": results, "warnings": warnings})
+    session.print_result(join("\n", lines), {"ok": ok, "alerts": results, "warnings": warnings})
     _print_warnings(session, warnings)
     return 0 if ok else FAILED
 
@@ -139,7 +139,7 @@ def _format_topics(row: dict[str, Any]) -> str:
 
 def _print_warnings(session: Session, warnings: list[str]) -> None:
     for warning in () if session.json else warnings:
-        click.echo(msg("warning: {warning}", warning=warning), err=True)
+        dialogue.echo(msg("warning: {warning}", warning=warning), err=True)
 
 
 def _read_queue_summary() -> list[dict[str, Any]]:

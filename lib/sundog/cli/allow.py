@@ -5,7 +5,7 @@ from typing import Any, Mapping
 import click
 
 from sundog import platforms
-from sundog.cli.parts import completion
+from sundog.cli.parts import completion, dialogue
 from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.control.audit_user_name import current_user_label
 from sundog.messages import join, msg
@@ -56,9 +56,12 @@ def command(session: Session, user: str, groups: tuple[str, ...], remove: bool, 
     failed = [node for node, result in hosts.items() if result["error"]]
     if not (failed and session.json):
         session.print_result(
-            "\n".join(
-                f"{node}: " + (result["error"] or f"{user} {format_rights(result['rights'])}")
-                for node, result in hosts.items()
+            join(
+                "\n",
+                (
+                    f"{node}: " + (result["error"] or f"{user} {format_rights(result['rights'])}")
+                    for node, result in hosts.items()
+                ),
             ),
             answer,
         )
@@ -78,7 +81,7 @@ def command(session: Session, user: str, groups: tuple[str, ...], remove: bool, 
         )
     ):
         show = platforms.current().accounts.show_rights(user)
-        click.echo(
+        dialogue.echo(
             msg(
                 "sundog: {user} still has access through another right, a profile or a zone; see '{show}'",
                 user=user,

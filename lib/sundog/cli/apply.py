@@ -10,7 +10,7 @@ from typing import Optional
 import click
 
 from sundog import platforms
-from sundog.cli.parts import completion, config_change, export_version_comment
+from sundog.cli.parts import completion, config_change, dialogue, export_version_comment
 from sundog.cli.parts.cause_codes import is_unknown_operation
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.cli.parts.comment_option import comment_option
@@ -25,7 +25,6 @@ from sundog.messages import msg
 from sundog.net.key_files import load_key
 from sundog.resource.parts.platform_limits import require_supported
 from sundog.system.lock import has_instance
-from sundog.system.log import sanitize
 
 COORDINATOR_START_S = 30.0
 
@@ -139,21 +138,19 @@ def command(
         **({"rollback": True} if should_verify else {}),
     )
     if should_verify and "rolled_back" not in answer:
-        click.echo(
+        dialogue.echo(
             msg("sundog: warning: the change was not verified: the coordinator runs an earlier version"), err=True
         )
     if exported is not None and not answer.get("not_rolled_back"):
         try:
             export_version_comment.renew(file, answer["version"], cluster.name)
         except OSError as error:
-            click.echo(
-                sanitize(
-                    msg(
-                        "sundog: warning: {file} still names version {exported}: {error}",
-                        file=file,
-                        exported=exported,
-                        error=error.strerror,
-                    )
+            dialogue.echo(
+                msg(
+                    "sundog: warning: {file} still names version {exported}: {error}",
+                    file=file,
+                    exported=exported,
+                    error=error.strerror,
                 ),
                 err=True,
             )
@@ -169,7 +166,7 @@ def _warn_of_restore(directory: str) -> None:
         directory=os.path.join(directory, PREVIOUS_SUBDIR),
         directory2=os.path.join(directory, EDITED_SUBDIR),
     )
-    click.echo(sanitize(text), err=True)
+    dialogue.echo(text, err=True)
 
 
 def is_installed(cluster: Cluster, directory: str) -> bool:

@@ -11,7 +11,7 @@ from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option
 from sundog.cli.parts.password_prompt import read_hidden
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import PACEMAKER_FILE, NoDaemon, Refused
-from sundog.messages import msg
+from sundog.messages import join, msg
 
 if TYPE_CHECKING:
     from sundog.config.model import Cluster
@@ -72,7 +72,7 @@ def command(session: Session, file: str, passphrase_file: Optional[str], dry_run
         cluster=gathered.cluster,
     )
     session.print_result(
-        "\n".join([headline, *describe_backup(summary), *(msg("warning: {text}", text=text) for text in warnings)]),
+        join("\n", [headline, *describe_backup(summary), *(msg("warning: {text}", text=text) for text in warnings)]),
         {"ok": True, "file": file, "bytes": size, "dry_run": dry_run, **summary, "warnings": warnings},
     )
 

@@ -7,12 +7,13 @@ import click
 
 from sundog import runtime
 from sundog.cli.group import continues_after_interrupt, wait_for
+from sundog.cli.parts import dialogue
 from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.cli.parts.dry_run import warn_of_unverified_monitors
 from sundog.cli.parts.durations import parse_seconds
 from sundog.cli.parts.group_request_outcome import GroupGoal
 from sundog.cli.parts.node_load import format_load
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.terminal import formatting
 from sundog.terminal.status_overview import move_blocking_maintenance_lines
 
@@ -55,8 +56,8 @@ def command(session: Session, yes: bool, dry_run: bool, timeout: float) -> None:
     is_interactive = not session.json and sys.stdin.isatty()
     if not planned["moves"]:
         notes = [msg("note: {line}", line=line) for line in move_blocking_maintenance_lines(session.control.status())]
-        summary = "\n".join([msg("No move would even out the load."), *notes])
-    elif dry_run or not (yes or (is_interactive and click.confirm(msg("Move them now?"), err=True))):
+        summary = join("\n", [msg("No move would even out the load."), *notes])
+    elif dry_run or not (yes or (is_interactive and dialogue.confirm(msg("Move them now?"), err=True))):
         summary = msg("Nothing was moved; to run these switchovers, use 'sundog balance --yes'.")
     else:
         for move in planned["moves"]:

@@ -15,7 +15,6 @@ from sundog.config.site_loss import forecast_site_losses
 from sundog.config.validation_errors import ERROR, RISK, WARNING, ConfigError, Problem
 from sundog.control.client import PACEMAKER_FILE, NoDaemon
 from sundog.errors import SundogError
-from sundog.language import localise
 from sundog.messages import join, msg
 from sundog.resource.parts.platform_limits import describe_host_limits
 from sundog.support.host_check import ACTIVE_CONFIG, HostCheckResult, check_host, read_configuration
@@ -96,7 +95,7 @@ def command(session: Session, file: Optional[str], here: bool, explain: bool, of
         )
     ok = reading.cluster is not None and not host.lacks and not refusals
     session.print_result(
-        localise("\n".join(lines)),
+        join("\n", lines),
         {
             "ok": ok,
             "problems": [problem.plain() for problem in reading.problems],
@@ -176,7 +175,7 @@ def report_host_check(
         "{summary}; there is no {active_config} yet", summary=host.summary, active_config=ACTIVE_CONFIG
     )
     session.print_result(
-        localise("\n".join([*map(str, errors), *host.lines, summary])),
+        join("\n", [*map(str, errors), *host.lines, summary]),
         {
             "ok": ok,
             "problems": [problem.plain() for problem in errors],

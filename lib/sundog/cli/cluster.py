@@ -7,6 +7,7 @@ import click
 
 from sundog import platforms, runtime
 from sundog.cli.group import continues_after_interrupt, force_option, wait_for, wait_options
+from sundog.cli.parts import dialogue
 from sundog.cli.parts.cause_codes import has_older_leader, require_supported
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut
 from sundog.cli.parts.group_request_outcome import Entry, GroupGoal, is_restarting
@@ -66,7 +67,7 @@ def stop(session: Session, yes: bool, wait: bool, timeout: float, anyway: bool) 
             stop_notice=STOP_NOTICE,
         ),
     )
-    if not yes and sys.stdin.isatty() and not click.confirm(msg("Stop it?"), err=True):
+    if not yes and sys.stdin.isatty() and not dialogue.confirm(msg("Stop it?"), err=True):
         raise Failed(msg("cancelled; nothing was changed"))
     # Nothing changes for a group that an operator took offline, or that an earlier cluster stop has reached.
     changed = any(
@@ -112,7 +113,7 @@ def start(session: Session, wait: bool, timeout: float) -> None:
 def print_progress(session: Session, text: str) -> None:
     """Print a progress message. With --json nothing is printed until the end."""
     if not session.json:
-        click.echo(formatting.printable(text))
+        dialogue.echo(formatting.printable(text))
 
 
 def describe_stops(groups: Groups) -> str:

@@ -5,7 +5,7 @@ import os
 import click
 
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.support.bundle import collect_parts, write_archive
 
 
@@ -37,7 +37,8 @@ def command(session: Session, output: str, anonymous: bool) -> None:
     write_archive(path, name, texts)
     lines = [msg("{part} is not available: {reason}", part=part, reason=reason) for part, reason in missing.items()]
     session.print_result(
-        "\n".join(
+        join(
+            "\n",
             [
                 *lines,
                 msg(
@@ -46,7 +47,7 @@ def command(session: Session, output: str, anonymous: bool) -> None:
                     count=len(texts),
                     getsize=os.path.getsize(path) >> 10,
                 ),
-            ]
+            ],
         ),
         {"ok": True, "file": path, "parts": list(texts), "missing": missing},
     )

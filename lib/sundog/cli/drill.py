@@ -9,7 +9,6 @@ from sundog.cli.parts import completion, resource_table
 from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import Refused
-from sundog.language import localise
 from sundog.messages import msg
 from sundog.terminal import drills
 
@@ -84,11 +83,11 @@ def run_drill(session: Session, group: str, node: str) -> Mapping[str, Any]:
             msg("the drill may have begun"), msg("to end it, run 'sundog drill {group} --abort'", group=group)
         ) from None
     try:
-        print_line(session, localise(msg("a drill of group {group} begins on {node}", group=group, node=drill["node"])))
+        print_line(session, msg("a drill of group {group} begins on {node}", group=group, node=drill["node"]))
         follow_drill(session, drill)
     except KeyboardInterrupt:
         send_request(session, "drill-abort", group, drill["node"])
-        print_line(session, localise(msg("the drill of group {group} is being aborted", group=group)))
+        print_line(session, msg("the drill of group {group} is being aborted", group=group))
         follow_drill(session, drill)
     return drill
 
@@ -119,7 +118,7 @@ def fetch_progress(session: Session, drill: Mapping[str, Any]) -> Mapping[str, A
 
 def print_line(session: Session, line: str) -> None:
     if not session.json:
-        session.print_result(line, None, is_localised=True)
+        session.print_result(line, None)
 
 
 def report_outcome(session: Session, drill: Mapping[str, Any]) -> None:

@@ -8,8 +8,8 @@ from sundog.cli.parts import completion
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.control.client import Refused
 from sundog.incident.log_excerpts import format_excerpt
-from sundog.language import localise
-from sundog.messages import msg
+from sundog.language.translation import translate
+from sundog.messages import join, msg
 from sundog.terminal import formatting, replicas
 
 
@@ -57,17 +57,17 @@ def command(session: Session, group: str) -> None:
     rows = [(candidate["node"], candidate["verdict"]) for candidate in explanation["candidates"]]
     if explanation["seen_by"] is None:
         text += msg("\nNo leader is known; this node's copy of the ledger may be out of date:")
-    sections = [localise(text), formatting.table(("NODE", "VERDICT"), rows)]
+    sections = [text, formatting.table(("NODE", "VERDICT"), rows)]
     if "replica" in explanation:
         sections += [replicas.format_table([explanation["replica"]]), *replicas.remedy_lines([explanation["replica"]])]
         sections += replicas.history_lines([explanation["replica"]])
     logs = fetch_method_logs(session, group)
     sections += [format_method_log(log) for log in logs.get("method_logs", ())]
     sections += [
-        localise(msg("the log on {node} is not available: {error}", node=node, error=formatting.printable(error)))
+        msg("the log on {node} is not available: {error}", node=node, error=formatting.printable(error))
         for node, error in logs.get("method_logs_missing", {}).items()
     ]
-    session.print_result("\n\n".join(sections), {**explanation, **logs})
+    session.print_result(join("\n\n", sections), {**explanation, **logs})
 
 
 def _describe_recovery(group: str, explanation: Mapping[str, Any]) -> Iterator[str]:
@@ -100,4 +100,4 @@ def fetch_method_logs(session: Session, group: str) -> dict[str, Any]:
 
 
 def format_method_log(log: Mapping[str, Any]) -> str:
-    return format_excerpt(log, localise)
+    return format_excerpt(log, translate)

@@ -6,7 +6,7 @@ from typing import Mapping, Optional
 
 import click
 
-from sundog.cli.parts import completion, config_change, export_version_comment
+from sundog.cli.parts import completion, config_change, dialogue, export_version_comment
 from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.config.fields import BadValue
 from sundog.config.install import FILE, file_mode, path_inside, write_atomically
@@ -16,7 +16,6 @@ from sundog.config.script_files import file_bytes
 from sundog.errors import ConfigProblem
 from sundog.messages import msg
 from sundog.resource import parameters
-from sundog.terminal import formatting
 
 
 @click.command(epilog=EXITS)
@@ -84,8 +83,8 @@ def command(
         session.close()
         click.echo(source.encode(), nl=False)
         if files:
-            click.echo(
-                formatting.sanitise(msg("sundog: name a directory to get {files} as well", files=", ".join(files))),
+            dialogue.echo(
+                msg("sundog: name a directory to get {files} as well", files=", ".join(files)),
                 err=True,
             )
 
@@ -103,7 +102,7 @@ def apply_overlay(overlay: str, source: str, files: Mapping[str, str]) -> tuple[
         files=result.files,
     )
     if result.kept:
-        click.echo(msg("sundog: warning: both clusters will use {kept}", kept=", ".join(result.kept)), err=True)
+        dialogue.echo(msg("sundog: warning: both clusters will use {kept}", kept=", ".join(result.kept)), err=True)
     return result.source, result.files
 
 

@@ -4,10 +4,9 @@ from typing import Any, Iterator, Mapping, Optional, Sequence
 
 import click
 
-from sundog.cli.parts import completion
+from sundog.cli.parts import completion, dialogue
 from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.config.fence_offers import GUEST_KEYS
-from sundog.language import localise
 from sundog.messages import msg
 from sundog.terminal import formatting
 
@@ -138,7 +137,7 @@ def require_confirmation(session: Session, question: str, yes: bool) -> None:
         return
     if session.json or not sys.stdin.isatty():
         raise Failed(msg("confirmation needs a terminal"), msg("use --yes"))
-    if not click.confirm(localise(question)):
+    if not dialogue.confirm(question):
         raise Failed(msg("cancelled; nothing was changed"))
 
 
@@ -151,7 +150,7 @@ def _print_devices(session: Session, levels: Mapping[str, Any]) -> None:
         return
     for node, node_levels in levels.items():
         for note in filter(None, (*_describe_tests(node, node_levels), _describe_verification(node, node_levels))):
-            click.echo(formatting.printable(localise(note)), err=True)
+            dialogue.echo(formatting.printable(note), err=True)
 
 
 def _describe_tests(node: str, levels: Sequence[Mapping[str, Any]]) -> Iterator[str]:

@@ -198,7 +198,7 @@ def start_with_loss(session: Session, group: str, node: str, dry_run: bool, time
             )
         session.facts.update(state="online", owner=loss.node)
         lines.append(outcome.text)
-    session.print_result("\n".join(lines), {"ok": True, **session.facts})
+    session.print_result(join("\n", lines), {"ok": True, **session.facts})
     return True
 
 
@@ -487,7 +487,7 @@ def report_all(session: Session, request: str, outcomes: Mapping[str, GoalOutcom
     ]
     if not (failed and session.json):
         session.print_result(
-            "\n".join(join("; ", filter(None, (outcome.text, outcome.remedy))) for outcome in outcomes.values()),
+            join("\n", (join("; ", filter(None, (outcome.text, outcome.remedy))) for outcome in outcomes.values())),
             {"ok": True, **session.facts},
         )
     if failed:
@@ -595,7 +595,7 @@ def run_request(
         and earlier.get(name, {}).get("state") == "online"
     ]
     session.print_result(
-        "\n".join([msg("{text}, after {took:.1f} s", text=outcome.text, took=took), *others]),
+        join("\n", [msg("{text}, after {took:.1f} s", text=outcome.text, took=took), *others]),
         {"ok": True, "group": group, "state": now.get("state"), "owner": now.get("owner"), "elapsed_s": round(took, 3)},
     )
 

@@ -5,16 +5,18 @@ from typing import Any, Mapping
 
 import click
 
+from sundog.cli.parts import dialogue
 from sundog.cli.parts.command_context import Session, json_option, pass_session
 from sundog.cli.parts.durations import parse_seconds
 from sundog.control.client import Control
 from sundog.errors import SundogError
 from sundog.health.problem_codes import CRITICAL, DEGRADED, OK, SEVERITIES, STOPPED
-from sundog.language import localise
 from sundog.language.records import localise_problem
-from sundog.messages import msg
+from sundog.language.translation import translate
+from sundog.messages import join, msg
 from sundog.terminal import problems
 from sundog.terminal.formatting import printable
+from sundog.terminal.vocabulary import word
 
 Status = Mapping[str, Any]
 
@@ -39,7 +41,7 @@ class PluginCommand(click.Command):
             return super().parse_args(ctx, args)
         except click.UsageError as error:
             if not ctx.ensure_object(Session).json:
-                click.echo(plugin_line(EXIT_UNKNOWN, error.format_message()))  # only standard output is shown there
+                dialogue.echo(plugin_line(EXIT_UNKNOWN, error.format_message()))  # only standard output is shown there
             raise PluginUsageError(error.format_message(), ctx) from error
 
 
@@ -77,9 +79,8 @@ def command(session: Session, every: bool, timeout: float) -> int:
         status = fetch_status(session.path, timeout)
     except SundogError as error:
         session.print_result(
-            plugin_line(EXIT_UNKNOWN, localise(str(error))),
+            plugin_line(EXIT_UNKNOWN, str(error)),
             {**error.answer(), "health": "unknown", "problems": []},
-            is_localised=True,
         )
         return EXIT_UNKNOWN
     exit_status = EXIT_STATUSES.get(status["health"], EXIT_UNKNOWN)
@@ -94,9 +95,8 @@ def command(session: Session, every: bool, timeout: float) -> int:
     keys = ["cluster", "node", "health", "problems", "reports", *(["notices"] if notices else [])]
     first = f"{plugin_line(exit_status, format_summary(status))} | {performance_data(status)}"
     session.print_result(
-        "\n".join([first, *map(without_separator, details)]),
+        join("\n", [first, *map(without_separator, details)]),
         {"ok": True, **{key: status.get(key) for key in keys}},
-        is_localised=True,
     )
     return exit_status
 
@@ -126,23 +126,21 @@ def format_summary(status: Status) -> str:
     """Return the first line. A pager shows only this line, so it includes the worst problem."""
     counts = _counts(status)
     current = status["problems"]
-    groups = localise(
-        msg(
-            "{groups_serving} of {groups_wanted} groups serving",
-            groups_serving=counts["groups_serving"],
-            groups_wanted=counts["groups_wanted"],
-        )
+    groups = msg(
+        "{groups_serving} of {groups_wanted} groups serving",
+        groups_serving=counts["groups_serving"],
+        groups_wanted=counts["groups_wanted"],
     )
     if counts["groups_unknown"]:
-        groups += f" ({counts['groups_unknown']} {localise('unknown')})"
-    nodes = localise(msg("{nodes_up} of {count} nodes up", nodes_up=counts["nodes_up"], count=len(status["nodes"])))
+        groups += f" ({counts['groups_unknown']} {translate(word('unknown'))})"
+    nodes = msg("{nodes_up} of {count} nodes up", nodes_up=counts["nodes_up"], count=len(status["nodes"]))
     if counts["nodes_unknown"] and "manager" in status:
-        nodes += f" ({counts['nodes_unknown']} {localise('unknown')})"
-    health = localise(msg("cluster {cluster} is {health}", cluster=status["cluster"], health=status["health"]))
+        nodes += f" ({counts['nodes_unknown']} {translate(word('unknown'))})"
+    health = msg("cluster {cluster} is {health}", cluster=status["cluster"], health=status["health"])
     text = f"{health}: {groups}, {nodes}"
     if not current:
         return text
-    more = " " + localise(msg("(and {count} more)", count=len(current) - 1)) if len(current) > 1 else ""
+    more = " " + msg("(and {count} more)", count=len(current) - 1) if len(current) > 1 else ""
     return msg(
         "{text}; {localise_problem}{more}",
         text=text,

@@ -5,12 +5,12 @@ from typing import TYPE_CHECKING, Callable, Optional
 
 import click
 
-from sundog.cli.parts import password_prompt
+from sundog.cli.parts import dialogue, password_prompt
 from sundog.cli.parts.command_context import FAILED, Session, json_option, pass_session
 from sundog.config.fields import Address, BadValue, Field, Network, RawPartition, quoted
 from sundog.errors import ConfigProblem, SundogError
-from sundog.language import localise
-from sundog.messages import msg
+from sundog.language.translation import translate
+from sundog.messages import join, msg
 
 if TYPE_CHECKING:
     from sundog.clusterpro.importer.options import Question
@@ -132,8 +132,8 @@ def clusterpro(
     existing = find_existing(out, source)
     if existing and not force:
         problem = msg("{out} already has {existing}", out=out, existing=", ".join(existing))
-        if not is_interactive or not click.confirm(
-            localise(msg("{problem}. Move them to a subfolder?", problem=problem)), err=True
+        if not is_interactive or not dialogue.confirm(
+            msg("{problem}. Move them to a subfolder?", problem=problem), err=True
         ):
             raise ConfigProblem(problem, msg("name another folder, or add --force"), code="exists")
     result = convert(source, options._replace(ask=ask_at_terminal) if is_interactive else options)
@@ -141,9 +141,9 @@ def clusterpro(
     written = msg("written to {out}", out=out) + (
         msg("; the earlier files are in {backup}", backup=backup) if backup else ""
     )
-    lines = [result.report.format(localise), localise(written)]
+    lines = [result.report.format(translate), written]
     session.print_result(
-        "\n".join(lines), {**result.report.plain(), "out": os.path.abspath(out), "backup": backup or None}
+        join("\n", lines), {**result.report.plain(), "out": os.path.abspath(out), "backup": backup or None}
     )
     return 0 if result.report.is_ready else FAILED
 
@@ -182,11 +182,11 @@ def export_zone(zone: str) -> Optional[str]:
 def ask_at_terminal(question: "Question") -> Optional[str]:
     """Ask until the answer is valid. An empty answer takes the default, or leaves the question to the report."""
     if question.kind == "password":
-        text = localise(msg("{text} (Enter to set it later)", text=question.text))
-        return click.prompt(text, default="", show_default=False, hide_input=True, err=True) or None
+        text = msg("{text} (Enter to set it later)", text=question.text)
+        return dialogue.prompt(text, default="", show_default=False, hide_input=True, err=True) or None
     parse = checked_by(question.check)
-    answer = click.prompt(
-        localise(question.text), question.default, value_proc=parse, show_default=bool(question.default), err=True
+    answer = dialogue.prompt(
+        question.text, question.default, value_proc=parse, show_default=bool(question.default), err=True
     )
     return answer or None
 

@@ -15,8 +15,8 @@ from sundog.control.operation_table import UNSUPPORTED
 from sundog.errors import ConfigProblem, SundogError
 from sundog.incident import queries, render
 from sundog.incident.history_files import DIRECTORY
-from sundog.language import localise
 from sundog.language.records import localise_entry
+from sundog.language.translation import translate
 from sundog.messages import msg
 from sundog.support.fetch_journal_entries import report_skipped
 from sundog.terminal import formatting
@@ -119,7 +119,7 @@ def show_incident(session: Session, incident: str, directory: str) -> None:
         raise ConfigProblem(msg("no incidents are recorded"), msg("see 'sundog log' for the journal"))
     details = answer["incidents"][0]
     session.print_result(
-        f"{details['headline']}\n\n{render.render_report(details, localise, localise_entry)}".rstrip(),
+        f"{details['headline']}\n\n{render.render_report(details, translate, localise_entry)}".rstrip(),
         {"ok": True, "incident": details, "skipped": answer["skipped"]},
     )
 

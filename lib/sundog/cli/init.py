@@ -7,7 +7,7 @@ from typing import Optional, Sequence
 import click
 
 from sundog import platforms
-from sundog.cli.parts import replicated_pair, virtual_machine_advice
+from sundog.cli.parts import dialogue, replicated_pair, virtual_machine_advice
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.cli.parts.site_options import parse_site, site_option
 from sundog.config.fields import BadValue, Name, Network, RawPartition
@@ -188,7 +188,7 @@ def command(
             msg("this host has no address at which other nodes could reach it"),
             msg("create one with 'ipadm create-addr'; 'ipadm show-addr' lists the existing addresses"),
         )
-    cluster = name or click.prompt(msg("Name of the cluster"), value_proc=parse_cluster_name)
+    cluster = name or dialogue.prompt(msg("Name of the cluster"), value_proc=parse_cluster_name)
     selected = choose_networks(available, links, is_interactive)
     machine = host_discovery.detect_virtual_machine(run)
     controller = host_discovery.find_bmc_address(
@@ -199,7 +199,7 @@ def command(
     disk = (vote_disk or "-").strip("-")
     if is_interactive and not is_pair and vote_disk is None:
         disk = ask_for_disk(candidates) if candidates and witness is None else ""
-        is_pair = not disk and click.confirm(replicated_pair.OFFER)
+        is_pair = not disk and dialogue.confirm(replicated_pair.OFFER)
     settings = replicated_pair.PairSettings(node, selected, is_interactive, standby_site not in ("", site))
     pair = settings.choose_pair(replicate, standby, standby_addresses) if is_pair else None
     witness_address = settings.choose_witness(witness, pair) if witness is not None or (pair and not disk) else ""
@@ -221,7 +221,8 @@ def command(
     session.record_change()
     addresses = [candidate.address for candidate in selected]
     session.print_result(
-        "\n".join(
+        join(
+            "\n",
             (
                 f"{PLACES.key}: {'created' if new_key else 'already exists, and is used as the cluster key'}",
                 msg(
@@ -234,7 +235,7 @@ def command(
                 *(str(problem) for problem in reading.problems if problem.severity == RISK),
                 *virtual_machine_advice.format_advice(node, machine),
                 describe_next_steps(draft),
-            )
+            ),
         ),
         {
             "ok": True,
@@ -266,7 +267,7 @@ def describe_next_steps(draft: InitialConfig) -> str:
     if draft.pair is None:
         steps.append(msg("run 'sundog invite' to add another node"))
     steps.append(msg("run '{start_command}' on each node", start_command=start_command()))
-    return "\n".join(("next:", *(f"  {number}. {step}" for number, step in enumerate(steps, 1))))
+    return join("\n", ("next:", *(f"  {number}. {step}" for number, step in enumerate(steps, 1))))
 
 
 def choose_networks(
@@ -293,11 +294,11 @@ def choose_networks(
         )
     if not is_interactive or len(available) == 1:
         return tuple(available)
-    click.echo(msg("Choose the networks for heartbeats:"))
+    dialogue.echo(msg("Choose the networks for heartbeats:"))
     selected = tuple(
         candidate
         for candidate in available
-        if click.confirm(f"  {candidate.network} ({candidate.interface}, {candidate.address})", default=True)
+        if dialogue.confirm(f"  {candidate.network} ({candidate.interface}, {candidate.address})", default=True)
     )
     if not selected:
         raise SundogError(
@@ -315,13 +316,13 @@ def _with_routed_subnets(own: host_discovery.HostAddress, subnets: Sequence[str]
 
 def ask_for_disk(candidates: list[str]) -> str:
     """Ask which of the blank partitions, if any, becomes the quorum disk."""
-    click.echo(
+    dialogue.echo(
         msg(
             "A two-node cluster needs a tie-breaker. Blank partitions here: {candidates}",
             candidates=", ".join(candidates),
         )
     )
-    answer = click.prompt(
+    answer = dialogue.prompt(
         msg("Quorum disk that all nodes can reach, or '-' for none"), default="-", value_proc=parse_partition
     )
     return "" if answer == "-" else str(answer)

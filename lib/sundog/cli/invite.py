@@ -5,6 +5,7 @@ import time
 import click
 
 from sundog.cli.local.config_file import new_warnings
+from sundog.cli.parts import dialogue
 from sundog.cli.parts.command_context import EXITS, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.site_options import home_site_option, site_option
 from sundog.config.model import Cluster
@@ -17,11 +18,10 @@ from sundog.joining.inviter_cluster_access import InvitingCluster
 from sundog.joining.json_connection import PORT
 from sundog.joining.listener import InvitationListener, PortInUse
 from sundog.joining.node_paths import NodePaths
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.net.tcp.certificate import create_certificate
 from sundog.resource.parts.platform_limits import require_cluster_mode
 from sundog.solaris.host import Host
-from sundog.system.log import sanitize
 
 PLACES = NodePaths()
 CODE_LIFETIME_S = 600.0
@@ -66,7 +66,8 @@ def command(session: Session, port: int, hosts: int, site: str, home_site: str) 
     joined = {guest.name: list(new.nodes[guest.name].addresses) for guest in guests}
     warnings = new_warnings(cluster, new)
     session.print_result(
-        "\n".join(
+        join(
+            "\n",
             (
                 *(
                     msg(
@@ -78,7 +79,7 @@ def command(session: Session, port: int, hosts: int, site: str, home_site: str) 
                     for name, addresses in sorted(joined.items())
                 ),
                 *warnings,
-            )
+            ),
         ),
         {"ok": True, "joined": joined, "warnings": warnings},
     )
@@ -110,7 +111,7 @@ def accept_joiners(
     load_key_text(cluster.key_file)
 
     def print_progress(text: str) -> None:
-        click.echo(sanitize(text), err=session.json)
+        dialogue.echo(text, err=session.json)
 
     reception = Inviter(home, print_progress, hosts)
     join_code = invitation_code.generate_code()

@@ -6,7 +6,7 @@ from typing import Optional, TextIO
 import click
 
 from sundog.cli.init import is_terminal, start_command
-from sundog.cli.parts import virtual_machine_advice
+from sundog.cli.parts import dialogue, virtual_machine_advice
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.cli.parts.site_options import site_option, votes_option
 from sundog.joining import host_discovery
@@ -16,11 +16,10 @@ from sundog.joining.joiner import JoinOffer, join_cluster
 from sundog.joining.joiner_connect import connect_to_inviter
 from sundog.joining.json_connection import PORT
 from sundog.joining.node_paths import NodePaths
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.resource.parts.platform_limits import require_cluster_mode
 from sundog.solaris.global_zone_check import require_global_zone
 from sundog.solaris.host import Host
-from sundog.system.log import sanitize
 from sundog.system.run import run
 
 PLACES = NodePaths()
@@ -80,7 +79,7 @@ def command(
     code = parse_code(code_file.read(4096)) if code_file is not None else prompt_for_code()
 
     def confirm_join(offer: JoinOffer) -> bool:
-        return yes or click.confirm(
+        return yes or dialogue.confirm(
             msg(
                 "Cluster {cluster} consists of {nodes}. Add this host as {node}, at {addresses}?",
                 cluster=offer.cluster,
@@ -95,7 +94,9 @@ def command(
         subnet = host_discovery.find_subnet(run, connection.sock.getsockname()[0])
         if subnet:
             guest = replace(guest, subnet=subnet, inviter_address=connection.sock.getpeername()[0])
-        cluster = join_cluster(connection, guest, PLACES, confirm_join, lambda text: click.echo(text, err=session.json))
+        cluster = join_cluster(
+            connection, guest, PLACES, confirm_join, lambda text: dialogue.echo(text, err=session.json)
+        )
     finally:
         connection.close()
     session.record_change()
@@ -106,7 +107,8 @@ def command(
     addresses = list(node.addresses)
     advice = [] if guest.name in cluster.fence else virtual_machine_advice.format_advice(guest.name, machine)
     session.print_result(
-        "\n".join(
+        join(
+            "\n",
             (
                 msg(
                     "this host is now node {guest} of cluster {cluster}, at {addresses}",
@@ -118,7 +120,7 @@ def command(
                 *(msg("missing prerequisite: {text}", text=text) for text in missing),
                 *advice,
                 msg("next: {start_command}", start_command=start_command()),
-            )
+            ),
         ),
         {
             "ok": True,
@@ -136,6 +138,6 @@ def prompt_for_code() -> str:
     """Prompt for the code until it is well formed, so that a mistyped code is never sent."""
     while True:
         try:
-            return parse_code(click.prompt("Code"))
+            return parse_code(dialogue.prompt("Code"))
         except BadCode as error:
-            click.echo(sanitize(str(error)))
+            dialogue.echo(str(error))

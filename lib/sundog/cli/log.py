@@ -8,13 +8,12 @@ from typing import Collection, Iterator, Optional, Sequence
 import click
 
 from sundog import runtime
-from sundog.cli.parts import completion
+from sundog.cli.parts import completion, dialogue
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session, until_interrupted
 from sundog.config.fields import BadValue
 from sundog.errors import SundogError
 from sundog.incident import journal_entries
 from sundog.incident.journal_entries import SEVERITIES, EntryFilter
-from sundog.language import localise as local_words
 from sundog.messages import msg
 from sundog.support import fetch_journal_entries
 from sundog.terminal import formatting
@@ -167,22 +166,22 @@ def command(
             to_do = (
                 msg(
                     "\n  {local_words}: {local_words2}",
-                    local_words=local_words(msg("to do")),
-                    local_words2=local_words(remedy),
+                    local_words=msg("to do"),
+                    local_words2=remedy,
                 )
                 if remedy
                 else ""
             )
-            session.print_result(formatting.format_journal_entry(entry) + to_do, entry, is_localised=True)
+            session.print_result(formatting.format_journal_entry(entry) + to_do, entry)
         if not printed and choice and not session.json:
-            click.echo(msg("sundog: {local_words}", local_words=local_words(msg("no journal entry matches"))), err=True)
+            dialogue.echo(msg("sundog: {local_words}", local_words=msg("no journal entry matches")), err=True)
             for hint in unknown_name_hints(session, choice, files):
-                click.echo(msg("sundog: {local_words}", local_words=formatting.printable(local_words(hint))), err=True)
+                dialogue.echo(msg("sundog: {local_words}", local_words=formatting.printable(hint)), err=True)
         if printed == lines and has_default_limit and choice and not session.json:
             note = msg(
                 "these are the last {printed} matching entries; use -n or --until to see earlier ones", printed=printed
             )
-            click.echo(msg("sundog: {local_words}", local_words=local_words(note)), err=True)
+            dialogue.echo(msg("sundog: {local_words}", local_words=note), err=True)
 
 
 def unknown_name_hints(session: Session, choice: EntryFilter, files: Sequence[str]) -> Iterator[str]:

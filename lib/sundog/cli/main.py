@@ -17,12 +17,12 @@ from typing import Any, Mapping, Optional, Sequence
 
 import click
 
+from sundog.cli.parts import dialogue
 from sundog.cli.parts.command_context import BAD, EXITS, FAILED, NO_DAEMON, Failed, Session, as_json
 from sundog.control.client import CONTROL, NoDaemon
 from sundog.errors import ConfigProblem, SundogError
-from sundog.language import ENGLISH, current_language, localise
+from sundog.language import ENGLISH, current_language
 from sundog.messages import join, msg
-from sundog.system.log import sanitize
 from sundog.system.output import run_with_output
 
 #: Every other module in this directory is a subcommand, and defines `command`.
@@ -34,13 +34,13 @@ SUBCOMMANDS: Mapping[str, str] = {
 
 #: The sections of `sundog --help`, and their commands. Any other command is listed under OTHER_SECTION.
 HELP_SECTIONS: Mapping[str, str] = {
-    "Status and diagnosis": msg("status health explain log incident timeline link alert collect"),
-    "Groups and resources": msg("group resource replica monitor balance cluster site event"),
-    "Maintenance": msg("suspend resume timeouts upgrade"),
-    "Configuration": msg("builder check diff apply rollback export schema secret key allow"),
-    "Nodes, quorum and fencing": msg("node quorum fence"),
-    "Failover testing": msg("preflight drill simulate rehearse trial"),
-    "Setup and recovery": msg("init invite join import backup restore"),
+    "Status and diagnosis": "status health explain log incident timeline link alert collect",
+    "Groups and resources": "group resource replica monitor balance cluster site event",
+    "Maintenance": "suspend resume timeouts upgrade",
+    "Configuration": "builder check diff apply rollback export schema secret key allow",
+    "Nodes, quorum and fencing": "node quorum fence",
+    "Failover testing": "preflight drill simulate rehearse trial",
+    "Setup and recovery": "init invite join import backup restore",
 }
 OTHER_SECTION = msg("Other commands")
 
@@ -178,13 +178,13 @@ def run(args: Optional[Sequence[str]] = None) -> int:
             show_usage_error(error)
         return error.exit_code
     except (click.Abort, KeyboardInterrupt):
-        click.echo(msg("sundog: {localise}", localise=localise("interrupted")), err=True)
+        dialogue.echo("sundog: " + msg("interrupted"), err=True)
         return FAILED
     except SundogError as error:
         if session.json:
             click.echo(as_json({**error.answer(), **session.facts}))
         else:
-            click.echo(sanitize(msg("sundog: {localise}", localise=localise(str(error)))), err=True)
+            dialogue.echo("sundog: " + str(error), err=True)
         return exit_status(error)
     return status if isinstance(status, int) else 0
 

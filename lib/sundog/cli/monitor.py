@@ -13,7 +13,7 @@ from sundog.cli.parts.durations import parse_seconds
 from sundog.cli.parts.maintenance import parse_duration_option
 from sundog.errors import SundogError
 from sundog.json_types import Plain
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.terminal import formatting
 
 COLUMNS = ("GROUP", "MONITOR", "TYPE", "RESOURCE", "NODE", "STATE", "FOR", "TOOK", "ANSWER")
@@ -386,7 +386,7 @@ def _print_result(session: Session, answer: Plain, lines: list[str]) -> None:
         msg("no results from {node}: {reason}", node=node, reason=formatting.printable(reason))
         for node, reason in answer.get("unreached", {}).items()
     ]
-    session.print_result("\n".join(lines + missing), answer)
+    session.print_result(join("\n", lines + missing), answer)
 
 
 def _monitor_label(answer: Plain) -> str:

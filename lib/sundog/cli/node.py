@@ -12,7 +12,7 @@ from sundog.cli.parts.comment_option import comment_option
 from sundog.cli.parts.site_options import home_site_option, site_option, votes_option
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import START_COMMAND, STOP_COMMAND
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.terminal import formatting
 
 _REPLACE_TIMEOUT_S = 60.0
@@ -107,7 +107,7 @@ def add(
     text, version = apply_configuration(session, new, comment, base)
     session.record_change()
     warnings = new_warnings(old, new)
-    report = "\n".join((text, *warnings))
+    report = join("\n", (text, *warnings))
     session.print_result(
         msg(
             "{report}\nnext: copy {directory} and the key {key_file} from this node to {name}, and run "
@@ -151,7 +151,7 @@ def remove(session: Session, name: str, comment: str) -> None:
     text, version = apply_configuration(session, new, comment, base)
     session.record_change()
     warnings = removal_warnings(old, new)
-    report = "\n".join((text, *warnings))
+    report = join("\n", (text, *warnings))
     session.print_result(
         msg(
             "{report}\nnext: on {name}, run '{stop_command}'; if it is powered off, do so after it boots",

@@ -99,7 +99,7 @@ def format_quorum(answer: dict[str, Any]) -> str:
         )
     if answer["this_node"]["distrust"]:
         lines.append(msg("this node does not vote: {distrust}", distrust=answer["this_node"]["distrust"]))
-    return "\n".join(lines)
+    return join("\n", lines)
 
 
 @command.command(epilog=EXITS)
@@ -221,7 +221,7 @@ def change_quorum_devices(
         runtime.current().sleep(_POLL_S)
     warnings = new_warnings(old, new)
     session.print_result(
-        "\n".join((msg("the voters are {names}", names=", ".join(sorted(names))), *warnings)),
+        join("\n", (msg("the voters are {names}", names=", ".join(sorted(names))), *warnings)),
         {"ok": True, "voters": sorted(names), "warnings": warnings},
     )
 

@@ -5,7 +5,7 @@ from typing import Any, Mapping, Optional, Sequence
 
 import click
 
-from sundog.cli.parts import completion, config_change
+from sundog.cli.parts import completion, config_change, dialogue
 from sundog.cli.parts.command_context import EXITS, FAILED, Session, json_option, pass_session
 from sundog.cli.parts.dry_run import format_estimate
 from sundog.cli.parts.durations import parse_seconds
@@ -13,7 +13,7 @@ from sundog.cli.parts.progress import Progress
 from sundog.errors import ConfigProblem
 from sundog.incident import history_files
 from sundog.incident.start_stop_durations import measure_durations
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.support.host_check import ACTIVE_CONFIG
 from sundog.terminal import formatting
 
@@ -95,7 +95,7 @@ def rehearse_file(
     except ConfigProblem as error:
         if directory:
             raise
-        click.echo(msg("sundog: warning: all times are assumed: {what}", what=error.what), err=True)
+        dialogue.echo(msg("sundog: warning: all times are assumed: {what}", what=error.what), err=True)
         entries = history_files.History()
     with Progress() as progress:
         return rehearse(
@@ -119,7 +119,8 @@ def format_report(report: Mapping[str, Any]) -> str:
         for group in report["groups"]
     ]
     more = len(report["pairs"]) - _MAX_PAIRS
-    return "\n".join(
+    return join(
+        "\n",
         [
             msg("{faults} faults in {trials} trials", faults=report["faults"], trials=report["trials"]),
             formatting.table(("GROUP", "EXPECTED", "WORST", "TIMES", "WORST CASE"), rows),
@@ -135,7 +136,7 @@ def format_report(report: Mapping[str, Any]) -> str:
             ),
             *format_faults(msg("pairs of faults that leave a group down"), report["pairs"][:_MAX_PAIRS]),
             *([msg("  and {more} more: see --json", more=more)] if more > 0 else []),
-        ]
+        ],
     )
 
 

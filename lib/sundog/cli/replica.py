@@ -119,7 +119,7 @@ def format_list(shown: Sequence[replicas.Replica], unreached: Mapping[str, str])
         ),
     ]
     sections = ([replicas.format_table(shown)], notes, replicas.history_lines(shown), replicas.kept_lines(shown))
-    return "\n\n".join("\n".join(lines) for lines in sections if lines)
+    return join("\n\n", (join("\n", lines) for lines in sections if lines))
 
 
 @command.command(epilog=EXITS)
@@ -433,7 +433,7 @@ def report_task(session: Session, task: str, reply: Reply, lines: Sequence[str])
         )
     causes = {outcome["node"]: outcome["cause"] for outcome in reply["outcomes"] if outcome["cause"]}
     if not causes or (lines and not session.json):
-        session.print_result("\n".join(map(formatting.printable, lines)), {"ok": True, **session.facts})
+        session.print_result(join("\n", map(formatting.printable, lines)), {"ok": True, **session.facts})
     if causes:
         reasons = join(
             "; ",

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Optional
 import click
 
 from sundog import platforms
+from sundog.cli.parts import dialogue
 from sundog.cli.parts.backup_common import describe_backup, passphrase_option, require_root
 from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.cli.parts.password_prompt import is_interactive, read_hidden
@@ -90,7 +91,7 @@ def command(
     )
     if list_only:
         session.print_result(
-            "\n".join([msg("{file} is {origin}:", file=file, origin=origin), *describe_backup(summary)]),
+            join("\n", [msg("{file} is {origin}:", file=file, origin=origin), *describe_backup(summary)]),
             {"ok": True, "file": file, **summary},
         )
         return
@@ -141,7 +142,7 @@ def command(
         *(msg("next: {text}", text=text) for text in next_steps),
     ]
     session.print_result(
-        "\n".join(lines),
+        join("\n", lines),
         {
             "ok": True,
             "file": file,
@@ -199,7 +200,7 @@ def _confirm(session: Session, plan: "RestorePlan") -> None:
     question = msg("this host is not freshly installed; the restore would {losses}", losses=join("; ", losses))
     if session.json or not is_interactive():
         raise Failed(question, msg("confirm that with --yes"))
-    if not click.confirm(msg("{question}. Continue?", question=question), err=True):
+    if not dialogue.confirm(msg("{question}. Continue?", question=question), err=True):
         raise Failed(msg("nothing was restored"))
 
 

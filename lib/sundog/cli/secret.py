@@ -9,7 +9,7 @@ from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option
 from sundog.cli.parts.password_prompt import read_hidden
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import CONTROL, NoDaemon
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.secret.validation import parse_name
 from sundog.terminal import formatting
 
@@ -158,7 +158,7 @@ def _describe(answer: dict[str, Any], removes: bool, dry_run: bool) -> str:
                     error=host["error"],
                 )
             )
-    return "\n".join(lines)
+    return join("\n", lines)
 
 
 @command.command("list", epilog=EXITS)
@@ -178,7 +178,7 @@ def list_secrets(session: Session) -> None:
     answer = session.control.ask(op="secrets")
     rows = [_row(secret) for secret in answer["secrets"]]
     text = formatting.table(("NAME", "IN USE", "SET", "BY", "NODES"), rows) if rows else msg("there are no secrets")
-    session.print_result("\n".join([text, *answer["unreached"].values()]), answer)
+    session.print_result(join("\n", [text, *answer["unreached"].values()]), answer)
 
 
 def _row(secret: dict[str, Any]) -> tuple[str, ...]:

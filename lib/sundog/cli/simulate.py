@@ -12,7 +12,7 @@ from sundog.control.client import Refused
 from sundog.core.placement import forecast, survivor_forecast, what_if
 from sundog.core.placement.constraints import NodeConditions
 from sundog.errors import ConfigProblem
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.support.host_check import read_configuration
 from sundog.terminal import formatting
 
@@ -102,14 +102,15 @@ def format_forecast(answer: Mapping[str, Any]) -> str:
         (name, entry["state"], format_load(entry) if entry["state"] == survivor_forecast.UP else "-")
         for name, entry in answer["nodes"].items()
     ]
-    return "\n\n".join(
+    return join(
+        "\n\n",
         filter(
             None,
             (
-                "\n".join(head),
+                join("\n", head),
                 formatting.table(("GROUP", "FROM", "TO", "WHY"), groups) if groups else msg("No group moves."),
                 formatting.table(("NODE", "STATE", "LOAD"), nodes),
-                "\n".join(msg("note: {note}", note=note) for note in answer["notes"]),
+                join("\n", (msg("note: {note}", note=note) for note in answer["notes"])),
             ),
-        )
+        ),
     )

@@ -13,9 +13,10 @@ from sundog.cli.parts.durations import parse_seconds
 from sundog.cli.parts.group_request_outcome import Entry, GroupGoal, is_online, with_owner
 from sundog.cli.parts.site_plans import Plan, rows_with
 from sundog.control.audit_user_name import current_user_label
-from sundog.language import localise
+from sundog.language.translation import translate
 from sundog.messages import msg
 from sundog.terminal import formatting
+from sundog.terminal.vocabulary import word
 
 _SYNC_POLL_S = 5
 
@@ -74,7 +75,7 @@ def list_sites(session: Session) -> None:
     rows = [
         (
             name,
-            ", ".join(f"{node} ({localise(state)})" for node, state in site["nodes"].items()),
+            ", ".join(f"{node} ({translate(word(state))})" for node, state in site["nodes"].items()),
             ", ".join(site["groups"]) or "-",
         )
         for name, site in sites.items()

@@ -5,7 +5,7 @@ from typing import Any, Mapping, Sequence
 
 import click
 
-from sundog.cli.parts import completion, resource_table
+from sundog.cli.parts import completion, dialogue, resource_table
 from sundog.cli.parts.command_context import (
     EXITS,
     NO_DAEMON,
@@ -20,7 +20,6 @@ from sundog.control.client import Control, NoDaemon
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.support import direct_peer_queries
-from sundog.system.log import sanitize
 from sundog.terminal import formatting
 from sundog.terminal.status_overview import render_overview
 
@@ -132,7 +131,7 @@ def show_from_peer(session: Session, groups: Sequence[str], reason: str, every: 
     status = direct_peer_queries.fetch_member_status(session.path)
     if status is not None:
         session.close()
-        click.echo(sanitize(msg("sundog: {reason}", reason=reason)), err=True)
+        dialogue.echo(msg("sundog: {reason}", reason=reason), err=True)
         session.print_result(
             render_overview(filter_status(status, groups), {}, formatting.terminal_size(), every, remote=True), status
         )

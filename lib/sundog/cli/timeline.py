@@ -12,8 +12,7 @@ from sundog.control.client import NoDaemon, Refused
 from sundog.incident import queries
 from sundog.incident.failover_timeline import PHASE_KINDS, GroupMove, TimelinePhase, TimelineStep, from_plain
 from sundog.incident.history_files import DIRECTORY
-from sundog.language import localise
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.support.fetch_journal_entries import report_skipped
 from sundog.terminal import formatting
 
@@ -115,12 +114,12 @@ def format_timeline(group: str, moves: Sequence[GroupMove], width: int) -> str:
         )
         for move in reversed(moves)
     ]
-    return "\n".join([*lines, "", formatting.table(COLUMNS, rows, cut=True)])
+    return join("\n", [*lines, "", formatting.table(COLUMNS, rows, cut=True)])
 
 
 def _format_downtime(move: GroupMove) -> str:
     age = format_duration(move.away_s)
-    return localise(msg("at least {age}", age=age)) if move.at_least and move.away_s else age
+    return msg("at least {age}", age=age) if move.at_least and move.away_s else age
 
 
 def describe_route(move: GroupMove) -> str:

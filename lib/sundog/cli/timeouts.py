@@ -6,7 +6,7 @@ from sundog.cli.parts import completion
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.cli.parts.maintenance import parse_duration_option
 from sundog.cli.parts.timeout_multiplier import FACTOR, find_multiplier, set_multiplier, timeouts_of
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.terminal.status_overview import maintenance_lines
 
 
@@ -80,7 +80,7 @@ def reset(session: Session, group: str) -> None:
         if "factor" in entry and entry["group"] != group
     ]
     session.print_result(
-        "\n".join([text, *(msg("note: {line}", line=line) for line in maintenance_lines({"maintenance": others}))]),
+        join("\n", [text, *(msg("note: {line}", line=line) for line in maintenance_lines({"maintenance": others}))]),
         {"ok": True, "text": text},
     )
 
@@ -107,7 +107,7 @@ def show(session: Session) -> None:
     if now["wait_s"] > now["lease_s"]:
         head += msg(", until the last long lease has expired")
     session.print_result(
-        "\n".join([head, *(maintenance_lines({"maintenance": rows}) or [msg("no timeout multiplier is set")])]),
+        join("\n", [head, *(maintenance_lines({"maintenance": rows}) or [msg("no timeout multiplier is set")])]),
         {**now, "stretches": rows},
     )
 

@@ -10,6 +10,7 @@ from typing import Any, Iterator, Sequence, TextIO, Union
 import click
 
 from sundog import platforms
+from sundog.cli.parts import dialogue
 from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.config.fields import BadValue, Cidr
 from sundog.messages import join, msg
@@ -172,8 +173,8 @@ def command(
         prepare_hosts(hosts, facts, wanted)
         is_interactive = not yes and sys.stdin.isatty()
         if is_interactive or not session.json:
-            click.echo(format_plan(facts, wanted), err=session.json)
-        if is_interactive and not click.confirm("Begin?", err=True):
+            dialogue.echo(format_plan(facts, wanted), err=session.json)
+        if is_interactive and not dialogue.confirm("Begin?", err=True):
             raise Failed(msg("cancelled; nothing was changed"))
         path = path or time.strftime("sundog-trial-%Y%m%d-%H%M%S.txt")
         with open_report(path) as file:
@@ -339,7 +340,8 @@ def format_plan(facts: Sequence[dict[str, Any]], wanted: TrialOptions) -> str:
             msg("  a configuration in /etc/sundog, with which Sundog's services run these as group {name}", name=NAME)
         )
     lines += [msg("Nothing else is changed. Do not run this on production hosts."), *describe_skipped(facts)]
-    return "\n".join(
+    return join(
+        "\n",
         [
             *lines,
             *(
@@ -351,7 +353,7 @@ def format_plan(facts: Sequence[dict[str, Any]], wanted: TrialOptions) -> str:
                 for host_facts in facts
                 if host_facts["groups"]
             ),
-        ]
+        ],
     )
 
 
@@ -410,7 +412,7 @@ def clean_leftovers(session: Session, here: LocalTestHost) -> int:
 
 def print_progress(session: Session, text: str) -> None:
     if not session.json:
-        click.echo("\n".join(map(formatting.printable, text.split("\n"))))
+        dialogue.echo(join("\n", map(formatting.printable, text.split("\n"))))
 
 
 def print_outcome(session: Session, outcome: StepOutcome) -> None:

@@ -9,7 +9,7 @@ from typing import Any, Iterator, Mapping, Optional, Sequence
 import click
 
 from sundog import platforms, runtime
-from sundog.cli.parts import cause_codes, completion
+from sundog.cli.parts import cause_codes, completion, dialogue
 from sundog.cli.parts.cause_codes import cause_of
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.group_request_outcome import is_online
@@ -17,7 +17,6 @@ from sundog.cli.parts.maintenance import parse_duration_option
 from sundog.cli.parts.timeout_multiplier import FACTOR, find_multiplier, set_multiplier, timeouts_of
 from sundog.control.client import NoDaemon, Refused
 from sundog.messages import join, msg
-from sundog.system.log import sanitize
 
 Status = Mapping[str, Any]
 
@@ -115,7 +114,7 @@ def command(
     order = list(dict.fromkeys(nodes)) or upgrade_order(first)
     _require_ready(first, order)
     calls = {node: [*_remote_command(via, node, first["node"]), line] for node in order}
-    plan = "\n".join(f"{node} ({_version(first, node)}): {shlex.join(call)}" for node, call in calls.items())
+    plan = join("\n", (f"{node} ({_version(first, node)}): {shlex.join(call)}" for node, call in calls.items()))
     session.record_change(False)
     if dry_run:
         session.print_result(
@@ -197,7 +196,7 @@ def _version(status: Status, node: str) -> str:
 
 def _print_progress(session: Session, text: str) -> None:
     session.close()
-    click.echo(sanitize(text), err=session.json)
+    dialogue.echo(text, err=session.json)
 
 
 @contextmanager

@@ -52,7 +52,7 @@ class Refused(SundogError):
     def from_answer(cls, answer: Mapping[str, Any], prefix: str = "") -> "Refused":
         fields = answer.get("fields")
         return cls(
-            f"{prefix}{answer.get('error', 'refused')}",
+            prefix + str(answer.get("error", msg("refused"))),
             str(answer.get("remedy", "")),
             code=str(answer.get("code", "")),
             fields=fields if isinstance(fields, dict) else None,

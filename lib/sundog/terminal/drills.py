@@ -3,7 +3,6 @@
 from datetime import datetime, timezone
 from typing import Any, Mapping
 
-from sundog.language import localise
 from sundog.messages import msg
 from sundog.terminal import formatting
 from sundog.terminal.formatting import Row, TerminalSize
@@ -18,8 +17,8 @@ def name_step(step: Mapping[str, Any]) -> str:
 def format_step(step: Mapping[str, Any]) -> str:
     is_skipped = step["outcome"] == "skipped"
     took = "-" if is_skipped else f"{step['seconds']:.1f} s"
-    outcome = localise(msg("not tried") if is_skipped else step["outcome"])
-    details = msg(": {localise}", localise=formatting.printable(localise(step["text"]))) if step["text"] else ""
+    outcome = msg("not tried") if is_skipped else step["outcome"]
+    details = msg(": {localise}", localise=formatting.printable(step["text"])) if step["text"] else ""
     return msg(
         "{took:>8}  {outcome:<9}  {name_step}{details}",
         took=took,
@@ -34,7 +33,7 @@ def status_lines(groups: Mapping[str, Any], page: TerminalSize, every: bool) -> 
     drills = [(name, node, drill) for name, group in groups.items() for node, drill in group.get("drills", {}).items()]
     notes = []
     if page.height and not every and len(drills) > page.height // 6:
-        notes = [localise(msg("'sundog status --all' shows all {count} drills", count=len(drills)))]
+        notes = [msg("'sundog status --all' shows all {count} drills", count=len(drills))]
         drills.sort(key=lambda item: not item[2]["running"] and item[2]["last"]["outcome"] == "passed")
         del drills[page.height // 6 :]
     if not drills:

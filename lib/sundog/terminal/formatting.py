@@ -6,11 +6,13 @@ from datetime import date, datetime
 from functools import lru_cache
 from typing import Any, Iterator, Mapping, NamedTuple, Optional, Sequence
 
-from sundog.language import localise
+from sundog.language import current_language
 from sundog.language.records import localise_entry, localise_reason
+from sundog.language.translation import translate
 from sundog.messages import msg
 from sundog.system.log import sanitize
 from sundog.terminal.colour import coloured
+from sundog.terminal.vocabulary import column_title, word
 from sundog.text import printable as printable
 from sundog.text import shorten
 
@@ -31,12 +33,12 @@ COLOURS: Mapping[str, str] = {
     "stopping": "yellow",
     "unknown": "yellow",
     "chosen": "green",
-    "in step": "green",
+    "in-step": "green",
     "behind": "yellow",
 }
 
-#: Columns that contain Sundog's own text. The others contain names, which are never translated.
-_TRANSLATED_COLUMNS = frozenset(("STATE", "FOR", "WHY", "VERDICT", "WHAT", "CAUSE", "LASTED", "AWAY"))
+#: Columns whose cells may be codes of states. A name in another column is never translated, even if it is "down".
+_STATE_COLUMNS = frozenset(("STATE", "VERDICT"))
 #: Inserted before each double-width character during layout, so that a text's length equals its width.
 _WIDE_PADDING = "\uffff"
 
@@ -66,12 +68,14 @@ def terminal_size() -> TerminalSize:
 
 def table(head: Row, rows: Sequence[Row], on: Optional[TerminalSize] = None, cut: bool = False) -> str:
     """Format a table with aligned columns. With `cut`, the last column is truncated instead of wrapped."""
-    worded = lru_cache(maxsize=None)(localise)  # hundreds of rows may have the same text
+    language = current_language()
     rows = [
-        _prepare_row([worded(cell) if name in _TRANSLATED_COLUMNS else cell for name, cell in zip(head, row)])
+        _prepare_row(
+            [translate(word(cell) if name in _STATE_COLUMNS else cell, language) for name, cell in zip(head, row)]
+        )
         for row in rows
     ]
-    head = [_pad_wide_characters(localise(name)) for name in head]
+    head = [_pad_wide_characters(translate(column_title(name), language)) for name in head]
     width = (on or terminal_size()).width
     return (coloured_table(head, rows, width, cut) if width else plain_table(head, rows)).replace(_WIDE_PADDING, "")
 
@@ -118,20 +122,28 @@ def coloured_table(head: Row, rows: Sequence[Row], width: int, cut: bool = False
 
 
 def colour_state(cell: str) -> str:
-    word = (
-        cell
-        if cell.isascii()
-        else next((state for state in COLOURS if localise(state) == cell.replace(_WIDE_PADDING, "")), "")
-    )
-    return coloured(cell, COLOURS[word]) if word in COLOURS else cell
+    colour = _colours_by_word(current_language()).get(cell.replace(_WIDE_PADDING, ""))
+    return coloured(cell, colour) if colour else cell
+
+
+@lru_cache(maxsize=None)
+def _colours_by_word(language: str) -> dict[str, str]:
+    return {translate(word(state), language): colour for state, colour in COLOURS.items()}
+
+
+def pad(text: str, width: int) -> str:
+    """Translate `text`, and fill it with spaces to `width` terminal columns."""
+    return _pad_wide_characters(translate(text)).ljust(width).replace(_WIDE_PADDING, "")
 
 
 def truncate(text: str, room: int) -> str:
-    return shorten(text, room, "…")
+    """Translate `text`, and shorten it to `room` terminal columns."""
+    return shorten(_pad_wide_characters(translate(text)), room, "…").replace(_WIDE_PADDING, "")
 
 
 def wrap_text(text: str, width: int, indent: str = "") -> list[str]:
-    """Wrap `text` into at least one line. A width of 0 means no limit."""
+    """Translate `text`, and wrap it into at least one line. A width of 0 means no limit."""
+    text = translate(text)
     if not width:
         return [text]
     if len(text) <= width and text.isascii() and text.isprintable():
@@ -193,7 +205,7 @@ def node_rows(status: Mapping[str, Any]) -> list[Row]:
     by_owner = groups_by_owner(status)
     rows: list[Row] = []
     for name, node in status["nodes"].items():
-        links = ", ".join(f"{link} {localise(state)}" for link, state in node.get("links", {}).items()) or "-"
+        links = ", ".join(f"{link} {translate(word(state))}" for link, state in node.get("links", {}).items()) or "-"
         groups = " ".join(node.get("groups", by_owner.get(name, ()))) or "-"
         if is_only_remembered(status):
             groups = "?"
@@ -352,7 +364,7 @@ def format_journal_entry(entry: Mapping[str, Any]) -> str:
     """Format one journal entry as a line."""
     about = " ".join(word for word in (entry.get("group"), entry.get("node")) if word)
     about = f"[{entry['host']}] {about:<12}" if entry.get("host") else about
-    line = f"{entry['time']}  {entry['severity']:<7}  {entry['code']:<16}  {about:<12}  {localise_entry(entry)}"
-    line = printable(line)
+    severity = pad(word(entry["severity"]), 7)
+    line = printable(f"{entry['time']}  {severity}  {entry['code']:<16}  {about:<12}  {localise_entry(entry)}")
     colour = {"error": "red", "warning": "yellow"}.get(entry["severity"])
     return coloured(line, colour) if colour and sys.stdout.isatty() else line

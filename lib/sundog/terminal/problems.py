@@ -4,7 +4,6 @@ from itertools import groupby
 from typing import Any, Callable, Iterable, Mapping
 
 from sundog.health.problem import join_names
-from sundog.language import localise
 from sundog.language.records import localise_problem
 from sundog.messages import join, msg
 from sundog.terminal import formatting
@@ -21,7 +20,7 @@ def describe(problem: Problem) -> str:
     return msg(
         "{message} ({localise}); {remedy}",
         message=message,
-        localise=localise(formatting.format_age(problem["since_s"])),
+        localise=formatting.format_age(problem["since_s"]),
         remedy=remedy,
     )
 
@@ -42,7 +41,6 @@ def format_problems(
         if alike[shown:]:
             names = join_names(list(dict.fromkeys(problem["subject"]["name"] for problem in alike[shown:])))
             result.append(
-                prefix(alike[0])
-                + localise(msg("{count} more of this kind: {names}", count=len(alike) - shown, names=names))
+                prefix(alike[0]) + msg("{count} more of this kind: {names}", count=len(alike) - shown, names=names)
             )
     return result

@@ -2,7 +2,6 @@
 
 from typing import Any, Iterable, Mapping, Optional
 
-from sundog.language import localise
 from sundog.messages import msg
 from sundog.terminal import formatting
 from sundog.terminal.formatting import Row, TerminalSize
@@ -132,4 +131,4 @@ def kept_lines(replicas: Iterable[Replica]) -> list[str]:
         for kept in copy["kept"]
     ]
     advice = msg("kept data stays until you run 'sundog replica discard GROUP DATASET'")
-    return [formatting.table(KEPT_COLUMNS, rows), localise(advice)] if rows else []
+    return [formatting.table(KEPT_COLUMNS, rows), advice] if rows else []

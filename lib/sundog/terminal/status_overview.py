@@ -8,11 +8,12 @@ from datetime import datetime, timezone
 from typing import Any, Collection, Iterable, Mapping, Sequence
 
 from sundog import platforms
-from sundog.language import localise
+from sundog.language.translation import translate
 from sundog.messages import join, msg
 from sundog.terminal import drills, formatting, problems, replicas
 from sundog.terminal.colour import coloured
 from sundog.terminal.formatting import TerminalSize, printable
+from sundog.terminal.vocabulary import word
 
 Status = Mapping[str, Any]
 #: For each group without a ready standby, the reason why no other node can run it.
@@ -36,12 +37,7 @@ def render_overview(
     first = _headline(status, remote)
     if status.get("mode") == "single":
         without_standby = {}
-    lines = [
-        line
-        for text in (first, status.get("waits"))
-        if text
-        for line in formatting.wrap_text(localise(text), page.width)
-    ]
+    lines = [line for text in (first, status.get("waits")) if text for line in formatting.wrap_text(text, page.width)]
     troubled: Collection[str]
     if "problems" in status:
         troubled = [name for name, group in status["groups"].items() if not group.get("serving")]
@@ -53,23 +49,25 @@ def render_overview(
             for name, group in status["groups"].items()
             if (text := owner_down_warning(status, group) or describe_outage(group))
         }
-        lines += render_section("PROBLEMS", derive_problems(status, troubles, without_standby), page, "red")
+        lines += render_section(msg("PROBLEMS"), derive_problems(status, troubles, without_standby), page, "red")
         notes = warning_lines(status)
-    lines += render_section("MAINTENANCE", [*maintenance_lines(status), *detached_node_lines(status)], page, "yellow")
+    lines += render_section(
+        msg("MAINTENANCE"), [*maintenance_lines(status), *detached_node_lines(status)], page, "yellow"
+    )
     moving = [formatting.describe_progress(name, group) for name, group in status["groups"].items()]
-    lines += render_section("UNDER WAY", [line for line in moving if line], page, "yellow")
+    lines += render_section(msg("UNDER WAY"), [line for line in moving if line], page, "yellow")
     lines += ["", *formatting.table(formatting.NODE_COLUMNS, node_table_rows(status, page), page).split("\n")]
     end = [
         line
         for text in (*version_lines(status), *notes, *tie_breaker_lines(status))
-        for line in formatting.wrap_text(localise(text), page.width, "  ")
+        for line in formatting.wrap_text(text, page.width, "  ")
     ]
     end = ["", *end] if end else []
     end = [*replica_lines(status, page, every), *drills.status_lines(status["groups"], page, every), *end]
     room = page.height - RESERVED_LINES - len(lines) - len(end) - 2
     max_lines = max(room, 1) if page.height and not every else 0
     table = group_table(status, troubled, page, max_lines)
-    return "\n".join([*lines, "", *table, *end])
+    return "\n".join(map(translate, [*lines, "", *table, *end]))
 
 
 def _headline(status: Status, remote: bool) -> str:
@@ -111,7 +109,7 @@ def replica_lines(status: Status, page: TerminalSize, every: bool) -> list[str]:
         shown = [replica for replica in shown if not replicas.is_healthy(replica)][: page.height // 4]
     lines = replicas.format_standby_table(shown, page).splitlines()
     if count > len(shown):
-        lines.append(localise(msg("'sundog replica list' shows all {count} replicas", count=count)))
+        lines.append(translate(msg("'sundog replica list' shows all {count} replicas", count=count)))
     return ["", *lines] if lines else []
 
 
@@ -128,27 +126,21 @@ def health_lines(status: Status, page: TerminalSize, every: bool) -> list[str]:
     stale = [line for name, group in status["groups"].items() for line in formatting.stale_pool_lines(name, group)]
     known = problems.format_problems((problem for problem in shown if problem["severity"] != "unknown"), every)
     unknown = problems.format_problems((problem for problem in shown if problem["severity"] == "unknown"), every)
-    line = localise(msg("health: {health}", health=health))
+    line = translate(msg("health: {health}", health=word(health)))
     return [
         coloured(line, _HEALTH_COLOURS.get(health, "yellow")) if page.width else line,
-        *render_section("PROBLEMS", [*known, *stale], page, "red"),
-        *render_section("UNKNOWN", unknown, page, "yellow"),
-        *render_section("NOTICES", list(map(problems.describe_notice, status.get("notices", ()))), page, "yellow"),
+        *render_section(msg("PROBLEMS"), [*known, *stale], page, "red"),
+        *render_section(msg("UNKNOWN"), unknown, page, "yellow"),
+        *render_section(msg("NOTICES"), list(map(problems.describe_notice, status.get("notices", ()))), page, "yellow"),
     ]
 
 
 def render_section(head: str, items: Sequence[str], page: TerminalSize, colour: str) -> list[str]:
     """Return a heading with its indented items, or no lines if there are no items."""
     lines = [
-        line
-        for text in items
-        for line in formatting.wrap_text(msg("  {localise}", localise=printable(localise(text))), page.width, "    ")
+        line for text in items for line in formatting.wrap_text("  " + printable(translate(text)), page.width, "    ")
     ]
-    return (
-        ["", coloured(localise(head), msg("bold {colour}", colour=colour)) if page.width else localise(head), *lines]
-        if lines
-        else []
-    )
+    return ["", coloured(translate(head), f"bold {colour}") if page.width else translate(head), *lines] if lines else []
 
 
 def _describe_maintenance(entry: Mapping[str, Any]) -> str:
@@ -219,8 +211,8 @@ def node_table_rows(status: Status, on: TerminalSize) -> list[formatting.Row]:
 
 def summarise_links(states: Mapping[str, str]) -> str:
     up = sum(state == "up" for state in states.values())
-    others = [f"{link} {localise(state)}" for link, state in states.items() if state != "up"]
-    return ", ".join([*others, f"{up} {localise('up')}"] if up else others) or "-"
+    others = [f"{link} {translate(word(state))}" for link, state in states.items() if state != "up"]
+    return ", ".join([*others, f"{up} {translate(word('up'))}"] if up else others) or "-"
 
 
 def group_table(status: Status, troubled: Collection[str], page: TerminalSize, max_lines: int) -> list[str]:
@@ -241,7 +233,7 @@ def group_table(status: Status, troubled: Collection[str], page: TerminalSize, m
     )
     return [
         *(formatting.table(formatting.GROUP_COLUMNS, rows, page, cut=True).split("\n") if rows or not more else []),
-        *([localise(summary)] if more else []),
+        *([summary] if more else []),
     ]
 
 

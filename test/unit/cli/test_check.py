@@ -253,7 +253,7 @@ def test_outdated_file_removes_no_node_without_confirmation(
 ) -> None:
     monkeypatch.setattr("sys.stdin.isatty", lambda: True, raising=False)
     asked: list[str] = []
-    monkeypatch.setattr(apply.click, "confirm", lambda question, err: asked.append(question))
+    monkeypatch.setattr("click.confirm", lambda question, err: asked.append(question))
     assert sundog(file, "apply", str(file)) == 0 and not asked
     coordinator.status["nodes"]["n4"] = coordinator.status["nodes"]["n3"]
     assert sundog(file, "apply", str(file)) == 1

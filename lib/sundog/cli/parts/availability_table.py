@@ -5,8 +5,7 @@ import time
 from typing import Any, Mapping, Optional, Sequence
 
 from sundog.incident.render import format_duration
-from sundog.language import localise
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.terminal import formatting
 
 COLUMNS = ("GROUP", "SINCE", "AVAILABILITY", "UNPLANNED", "PLANNED", "FAILOVERS", "STANDBYS")
@@ -27,15 +26,13 @@ def render_availability(groups: Sequence[Mapping[str, Any]]) -> str:
         for group in groups
     ]
     reasons = [
-        localise(
-            formatting.sanitise(
-                msg("{group} cannot run on {node}: {reason}", group=group["group"], node=node, reason=reason)
-            )
+        formatting.sanitise(
+            msg("{group} cannot run on {node}: {reason}", group=group["group"], node=node, reason=reason)
         )
         for group in groups
         for node, reason in (group["standbys"] or {}).get("not_ready", {}).items()
     ]
-    return "\n\n".join(filter(None, [formatting.table(COLUMNS, rows), "\n".join(reasons)]))
+    return join("\n\n", filter(None, [formatting.table(COLUMNS, rows), join("\n", reasons)]))
 
 
 def format_percent(percent: Optional[float]) -> str:
@@ -45,7 +42,7 @@ def format_percent(percent: Optional[float]) -> str:
 
 def _format_downtime(seconds: float, is_lower_bound: bool) -> str:
     age = format_duration(seconds)
-    return localise(msg("at least {age}", age=age)) if is_lower_bound else age
+    return msg("at least {age}", age=age) if is_lower_bound else age
 
 
 def _count_ready(standbys: Optional[Mapping[str, Any]]) -> str:

@@ -5,12 +5,11 @@ from typing import Any, Callable, ClassVar, Iterator, TypeVar
 
 import click
 
+from sundog.cli.parts import dialogue
 from sundog.cli.parts.progress import Progress
 from sundog.control.client import CONTROL, Control
 from sundog.errors import SundogError
-from sundog.language import localise
 from sundog.messages import msg
-from sundog.terminal.formatting import sanitise
 
 FAILED = 1
 BAD = 2
@@ -69,15 +68,14 @@ class Session:
         self.facts["changed"] = changed or self.facts.get("changed", False)
 
     def print_result(self, text: str, answer: Any, is_localised: bool = False) -> None:
-        """Print `text` or, with --json, `answer`. `is_localised` means that the caller has translated the text."""
+        """Print `text` or, with --json, `answer`. `is_localised` is accepted for earlier callers, and ignored."""
         self.close()
         if "changed" in self.facts and answer is not None:
             answer = {**answer, "changed": self.facts["changed"]}
-        # Translate only the first line. The others are tables, which are already translated, or quote a file.
-        first, end, rest = text.partition("\n")
-        if not is_localised and not self.json:
-            text = localise(first) + end + rest
-        click.echo(as_json(answer) if self.json else sanitise(text))
+        if self.json:
+            click.echo(as_json(answer))
+        else:
+            dialogue.echo(text)
 
 
 def as_json(answer: Any) -> str:

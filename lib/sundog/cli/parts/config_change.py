@@ -7,7 +7,7 @@ from typing import Any, Callable, Mapping, Optional
 import click
 
 from sundog import runtime
-from sundog.cli.parts import export_version_comment
+from sundog.cli.parts import dialogue, export_version_comment
 from sundog.cli.parts.command_context import FAILED, Failed, Session, TimedOut
 from sundog.cli.parts.dry_run import format_estimate
 from sundog.config.install import DIRECTORY
@@ -18,9 +18,8 @@ from sundog.config.validation_errors import ConfigError
 from sundog.control.audit_user_name import current_user_label
 from sundog.incident.log_excerpts import format_excerpt
 from sundog.json_types import Plain
-from sundog.language import localise
+from sundog.language.translation import translate
 from sundog.messages import join, msg
-from sundog.system.log import sanitize
 from sundog.terminal import formatting
 from sundog.terminal.status_overview import smf_setup_failure_lines
 
@@ -57,7 +56,7 @@ def load_file(session: Session, file: str) -> tuple[Cluster, Optional[int]]:
         session.facts["problems"] = [problem.plain() for problem in reading.problems]
         raise ConfigError(reading.problems)
     for problem in reading.problems:
-        click.echo(sanitize(localise(str(problem))), err=True)
+        dialogue.echo(str(problem), err=True)
     source, base = export_version_comment.split(reading.cluster.source, reading.cluster.name)
     return replace(reading.cluster, source=source), base
 
@@ -75,7 +74,7 @@ def print_preview(session: Session, change: Mapping[str, Any], unified: bool) ->
     """Print the preview of a change. Return the exit status, which is 1 if the change would be refused."""
     refusal = [msg("it would be refused: {refusal}", refusal=change["refusal"])] if change["refusal"] else []
     session.print_result(
-        "\n".join([*(change["lines"] if unified else ()), format_change(change), *refusal]),
+        join("\n", [*(change["lines"] if unified else ()), format_change(change), *refusal]),
         {"ok": not refusal, **change},
     )
     return FAILED if refusal else 0
@@ -102,13 +101,14 @@ def format_change(change: Mapping[str, Any]) -> str:
         if change[key]
     ]
     checked = [node for node, result in change["hosts"].items() if result["checked"]]
-    return "\n".join(
+    return join(
+        "\n",
         [
             *(lines or [msg("only comments or layout differ")]),
             *node_warnings(change),
             *([msg("checked on {checked}", checked=", ".join(checked))] if checked else []),
             *([] if change["interrupts"] or change["refusal"] else [msg("no running group stops")]),
-        ]
+        ],
     )
 
 
@@ -147,7 +147,7 @@ def confirm_change(session: Session, change: Mapping[str, Any], name: str, yes: 
         raise Failed(change["refusal"], msg("--no-check skips the checks on the nodes") if change["hosts"] else "")
     should_ask = not yes and is_interactive(session)
     for text in [format_change(change)] if change["interrupts"] and not session.json else node_warnings(change):
-        click.echo(formatting.sanitise(text), err=True)
+        dialogue.echo(text, err=True)
     removed = ", ".join(change["nodes_removed"])
     if not yes and not should_ask and (removed or change["interrupts"]):
         raise Failed(
@@ -157,7 +157,7 @@ def confirm_change(session: Session, change: Mapping[str, Any], name: str, yes: 
     if (
         should_ask
         and removed
-        and not click.confirm(
+        and not dialogue.confirm(
             msg("{name} does not list {removed}. Remove from the cluster?", name=name, removed=removed), err=True
         )
     ):
@@ -169,7 +169,7 @@ def confirm_change(session: Session, change: Mapping[str, Any], name: str, yes: 
                 directory=DIRECTORY,
             ),
         )
-    if should_ask and change["interrupts"] and not click.confirm(msg("Interrupt these groups?"), err=True):
+    if should_ask and change["interrupts"] and not dialogue.confirm(msg("Interrupt these groups?"), err=True):
         raise Failed(msg("nothing was applied"))
     return yes or should_ask and bool(change["interrupts"])
 
@@ -269,7 +269,7 @@ def _report_output(session: Session, output: Mapping[str, list[Plain]]) -> None:
         session.close()
         for group, logs in output.items():
             for log in logs:
-                click.echo(format_excerpt({**log, "resource": f"{group}.{log['resource']}"}, localise), err=True)
+                dialogue.echo(format_excerpt({**log, "resource": f"{group}.{log['resource']}"}, translate), err=True)
 
 
 def _rollback_error(session: Session, answer: Plain) -> Failed:

@@ -5,12 +5,12 @@ from typing import Any, Collection, Iterator, Mapping, Optional, Sequence
 
 import click
 
+from sundog.cli.parts import dialogue
 from sundog.cli.parts.command_context import FAILED, Session
 from sundog.cli.parts.group_request_outcome import GroupGoal
 from sundog.control.client import Control
 from sundog.errors import SundogError
-from sundog.language import localise
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.terminal import formatting
 
 _PREVIEW_TIMEOUT_S = 120.0
@@ -27,7 +27,7 @@ def format_estimate(seconds: Optional[float]) -> str:
 def show_previews(session: Session, goals: Sequence[GroupGoal]) -> None:
     """Print a preview for each group, evaluated as if no other group moved."""
     if len(goals) > 1 and goals[0].request != "offline" and not session.json:
-        click.echo(
+        dialogue.echo(
             msg("note: each group is evaluated on its own; together they may not fit, or may go to other nodes"),
             err=True,
         )
@@ -51,7 +51,7 @@ def _show(session: Session, previews: Sequence[Mapping[str, Any]]) -> None:
     )
     warn_of_unverified_monitors(session, _groups_to_stop(previews))
     session.print_result(
-        "\n".join(line for preview in previews for line in format_preview(preview)) or msg("no group runs there"),
+        join("\n", (line for preview in previews for line in format_preview(preview))) or msg("no group runs there"),
         {"ok": ok, "groups": previews},
     )
     if not ok:
@@ -107,10 +107,8 @@ def warn_of_unverified_monitors(session: Session, groups: Collection[str], reque
             )
     for line in (line for group in warnings if group in stopped for line in warnings[group]):
         session.close()
-        click.echo(
-            msg(
-                "{localise}: {localise2}", localise=localise("warning"), localise2=formatting.printable(localise(line))
-            ),
+        dialogue.echo(
+            msg("{localise}: {localise2}", localise="warning", localise2=formatting.printable(line)),
             err=True,
         )
 

@@ -3,12 +3,11 @@
 import sys
 from typing import Any, Optional
 
-import click
-
 from sundog import runtime
+from sundog.cli.parts import dialogue
 from sundog.cli.parts.command_context import Failed, Session, TimedOut
 from sundog.control.audit_user_name import current_user_label
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.terminal import formatting
 
 ForcedQuorumPlan = dict[str, Any]
@@ -50,9 +49,9 @@ def confirm(session: Session, plan: ForcedQuorumPlan) -> None:
             msg("read the risk with --dry-run, then use --yes"),
         )
     session.close()
-    click.echo(formatting.sanitise(f"{format_plan(plan)}\n"))
+    dialogue.echo(f"{format_plan(plan)}\n")
     lost = ", ".join(plan["lost_nodes"])
-    if not click.confirm(
+    if not dialogue.confirm(
         msg("Have you made sure that {lost} cannot run? Force quorum", lost=lost) if lost else msg("Force quorum")
     ):
         raise Failed(msg("quorum was not forced"))
@@ -91,7 +90,7 @@ def format_plan(plan: ForcedQuorumPlan) -> str:
     rows = [(name, group["owner"] or "-", _OUTCOMES[group["outcome"]]) for name, group in plan["groups"].items()]
     if rows:
         lines += [formatting.table(("GROUP", "WAS ON", "THEN"), rows), ""]
-    return "\n".join([*lines, *(msg("risk: {risk}", risk=risk) for risk in describe_risks(plan))])
+    return join("\n", [*lines, *(msg("risk: {risk}", risk=risk) for risk in describe_risks(plan))])
 
 
 def describe_risks(plan: ForcedQuorumPlan) -> list[str]:

@@ -3,9 +3,8 @@
 import sys
 from typing import Any, Mapping, Optional
 
-import click
-
 from sundog import runtime
+from sundog.cli.parts import dialogue
 from sundog.cli.parts.command_context import Session
 from sundog.control.client import Control
 from sundog.errors import SundogError
@@ -41,8 +40,8 @@ class FullCopyDisplay:
             self._session.step(join("; ", texts) or self._idle_text)
         elif texts:
             self._next_line_at = now + LINE_INTERVAL_S
-            click.echo(
-                "\n".join(formatting.printable(msg("full copy to {text}", text=text)) for text in texts), err=True
+            dialogue.echo(
+                join("\n", (formatting.printable(msg("full copy to {text}", text=text)) for text in texts)), err=True
             )
 
     def _fetch(self) -> dict[str, Mapping[str, Any]]:

@@ -13,7 +13,6 @@ from sundog.cli.parts.group_request_outcome import is_in_use, is_online, with_ow
 from sundog.cli.parts.progress import Progress
 from sundog.control.client import Refused
 from sundog.errors import SundogError
-from sundog.language import localise
 from sundog.messages import join, msg
 from sundog.terminal.formatting import active_nodes, describe_progress, format_age
 
@@ -167,11 +166,12 @@ def drain(session: Session, node: str, reason: str, for_s: int, timeout: "float 
     end = msg("for {age}", age=format_age(for_s)) if for_s else msg("until 'sundog node resume {node}'", node=node)
     lines_on_power, verdict = check_switch_off(session, node)
     session.print_result(
-        "\n".join(
+        join(
+            "\n",
             (
                 msg("{node} is empty, after {took:.1f} s, and stays so {end}", node=node, took=took, end=end),
-                *map(localise, lines_on_power),
-            )
+                *lines_on_power,
+            ),
         ),
         {"ok": True, "text": text, "node": node, "elapsed_s": round(took, 3), **verdict},
     )

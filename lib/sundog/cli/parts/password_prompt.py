@@ -3,8 +3,7 @@
 import sys
 from typing import Optional
 
-import click
-
+from sundog.cli.parts import dialogue
 from sundog.errors import ConfigProblem
 from sundog.messages import msg
 from sundog.secret.validation import MAX_BYTES, normalise
@@ -26,7 +25,7 @@ def read_hidden(file: Optional[str], what: str, twice: bool) -> str:
                 msg("name a file that holds the {what}", what=what),
             ) from None
     if is_interactive():
-        typed = click.prompt(what.capitalize(), hide_input=True, confirmation_prompt=twice, err=True)
+        typed = dialogue.prompt(what.capitalize(), hide_input=True, confirmation_prompt=twice, err=True)
         return normalise(typed.encode(errors="surrogateescape"), msg("the {what}", what=what))
     raw = sys.stdin.buffer.read(MAX_BYTES + 1) if sys.stdin is not None else b""
     if not raw:

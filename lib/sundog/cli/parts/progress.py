@@ -4,6 +4,7 @@ import sys
 from typing import Any
 
 from sundog import runtime
+from sundog.language.translation import translate
 from sundog.terminal.formatting import printable, truncate
 
 SHOW_AFTER_S = 1.0
@@ -24,7 +25,7 @@ class Progress:
             import shutil
 
             width = shutil.get_terminal_size().columns - 10
-            self._write(f"{CLEAR}{truncate(printable(text), width)} ({took_s:.0f} s)")
+            self._write(f"{CLEAR}{truncate(printable(translate(text)), width)} ({took_s:.0f} s)")
             self._shown = True
 
     def close(self) -> None:

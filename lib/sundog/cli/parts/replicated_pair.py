@@ -7,6 +7,7 @@ from typing import Callable, Optional, Sequence
 
 import click
 
+from sundog.cli.parts import dialogue
 from sundog.config.fields import Address, BadValue, Field, Name
 from sundog.config.replica_fields import ReplicatedDataset
 from sundog.config.sections.heartbeat_links import is_in_subnets
@@ -67,7 +68,7 @@ class PairSettings:
             return parse_option(parse, option, given)
         if not self._is_interactive:
             raise click.UsageError(msg("a replicated cluster also needs {option}", option=option))
-        return str(click.prompt(question, value_proc=parse))
+        return str(dialogue.prompt(question, value_proc=parse))
 
     def _parse_standby(self, text: str) -> str:
         name = parse_field(Name, text.partition(".")[0])  # a node is named by its host name without the domain

@@ -43,7 +43,7 @@ def format_table(answer: Mapping[str, Any]) -> str:
         formatting.printable(msg("no answer from {node}: {reason}", node=node, reason=reason))
         for node, reason in answer["unreached"].items()
     ]
-    return "\n".join([formatting.table(COLUMNS, rows) if rows else msg("no resources are configured"), *unreached])
+    return join("\n", [formatting.table(COLUMNS, rows) if rows else msg("no resources are configured"), *unreached])
 
 
 def format_health(row: Mapping[str, Any]) -> str:

@@ -15,8 +15,7 @@ from sundog.errors import SundogError
 from sundog.joining import witness_init
 from sundog.joining.node_paths import NodePaths
 from sundog.joining.single_init import ensure_single_config
-from sundog.language import localise
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.net.key_files import load_key
 from sundog.platforms.installation import ServiceChanges
 from sundog.resource.parts.platform_limits import require_supported
@@ -135,4 +134,4 @@ def report_changes(session: Session, changes: ServiceChanges, closing: Sequence[
         *(msg("warning: {text}", text=text) for text in changes.warnings),
         *closing,
     ]
-    session.print_result("\n".join(map(localise, lines)), {"ok": True, **facts, **asdict(changes)}, is_localised=True)
+    session.print_result(join("\n", lines), {"ok": True, **facts, **asdict(changes)})

@@ -3,12 +3,10 @@
 import sys
 from typing import Any, Sequence
 
-import click
-
+from sundog.cli.parts import dialogue
 from sundog.cli.parts.command_context import Failed, Session
 from sundog.control.client import Control
-from sundog.language import localise
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.terminal import formatting
 
 Plan = dict[str, Any]  # a SitePlan of control/replies/sites.py
@@ -28,7 +26,7 @@ _ACTIONS = {
 
 
 def ask_with_progress(session: Session, step: str, **request: Any) -> dict[str, Any]:
-    return Control(session.path, PLAN_TIMEOUT_S, lambda: session.step(localise(step))).ask(**request)
+    return Control(session.path, PLAN_TIMEOUT_S, lambda: session.step(step)).ask(**request)
 
 
 def fetch_plan(session: Session, site: str, request: str) -> Plan:
@@ -53,20 +51,20 @@ def announce(session: Session, plan: Plan, risks: Sequence[str] = ()) -> None:
             row["group"],
             row["source"] or "-",
             row["target"] or "-",
-            localise(_ACTIONS[row["action"]]),
-            localise(describe_loss(row)) if row["action"] in ("move", "start") else "-",
+            _ACTIONS[row["action"]],
+            describe_loss(row) if row["action"] in ("move", "start") else "-",
         )
         for row in plan["groups"]
     ]
     notes = [
-        msg("{group}: {localise}", group=row["group"], localise=localise(row["reason"]))
+        msg("{group}: {localise}", group=row["group"], localise=row["reason"])
         for row in plan["groups"]
         if row["reason"]
     ]
-    notes += [f"{localise('risk')}: {localise(risk)}" for risk in risks]
+    notes += [msg("risk: {risk}", risk=risk) for risk in risks]
     print_line(session, formatting.table(("GROUP", "FROM", "TO", "THEN", "LOSS"), rows) + "\n")
     if notes:
-        print_line(session, "\n".join([*notes, ""]))
+        print_line(session, join("\n", [*notes, ""]))
 
 
 def describe_switchover_risks(plan: Plan) -> list[str]:
@@ -116,5 +114,5 @@ def confirm(session: Session, question: str) -> None:
     """Raise Failed unless the operator agrees."""
     if session.json or not sys.stdin.isatty():
         raise Failed(msg("confirmation needs a terminal"), msg("read the plan with --dry-run, then use --yes"))
-    if not click.confirm(localise(question), err=True):
+    if not dialogue.confirm(question, err=True):
         raise Failed(msg("nothing was changed"))

@@ -13,7 +13,6 @@ from sundog.cli.parts.forced_quorum import ForcedQuorumPlan
 from sundog.cli.parts.group_request_outcome import Entry
 from sundog.cli.parts.site_plans import Plan, PlanRow, fetch_plan, rows_with
 from sundog.control.client import Refused
-from sundog.language import localise
 from sundog.messages import msg
 
 _POLL_S = 0.5
@@ -71,7 +70,7 @@ def await_release(session: Session, plan: Plan, timeout_s: float) -> Entry:
         unfenced = {group["owner"] for group in held.values() if group["cause"]["code"] == cause_codes.WAITS_FOR_FENCE}
         for node in sorted(unfenced):
             _confirm_fencing(session, node)
-        session.step(localise(msg("waiting for the leases of the lost nodes to expire")))
+        session.step(msg("waiting for the leases of the lost nodes to expire"))
         runtime.current().sleep(_POLL_S)
 
 
@@ -115,7 +114,7 @@ def _request_start(session: Session, announced: PlanRow, current: PlanRow) -> st
         return str(current["reason"] or msg("it was taken offline"))
     if loses_more(current, announced):
         return msg("it would now lose more than was announced")
-    session.step(localise(msg("starting {name} on {target}", name=name, target=current["target"])))
+    session.step(msg("starting {name} on {target}", name=name, target=current["target"]))
     if session.control.status()["groups"].get(name, {}).get("state") != "offline":
         return msg("its last owner has not released it")
     try:
