@@ -55,6 +55,14 @@ class Condition(Enum):
     FAILED = "failed"
 
 
+_CONDITION_LABELS = {
+    Condition.ONLINE: msg("online"),
+    Condition.OFFLINE: msg("offline"),
+    Condition.UNKNOWN: msg("unknown"),
+    Condition.FAILED: msg("failed"),
+}
+
+
 class RecoveryAction(str, Enum):
     """The action that may fix a failed resource.
 
@@ -96,16 +104,13 @@ class State(NamedTuple):
     code: str = ""
 
     def __str__(self) -> str:
-        text = (
-            msg("{value}: {detail}", value=self.condition.value, detail=self.detail)
-            if self.detail
-            else self.condition.value
-        )
+        condition = _CONDITION_LABELS[self.condition]
+        text = msg("{condition}: {detail}", condition=condition, detail=self.detail) if self.detail else condition
         return msg("{text}; {warning}", text=text, warning=self.warning) if self.warning else text
 
 
 #: A key among the identities that a preflight gets: the group is active on a node, which has yet to report its pools.
-FIRST_IMPORT = msg("first import")
+FIRST_IMPORT = "first import"
 
 
 class Activity(NamedTuple):
@@ -154,7 +159,7 @@ def defect(name: str, error: BaseException) -> SundogError:
     in_type = [frame for frame in locations if os.path.basename(frame[0]) == f"{name.replace('-', '_')}.py"]
     file, line = (in_type or locations)[-1]
     return SundogError(
-        msg("type {name} is defective: {name2}: {error}", name=name, name2=type(error).__name__, error=error),
+        msg("type {name} is defective: {error_type}: {error}", name=name, error_type=type(error).__name__, error=error),
         msg("see {file}, line {line}", file=file, line=line),
     )
 
@@ -233,15 +238,15 @@ class Family:
                 if not hasattr(module, "__path__"):
                     raise ConfigProblem(
                         msg(
-                            "{file} is in the directory of {called} types, but defines no Params",
+                            "{file} is in the directory of {category} types, but defines no Params",
                             file=module.__file__,
-                            called=self.called,
+                            category=self.called,
                         ),
                         msg("add that class, or move the file into parts/"),
                     )
         raise ConfigProblem(
-            msg("there is no {called} type '{name}'", called=self.called, name=name),
-            msg("types are ") + ", ".join(self.names()),
+            msg("there is no {category} type '{name}'", category=self.called, name=name),
+            msg("types are {types}", types=", ".join(self.names())),
         )
 
     def parameters(self) -> Mapping[str, type]:
@@ -297,19 +302,19 @@ def how_to_install(package: str) -> str:
     """
     suffix = f"{package}-3{sys.version_info.minor}"
     commands = {
-        "oracledb": [msg("on Solaris: pkg install library/python/{suffix}", suffix=suffix)],
+        "oracledb": [msg("on Solaris: pkg install library/python/{package}", package=suffix)],
         "cryptography": [
-            msg("on Solaris and OpenIndiana: pkg install library/python/{suffix}", suffix=suffix),
-            msg("on OmniOS: pkg install library/python-3/{suffix}", suffix=suffix),
+            msg("on Solaris and OpenIndiana: pkg install library/python/{package}", package=suffix),
+            msg("on OmniOS: pkg install library/python-3/{package}", package=suffix),
         ],
     }.get(package, [])
     distribution = "dnspython" if package == "dns" else package
-    pip = msg("{executable} -m pip install {distribution}", executable=sys.executable, distribution=distribution)
+    pip = f"{sys.executable} -m pip install {distribution}"
     return join("; ", [*commands, msg("elsewhere: {pip}", pip=pip)]) if commands else msg("install it: {pip}", pip=pip)
 
 
-MONITORS = Family("sundog.monitor", "monitor")
-ALERTS = Family("sundog.alert", "alert")
+MONITORS = Family("sundog.monitor", msg("monitor"))
+ALERTS = Family("sundog.alert", msg("alert"))
 FENCES = Family(
     "sundog.fence",
     msg("fence device"),

@@ -57,7 +57,7 @@ trial:         config resource solaris system
 console:       clusterpro config control core journal language net resource solaris system
 alertd:        alert config control incident resource system
 joining:       config control net quorum resource secret solaris system
-witness:       config net quorum system
+witness:       config language net quorum system
 replicad:      control failfast net replication system
 monitord:      config control core monitor resource solaris system
 support:       alert config control core fence incident joining linux monitor net peer_requests quorum resource

@@ -5,10 +5,9 @@ from typing import Annotated, NamedTuple
 
 from sundog.alert import Message
 from sundog.config.fields import Command
-from sundog.messages import msg
 
 TITLE = "command"
-EXAMPLE = msg("{type: command, run: /opt/site/bin/page-somebody}")
+EXAMPLE = "{type: command, run: /opt/site/bin/page-somebody}"
 _TIMEOUT_S = 60.0
 
 

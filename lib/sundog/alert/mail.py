@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from sundog.alert.parts.smtp import SmtpClient
 
 TITLE = "mail"
-EXAMPLE = msg(
+EXAMPLE = (
     "{type: mail, to: [admins@example.com], server: mail.example.com, user: sundog, password_file: /etc/sundog/mail}"
 )
 NEWER_KEYS = ("helo", "sendmail")
@@ -101,7 +101,7 @@ class Params(NamedTuple):
 def conflict(keys: Mapping[str, Any]) -> str:
     smtp_keys = [key for key in _SMTP_KEYS if key in keys]
     return (
-        msg("{smtp_keys} is for SMTP, and has no effect with sendmail", smtp_keys=smtp_keys[0])
+        msg("{key} is for SMTP, and has no effect with sendmail", key=smtp_keys[0])
         if smtp_keys and "sendmail" in keys
         else ""
     )
@@ -167,16 +167,16 @@ def _send_by_smtp(params: Params, message: Message, mail: bytes) -> None:
     if deferred:
         _DELIVERED[key] = {str(one) for one in params.to} - deferred
         raise Refused(
-            msg("{server} does not accept mail for {refused} yet", server=params.server, refused=", ".join(refused)),
+            msg("{host} does not accept mail for {recipients} yet", host=params.server, recipients=", ".join(refused)),
             quote_answer(refused[min(deferred)][1], [password]),
         )
     _DELIVERED.pop(key, None)
     if refused:
         raise Partly(
             msg(
-                "{server} does not accept mail for {refused}, only for the others",
-                server=params.server,
-                refused=", ".join(refused),
+                "{host} does not accept mail for {recipients}, only for the others",
+                host=params.server,
+                recipients=", ".join(refused),
             ),
             quote_answer(refused[min(refused)][1], [password]),
         )
@@ -189,8 +189,8 @@ def _password(params: Params) -> str:
     if not f"{params.user}{password}".isascii():
         raise SundogError(
             msg(
-                "the user of {server} or the password in {password_file} is not ASCII",
-                server=params.server,
+                "the user of {host} or the password in {password_file} is not ASCII",
+                host=params.server,
                 password_file=params.password_file,
             ),
             msg("give the user a password of ASCII letters"),
@@ -244,12 +244,12 @@ def _explain(params: Params, error: Exception, secrets: list[str], is_partly_del
 
     from sundog.alert.parts.reply_quoting import quote_answer
 
-    where = msg("{server} port {port}", server=params.server, port=_port(params))
+    where = msg("{host} port {port}", host=params.server, port=_port(params))
     if isinstance(error, smtplib.SMTPRecipientsRefused):
         name, (_, answer) = next(iter(error.recipients.items()))
         kind = Refused if is_partly_delivered else SundogError
         return kind(
-            msg("{server} does not accept mail for {name}", server=params.server, name=name),
+            msg("{host} does not accept mail for {recipient}", host=params.server, recipient=name),
             _with_advice(params, quote_answer(answer, secrets)),
         )
     if isinstance(error, smtplib.SMTPResponseException):
@@ -257,9 +257,9 @@ def _explain(params: Params, error: Exception, secrets: list[str], is_partly_del
     if isinstance(error, ssl.SSLCertVerificationError):
         return SundogError(
             msg(
-                "the certificate of {server} is not trusted: {verify_message}",
-                server=params.server,
-                verify_message=error.verify_message,
+                "the certificate of {host} is not trusted: {output}",
+                host=params.server,
+                output=error.verify_message,
             ),
             msg("set 'certificate' to its file"),
         )
@@ -270,7 +270,7 @@ def _explain(params: Params, error: Exception, secrets: list[str], is_partly_del
         )
     if isinstance(error, smtplib.SMTPNotSupportedError):
         return SundogError(
-            msg("{server}: {error}", server=params.server, error=error),
+            msg("{host}: {error}", host=params.server, error=error),
             msg("'tls: none' sends without encryption, including the password"),
         )
     if isinstance(error, smtplib.SMTPServerDisconnected):
@@ -293,11 +293,11 @@ def _explain_reply(params: Params, error: Any, answer: str) -> SundogError:
 
     if isinstance(error, smtplib.SMTPAuthenticationError):
         if isinstance(error.smtp_error, bytes) and error.smtp_error.startswith(_PASSWORDS_DISABLED):
-            answer += msg("; if Microsoft 365 has passwords disabled, use a relay: docs/reference/alerts.md")
+            answer += "; " + msg("if Microsoft 365 has passwords disabled, use a relay: docs/reference/alerts.md")
         return SundogError(
             msg(
-                "{server} rejects user {user} or the password in {password_file}",
-                server=params.server,
+                "{host} rejects user {user} or the password in {password_file}",
+                host=params.server,
                 user=params.user,
                 password_file=params.password_file,
             ),
@@ -306,8 +306,8 @@ def _explain_reply(params: Params, error: Any, answer: str) -> SundogError:
     if isinstance(error, smtplib.SMTPSenderRefused):
         return SundogError(
             msg(
-                "{server} refuses the sender {sender}: {smtp_code}",
-                server=params.server,
+                "{host} refuses the sender {sender}: {smtp_code}",
+                host=params.server,
                 sender=_sender(params),
                 smtp_code=error.smtp_code,
             ),
@@ -315,16 +315,16 @@ def _explain_reply(params: Params, error: Any, answer: str) -> SundogError:
         )
     if isinstance(error, smtplib.SMTPHeloError):
         return SundogError(
-            msg("{server} refuses the greeting: {smtp_code}", server=params.server, smtp_code=error.smtp_code),
-            msg("{answer}; set helo", answer=answer),
+            msg("{host} refuses the greeting: {smtp_code}", host=params.server, smtp_code=error.smtp_code),
+            msg("{reply}; set helo", reply=answer),
         )
     if not 100 <= error.smtp_code < 600:
         return SundogError(
-            msg("{server} port {port} does not speak SMTP", server=params.server, port=_port(params)), answer
+            msg("{host} port {port} does not speak SMTP", host=params.server, port=_port(params)), answer
         )
     is_about_this_mail = isinstance(error, smtplib.SMTPDataError) and error.smtp_code >= 500
     return (Refused if is_about_this_mail else SundogError)(
-        msg("{server} refuses: {smtp_code}", server=params.server, smtp_code=error.smtp_code), answer
+        msg("{host} refuses: {smtp_code}", host=params.server, smtp_code=error.smtp_code), answer
     )
 
 
@@ -335,4 +335,4 @@ def _with_advice(params: Params, answer: str) -> str:
     """
     if "." in _sender(params).rpartition("@")[2]:
         return answer
-    return msg("{answer}; if the server wants a full domain name, set sender", answer=answer)
+    return msg("{reply}; if the server wants a full domain name, set sender", reply=answer)

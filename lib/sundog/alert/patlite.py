@@ -8,8 +8,8 @@ from sundog.config.monitor_fields import Port, ServerHost
 from sundog.errors import SundogError
 from sundog.messages import join, msg
 
-TITLE = msg("warning light")
-EXAMPLE = msg("{type: patlite, server: 10.0.0.60}")
+TITLE = "warning light"
+EXAMPLE = "{type: patlite, server: 10.0.0.60}"
 SHOWS_STATE = True
 _OFF = 0
 _ON = 1
@@ -87,7 +87,7 @@ def send(params: Params, message: Message) -> None:
         (_send_by_http if params.protocol == "http" else _send_by_pns)(params, pattern(params, message))
     except OSError as error:
         raise SundogError(
-            msg("the light at {server} cannot be set: {error}", server=params.server, error=error.strerror or error)
+            msg("the light at {host} cannot be set: {error}", host=params.server, error=error.strerror or error)
         ) from None
 
 
@@ -99,12 +99,12 @@ def _send_by_pns(params: Params, wanted: tuple[int, ...]) -> None:
         answer = connection.recv(1)
     if answer == _NAK:
         raise SundogError(
-            msg("the light at {server} refuses the command", server=params.server),
+            msg("the light at {host} refuses the command", host=params.server),
             msg("is its model {model}?", model=params.model),
         )
     if answer != _ACK:
         raise SundogError(
-            msg("{server} does not answer as a PATLITE tower", server=params.server),
+            msg("{host} does not answer as a PATLITE tower", host=params.server),
             msg("check its port, and that PNS uses TCP"),
         )
 
@@ -123,8 +123,8 @@ def _send_by_http(params: Params, wanted: tuple[int, ...]) -> None:
         )
         raise SundogError(
             msg(
-                "the light at {server} refuses the command: status {status}",
-                server=params.server,
+                "the light at {host} refuses the command: status {status}",
+                host=params.server,
                 status=response.status,
             ),
             remedy,

@@ -12,8 +12,8 @@ from sundog.config.monitor_fields import PasswordFile, Port, ServerHost
 from sundog.errors import ConfigProblem, SundogError
 from sundog.messages import msg
 
-TITLE = msg("SNMP notification")
-EXAMPLE = msg("{type: snmp, server: 10.0.0.50, community_file: /etc/sundog/community}")
+TITLE = "SNMP notification"
+EXAMPLE = "{type: snmp, server: 10.0.0.50, community_file: /etc/sundog/community}"
 NEEDS = ("pysnmp",)
 NEWER_KEYS = ("engine",)
 #: The boot counter of this node's own engine.
@@ -124,8 +124,8 @@ def _own_engine_id(params: Params, cluster: str) -> bytes:
 def hint(params: Params, cluster: str) -> str:
     if not params.user or params.kind != "trap":
         return ""
-    owner = msg(" of this node") if params.engine == "node" else ""
-    return msg("engine ID 0x{hex}{owner}", hex=_own_engine_id(params, cluster).hex(), owner=owner)
+    text = msg("engine ID 0x{engine_id} of this node") if params.engine == "node" else msg("engine ID 0x{engine_id}")
+    return text.format(engine_id=_own_engine_id(params, cluster).hex())
 
 
 @contextlib.contextmanager
@@ -166,18 +166,17 @@ def send(params: Params, message: Message) -> None:
     except (OSError, PySnmpError) as error:
         raise SundogError(
             msg(
-                "cannot send to {server} by SNMP: {getattr}",
-                server=params.server,
-                getattr=getattr(error, "strerror", None) or error,
+                "cannot send to {host} by SNMP: {error}",
+                host=params.server,
+                error=getattr(error, "strerror", None) or error,
             )
         ) from None
     if error_text:
         raise SundogError(
-            msg("{server} does not acknowledge an inform: {error_text}", server=params.server, error_text=error_text),
-            msg(
-                "check its port and {value}; 'kind: trap' asks for no acknowledgement",
-                value=msg("the user, hash and passwords") if params.user else "community",
-            ),
+            msg("{host} does not acknowledge an inform: {output}", host=params.server, output=error_text),
+            msg("check its port and the user, hash and passwords; 'kind: trap' asks for no acknowledgement")
+            if params.user
+            else msg("check its port and community; 'kind: trap' asks for no acknowledgement"),
         )
 
 

@@ -16,7 +16,6 @@ from typing import Annotated, Callable, Mapping, NamedTuple, Union
 
 from sundog.alert import Message
 from sundog.config.fields import Word
-from sundog.messages import msg
 from sundog.text import clean, printable
 
 #: The maximum number of buffered lines.
@@ -30,7 +29,7 @@ PRIORITIES = {
 
 Line = tuple[int, str]
 TITLE = "syslog"
-EXAMPLE = msg("{type: syslog, facility: local3}")
+EXAMPLE = "{type: syslog, facility: local3}"
 
 
 class Facility(Word):
@@ -64,7 +63,7 @@ class Syslog:
 
     def take(self, entry: Mapping[str, Union[str, float]]) -> None:
         """Queue an entry, and return at once."""
-        text = msg("{code} {text}", code=entry["code"], text=entry["text"])
+        text = f"{entry['code']} {entry['text']}"
         # An undecodable byte, perhaps from a file name, would raise an error in syslog().
         line = printable(text)
         with self._more:
@@ -93,6 +92,4 @@ class Syslog:
                 return self._waiting.popleft()
             lost = self._lost
             self._lost = 0
-        return syslog.LOG_WARNING, msg(
-            "SYSLOG-LOST {lost} lines are missing: syslogd hung; sundog log has them", lost=lost
-        )
+        return syslog.LOG_WARNING, f"SYSLOG-LOST {lost} lines are missing: syslogd hung; sundog log has them"

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from sundog.alert.parts.http import Response
 
 TITLE = "webhook"
-EXAMPLE = msg("{type: webhook, url: https://chat.example.com/hooks/sundog, token_file: /etc/sundog/chat}")
+EXAMPLE = "{type: webhook, url: https://chat.example.com/hooks/sundog, token_file: /etc/sundog/chat}"
 NEWER_KEYS = ("format", "proxy", "proxy_user", "proxy_password_file")
 #: Statuses that concern only this message: bad request, too large, not understood.
 _STATUSES_OF_ONE_MESSAGE = (400, 413, 422)
@@ -155,7 +155,7 @@ def _request(params: Params, method: str, url: str, body: bytes = b"") -> "Respo
 
     headers = {"Content-Type": "application/json"} if body else {}
     if params.token_file and params.format != "pagerduty":
-        headers["Authorization"] = msg("Bearer {token}", token=_token(params))
+        headers["Authorization"] = f"Bearer {_token(params)}"
     login = f"{params.proxy_user}:{read_password(params.proxy_password_file)}" if params.proxy_password_file else ""
     proxy = http.Proxy(params.proxy, login) if params.proxy else None
     return http.request(
@@ -169,12 +169,12 @@ def _failure(params: Params, response: "Response") -> SundogError:
     from sundog.alert.parts import http
 
     what = msg(
-        "{hostname} answers {status_text}",
-        hostname=urlsplit(params.url).hostname,
+        "{host} answers {status_text}",
+        host=urlsplit(params.url).hostname,
         status_text=http.status_text(response.status),
     )
     if params.proxy and params.url.lower().startswith("http:"):
-        what = msg("proxy {hostname} or {what}", hostname=urlsplit(params.proxy).hostname, what=what)
+        what = msg("proxy {host} or {what}", host=urlsplit(params.proxy).hostname, what=what)
     advice = _REMEDIES.get(response.status, "")
     if 300 <= response.status < 400:
         advice = msg("redirects are not followed: set url to the final address")

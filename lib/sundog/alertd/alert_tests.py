@@ -79,13 +79,13 @@ def with_senders(results: list[dict[str, Any]], senders: Optional[Mapping[str, s
     down = [node for node, state in senders.items() if state in (status_report.SILENT, status_report.FAILING)]
     commands = platforms.current().commands
     remedy = msg(
-        "see 'sundog health', and run '{restart}' there",
-        restart=commands.restart(commands.short_daemon_name("monitor")),
+        "see 'sundog health', and run '{command}' there",
+        command=commands.restart(commands.short_daemon_name("monitor")),
     )
     if down and all(state == status_report.UNUSED for node, state in senders.items() if node not in down):
         error = msg(
-            "the test arrived, but no real alert would: alertd does not work on {down}; {remedy}",
-            down=", ".join(down),
+            "the test arrived, but no real alert would: alertd does not work on {nodes}; {remedy}",
+            nodes=", ".join(down),
             remedy=remedy,
         )
         return {"alerts": [{**one, "ok": False, "error": one["error"] or error} for one in results], "warnings": []}
@@ -98,10 +98,8 @@ def with_senders(results: list[dict[str, Any]], senders: Optional[Mapping[str, s
 
 def build_test_message(cluster: str, name: str, now: float) -> alert.Message:
     at = format_timestamp(now)
-    test = Incident(
-        f"test-{int(now)}", at, at, at, True, msg("an operator tests the alerts"), (), (), "", False, True, ()
-    )
-    headline = msg("this is a test of alert {name}, from {nodename}", name=name, nodename=os.uname().nodename)
+    test = Incident(f"test-{int(now)}", at, at, at, True, "an operator tests the alerts", (), (), "", False, True, ())
+    headline = f"this is a test of alert {name}, from {os.uname().nodename}"
     return alert.Message(
         cluster,
         test.id,
@@ -109,7 +107,7 @@ def build_test_message(cluster: str, name: str, now: float) -> alert.Message:
         (),
         "notice",
         headline,
-        msg("{headline}. No action is needed.\n", headline=headline),
+        f"{headline}. No action is needed.\n",
         {**render.as_json(test), "headline": headline},
     )
 
@@ -131,8 +129,8 @@ def _select_alerts(cluster: Cluster, wanted: str, file: str) -> list[Alert]:
     if wanted and wanted not in cluster.alerts:
         near = closest_match(wanted, cluster.alerts)
         raise ConfigProblem(
-            msg("{file} has no alert {quoted}", file=file, quoted=quoted(wanted)),
-            (msg("did you mean '{near}'? ", near=near) if near else "")
+            msg("{file} has no alert {name}", file=file, name=quoted(wanted)),
+            (msg("did you mean '{name}'? ", name=near) if near else "")
             + msg("it has {alerts}", alerts=", ".join(cluster.alerts)),
         )
     return [one for one in cluster.alerts.values() if wanted in ("", one.name)]

@@ -27,6 +27,7 @@ from sundog.config.model import Alert, Cluster
 from sundog.errors import SundogError
 from sundog.incident.correlate import build_incidents
 from sundog.incident.history_files import FILE, read_history
+from sundog.message_codec import attach
 
 #: While a message waits, other nodes are asked at this interval whether they have delivered it.
 POLL_INTERVAL_S = 3.0
@@ -233,10 +234,8 @@ class AlertDispatcher:
     def _report(self) -> None:
         now = self._clock.now()
         channels = {name: one.report(now) for name, one in self._senders().items()}
-        self._ask(
-            op="alert-report",
-            report=json.dumps({"error": self._error, "channels": channels, "deliveries": self._deliveries.records}),
-        )
+        report = attach({"error": self._error, "channels": channels})
+        self._ask(op="alert-report", report=json.dumps({**report, "deliveries": self._deliveries.records}))
 
     def _save(self, cluster: Cluster, wall: float) -> None:
         with contextlib.suppress(OSError):

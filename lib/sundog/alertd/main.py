@@ -17,7 +17,6 @@ from sundog.alertd.settings import parse_alert_settings
 from sundog.config.model import Cluster
 from sundog.control.client import CONTROL, Control
 from sundog.errors import ConfigProblem
-from sundog.messages import msg
 from sundog.system import spawner
 from sundog.system.lock import SingleInstanceLock
 
@@ -73,7 +72,7 @@ def run_alertd(
         try:
             os.makedirs(os.path.join(var, QUEUE_DIRECTORY), 0o700, exist_ok=True)
             held.callback(
-                SingleInstanceLock(os.path.join(var, QUEUE_DIRECTORY, "lock"), msg("another alertd runs"), "").close
+                SingleInstanceLock(os.path.join(var, QUEUE_DIRECTORY, "lock"), "another alertd runs", "").close
             )
         except ConfigProblem:
             sys.exit(1)  # The alertd of an earlier monitord is about to exit, and monitord retries.

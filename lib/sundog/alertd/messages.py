@@ -12,7 +12,6 @@ from sundog.config.model import Alert
 from sundog.incident import render
 from sundog.incident.model import SERVES, GroupOutcome, Incident, NodeFinding
 from sundog.incident.timestamps import format_timestamp
-from sundog.messages import msg
 from sundog.text import clean
 
 _LONGEST_HEADLINE = 400
@@ -71,14 +70,7 @@ def closing_message(cluster: str, incident: str, number: int, opened: Mapping[st
 
     `opened` has the `headline` and `groups` that were sent.
     """
-    headline = clean(
-        msg(
-            "incident {incident} is closed; the earlier alert said: {headline}",
-            incident=incident,
-            headline=opened["headline"],
-        ),
-        _LONGEST_HEADLINE,
-    )
+    headline = clean(f"incident {incident} is closed; the earlier alert said: {opened['headline']}", _LONGEST_HEADLINE)
     text = (
         f"{headline}\n\nThe incident is closed because it is no longer in the incident history.\n"
         "No other incident is open for its groups, but that does not prove that they are online.\n"
@@ -95,15 +87,10 @@ def failover_message(
     time = failover["time"]
     since = format_timestamp(time)
     name = f"failover-{digest(group)[:6]}-{int(time)}"
-    summary = msg(
-        "{group} failed over from {source} to {target}",
-        group=group,
-        source=failover["source"],
-        target=failover["target"],
-    )
+    summary = f"{group} failed over from {failover['source']} to {failover['target']}"
     headline = clean(summary, _LONGEST_HEADLINE)
     outcome = GroupOutcome(group, SERVES, failover["source"], failover["target"], since, None, "", "PCMK-GROUP")
-    lines = [summary, "", msg("Available since: {local_time}", local_time=render.format_local_time(since))]
+    lines = [summary, "", f"Available since: {render.format_local_time(since)}"]
     if downtime is not None:
         outcome = outcome._replace(away_s=downtime.away_s, at_least=downtime.at_least)
         lines.append(downtime.describe())
@@ -114,15 +101,7 @@ def failover_message(
         "cause": failover["reason"],
         "groups": [outcome._asdict()],
     }
-    text = "\n".join(
-        [
-            *lines,
-            msg("Cause: {reason}", reason=failover["reason"]),
-            "",
-            msg("Cluster {cluster}: sundog health, sundog log", cluster=cluster),
-            "",
-        ]
-    )
+    text = "\n".join([*lines, f"Cause: {failover['reason']}", "", f"Cluster {cluster}: sundog health, sundog log", ""])
     return sanitized(Message(cluster, name, 0, (render.MOVED,), "warning", headline, text, facts))
 
 
@@ -140,9 +119,7 @@ def problem_message(
     is_open = ended is None
     began = float(problem["since"])
     name = f"{problem['code']}-{digest(alert.problem_key(problem))[:6]}-{int(began)}"
-    headline = clean(
-        problem["message"] if is_open else msg("resolved: {message}", message=problem["message"]), _LONGEST_HEADLINE
-    )
+    headline = clean(problem["message"] if is_open else f"resolved: {problem['message']}", _LONGEST_HEADLINE)
     kind = problem_kind(problem) if is_open else render.WELL
     if not is_open:
         severity = "notice"
@@ -151,17 +128,13 @@ def problem_message(
     else:
         severity = "warning"
     todo = [problem["remedy"]] if is_open and problem["remedy"] else []
-    lines = [
-        problem["message"],
-        "",
-        msg("Since: {local_time}", local_time=render.format_local_time(format_timestamp(began))),
-    ]
+    lines = [problem["message"], "", f"Since: {render.format_local_time(format_timestamp(began))}"]
     if ended is not None:
-        lines.append(msg("Resolved: {local_time}", local_time=render.format_local_time(format_timestamp(ended))))
+        lines.append(f"Resolved: {render.format_local_time(format_timestamp(ended))}")
     if downtime is not None:
         lines.append(downtime.describe())
-    lines += [msg("To do: {remedy}", remedy=remedy) for remedy in todo]
-    lines += ["", msg("Cluster {cluster}, problem {code}: sundog health", cluster=cluster, code=problem["code"]), ""]
+    lines += [f"To do: {remedy}" for remedy in todo]
+    lines += ["", f"Cluster {cluster}, problem {problem['code']}: sundog health", ""]
     finding = NodeFinding(problem.get("node") or "", problem.get("group") or "", problem["subject"]["name"], False)
     facts = {
         **_plain_facts(name, headline, began, ended),
@@ -177,7 +150,7 @@ def problem_message(
 
 
 def ping_message(cluster: str, node: str, every_s: float, wall: float) -> Message:
-    headline = msg("alerting works; sent by {node} every {every_s:g} s", node=node, every_s=every_s)
+    headline = f"alerting works; sent by {node} every {every_s:g} s"
     facts = {
         **_plain_facts(f"{alert.PING}-{int(wall)}", headline, wall, None),
         "kinds": [alert.PING],

@@ -10,7 +10,6 @@ from sundog.alertd.recorded_downtime import RecordedDowntime
 from sundog.alertd.state_files import parse_rows, read_object, write_object
 from sundog.config.model import Cluster
 from sundog.incident.correlate import Incident
-from sundog.messages import msg
 
 FILE = "problems"
 OPEN = "open"
@@ -222,13 +221,8 @@ def _summaries(cluster: Cluster, opened: Mapping[str, OpenProblem]) -> Iterator[
             "subject": {"kind": "cluster", "name": cluster.name},
             "node": None,
             "group": None,
-            "message": msg(
-                "{count} more problems of type {code}, such as: {message}",
-                count=len(problems),
-                code=code,
-                message=problems[0]["message"],
-            ),
-            "remedy": msg("'sundog health' lists them all"),
+            "message": f"{len(problems)} more problems of type {code}, such as: {problems[0]['message']}",
+            "remedy": "'sundog health' lists them all",
         }
 
 

@@ -15,6 +15,7 @@ from sundog.alertd import rate_limit
 from sundog.alertd.clock import SteadyClock
 from sundog.alertd.state_files import MALFORMED, read_object, write_object
 from sundog.config.model import Alert
+from sundog.message_codec import attach, restore
 from sundog.text import clean
 
 #: The queue's directory below /var/sundog.
@@ -125,7 +126,7 @@ class AlertQueue:
                     "alert": item.alert,
                     "at": item.wall,
                     "message": item.message,
-                    "error": item.error,
+                    **attach({"error": item.error}),
                     "steady": item.at,
                     "state": item.state,
                     "serial": item.serial,
@@ -192,7 +193,7 @@ def _parse(path: str, stored: Mapping[str, Any], now: float) -> QueuedMessage:
         message,
         str(stored.get("state", "")),
         int(stored.get("serial", 0)),
-        clean(str(stored["error"])),
+        clean(str(restore(stored)["error"])),
         float(stored.get("paused_until", 0.0)),
     )
 

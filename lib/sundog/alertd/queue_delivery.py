@@ -13,7 +13,6 @@ from sundog.alertd.rate_limit import RepeatLimiter, can_repeat, subjects
 from sundog.alertd.sender_election import SenderElection
 from sundog.alertd.sender_thread import LONGEST_PAUSE_S, PAUSES_S, SenderThread, SendResult, log_line, retry_delay
 from sundog.config.model import Alert
-from sundog.messages import msg
 
 #: An incident's message that is undelivered for this long is dropped, unless it closes an alert.
 MAX_AGE_S = 3 * 86400.0
@@ -252,11 +251,7 @@ class AlertChannel:
             # Another node may have counted further, and a mail server drops a second mail with the same number.
             message = message._replace(number=max(message.number, last.number + 1))
         if missed:
-            message = message._replace(
-                headline=msg(
-                    "{headline} ({missed} more times since the last alert)", headline=message.headline, missed=missed
-                )
-            )
+            message = message._replace(headline=f"{message.headline} ({missed} more times since the last alert)")
         return message
 
     def report(self, now: float) -> dict[str, Any]:

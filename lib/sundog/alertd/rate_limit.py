@@ -9,7 +9,6 @@ from typing import Any, NamedTuple, Optional
 
 from sundog.alert import Message
 from sundog.alertd.state_files import parse_rows, read_object, write_object
-from sundog.messages import msg
 
 #: A repeated message is sent at most once in this time.
 REPEAT_INTERVAL_S = 3600.0
@@ -86,9 +85,7 @@ def _repeat_key(message: Message) -> str:
     """Return a key that is equal for messages that say the same."""
     finding = message.facts.get("finding")
     about = " ".join((message.groups or message.nodes) + ([finding["name"]] if finding else []))
-    return msg(
-        "{about}: {value}", about=about, value=" ".join([*message.kinds, *("@" + node for node in message.nodes)])
-    )
+    return f"{about}: {' '.join([*message.kinds, *('@' + node for node in message.nodes)])}"
 
 
 def _places(message: Message) -> str:

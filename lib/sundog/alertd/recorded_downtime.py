@@ -8,7 +8,6 @@ from sundog.incident.history_files import read_history
 from sundog.incident.outage_record import Outage, find_outages
 from sundog.incident.render import format_duration
 from sundog.incident.timestamps import parse_timestamp
-from sundog.messages import msg
 
 #: The status and the history give times this close to one reading of the cluster.
 _SAME_READING_S = 1.0
@@ -20,13 +19,9 @@ class Downtime(NamedTuple):
 
     def describe(self) -> str:
         if self.away_s is None:
-            return msg("Downtime: unknown")
+            return "Downtime: unknown"
         duration = format_duration(self.away_s)
-        return (
-            msg("Downtime: at least {duration}", duration=duration)
-            if self.at_least
-            else msg("Downtime: {duration}", duration=duration)
-        )
+        return f"Downtime: at least {duration}" if self.at_least else f"Downtime: {duration}"
 
 
 class RecordedDowntime:

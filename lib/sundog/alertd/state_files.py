@@ -1,12 +1,9 @@
 """The JSON files in which alertd keeps its state. Neither a damaged file nor a full disk may stop an alert."""
 
-import contextlib
 import json
-import os
 from typing import Any, Callable, TypeVar
 
-from sundog.config.install import temp_path, write_atomically
-from sundog.messages import msg
+from sundog.atomic_files import write_atomically
 
 #: A longer file counts as damaged.
 LARGEST = 16 << 20
@@ -27,7 +24,7 @@ def read_object(path: str) -> dict[str, Any]:
 
 
 def _refuse_constant(name: str) -> float:
-    raise ValueError(msg("{name} is not a number", name=name))
+    raise ValueError(f"{name} is not a number")
 
 
 def parse_rows(rows: Any, parse: Callable[[Any], Row]) -> dict[str, Row]:
@@ -46,7 +43,5 @@ def write_object(path: str, content: Any) -> bool:
     try:
         write_atomically(path, json.dumps(content).encode(), 0o600)
     except OSError:
-        with contextlib.suppress(OSError):  # A partly written file would use space that the vote file needs.
-            os.unlink(temp_path(path))
         return False
     return True

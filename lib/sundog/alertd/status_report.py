@@ -6,6 +6,8 @@ not hide it. `summary` provides the evidence for problems and metrics about aler
 
 from typing import Any, Callable, Collection, Mapping, Optional
 
+from sundog.message_codec import restore
+
 #: The states of a node's alertd. UNUSED means that no alert is configured, FAILING that it runs but cannot determine
 #: what to send.
 UNUSED = "unused"
@@ -33,7 +35,7 @@ class LatestReport:
         self._expected_since: Optional[float] = None
 
     def receive(self, report: Report) -> None:
-        self._report, self._received_at = report, self._clock()
+        self._report, self._received_at = restore(report), self._clock()
 
     def summary(self) -> dict[str, Any]:
         """Return `state`, the report's `age_s` (None without a report), `error`, and `channels` with a row for each

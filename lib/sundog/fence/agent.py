@@ -32,16 +32,16 @@ from sundog.fence.parts.device import (
 from sundog.messages import msg
 from sundog.system.run import CommandResult, Run, run
 
-TITLE = msg("ClusterLabs fence agent")
-EXAMPLE = msg("{type: agent, agent: fence_ipmilan, options: {ip: 10.9.0.1}, password_file: /etc/sundog/bmc}")
+TITLE = "ClusterLabs fence agent"
+EXAMPLE = "{type: agent, agent: fence_ipmilan, options: {ip: 10.9.0.1}, password_file: /etc/sundog/bmc}"
 HIDES_REFUSED_LOGIN = True
 Params = Agent
 KEYS = fence_agents.KEYS
 check = fence_agents.check
 
 AGENT_DIRECTORIES = ("/usr/sbin", "/usr/local/sbin", "/opt/local/sbin", "/opt/sundog/sbin")
-_OFF_LINE = msg("Status: OFF")
-_ALREADY_OFF_LINE = msg("Success: Already OFF")
+_OFF_LINE = "Status: OFF"
+_ALREADY_OFF_LINE = "Success: Already OFF"
 #: Errors of the network. "Unable to connect/login" and "Unable to obtain correct plug status" may mean a refused login.
 _UNREACHABLE = re.compile(
     "connection (timed out|refused)|no route to host|network is unreachable|could not resolve host|"
@@ -100,7 +100,10 @@ class AgentDevice(Device):
         if result.rc != 2:
             raise self._to_error(result)
         if _OFF_LINE not in result.out.splitlines():
-            raise self._to_error(result, msg(" without '{off_line}'", off_line=_OFF_LINE))
+            problem = msg(
+                "{name} failed with status {status} without '{line}'", name=self.name, status=result.rc, line=_OFF_LINE
+            )
+            raise self._to_error(result, problem)
         return OFF
 
     def off(self, timeout_s: float) -> None:
@@ -179,9 +182,9 @@ class AgentDevice(Device):
             )
         return tool
 
-    def _to_error(self, result: CommandResult, detail: str = "") -> FenceFailed:
+    def _to_error(self, result: CommandResult, problem: str = "") -> FenceFailed:
         return FenceFailed(
-            msg("{name} failed with status {rc}{detail}", name=self.name, rc=result.rc, detail=detail),
+            problem or msg("{name} failed with status {status}", name=self.name, status=result.rc),
             self._remedy("status"),
             result.last_line or None,
         )

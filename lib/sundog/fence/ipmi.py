@@ -18,8 +18,8 @@ from sundog.messages import msg
 from sundog.solaris.ipmitool import find_ipmitool, password_file_problem
 from sundog.system.run import CommandResult, Run, run
 
-TITLE = msg("controller by IPMI")
-EXAMPLE = msg("{type: ipmi, address: 10.9.0.1, user: sundog, password_file: /etc/sundog/bmc}")
+TITLE = "controller by IPMI"
+EXAMPLE = "{type: ipmi, address: 10.9.0.1, user: sundog, password_file: /etc/sundog/bmc}"
 
 _MAX_USER_BYTES = 16  # IPMI 2.0, 22.28
 #: How long ipmitool waits for one reply (-N): a part of the level's timeout, but at least these seconds.
@@ -29,19 +29,19 @@ _MIN_REPLY_TIMEOUT_S = 2
 _ATTEMPTS = 2
 #: The key in `Device.memory` for the cipher suite that ipmitool has chosen.
 _CIPHER = "cipher"
-_LOGIN_FAILED_MESSAGE = msg("Unable to establish")
-_LATE_REPLY_MESSAGES = (msg("no response from RAKP"), msg("Received an Unexpected"))
+_LOGIN_FAILED_MESSAGE = "Unable to establish"
+_LATE_REPLY_MESSAGES = ("no response from RAKP", "Received an Unexpected")
 #: The messages of ipmitool for a refused login, and for a BMC that does not even report its login methods.
 _LOGIN_REFUSED_MESSAGES = (
-    msg("rakp 2 hmac"),
-    msg("rakp 2 message indicates"),
-    msg("rakp 4 message"),
+    "rakp 2 hmac",
+    "rakp 2 message indicates",
+    "rakp 4 message",
     "unauthorized",
     "password",
 )
 #: The RMCP+ status code 01h. It may come in any step of the login, and says nothing about the password.
-_NO_SESSION_MESSAGE = msg("insufficient resources")
-_NO_RESPONSE_MESSAGES = (msg("Get Auth Capabilities error"), msg("Get Channel Authentication Capabilities"))
+_NO_SESSION_MESSAGE = "insufficient resources"
+_NO_RESPONSE_MESSAGES = ("Get Auth Capabilities error", "Get Channel Authentication Capabilities")
 
 
 class Cipher(int):
@@ -61,9 +61,9 @@ def check(node: str, spec: ParsedSection, report: ProblemCollector) -> None:
         report.refuse(
             spec["user"].mark,
             msg(
-                "fence.{node}: user {quoted} is longer than the {max_user_bytes} bytes that IPMI takes",
+                "fence.{node}: user {user} is longer than the {max_user_bytes} bytes that IPMI takes",
                 node=node,
-                quoted=quoted(user),
+                user=quoted(user),
                 max_user_bytes=_MAX_USER_BYTES,
             ),
             msg("use a BMC user with a shorter name"),
@@ -162,7 +162,7 @@ class IpmiDevice(Device):
 
     def _to_error(self, result: CommandResult) -> FenceFailed:
         output = result.last_line or None
-        remedy = msg("try: {argv}", argv=" ".join(result.argv))
+        remedy = msg("try: {command}", command=" ".join(result.argv))
         if any(phrase in result.said for phrase in _LATE_REPLY_MESSAGES):
             return NoAnswer(
                 msg("{name} does not answer the login in time", name=self.name),

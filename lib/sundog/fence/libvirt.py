@@ -22,8 +22,8 @@ from sundog.messages import msg
 from sundog.net.key_files import require_private_file
 from sundog.system.run import Run, run
 
-TITLE = msg("guest of libvirt")
-EXAMPLE = msg(
+TITLE = "guest of libvirt"
+EXAMPLE = (
     "{type: libvirt, hosts: [kvm1, kvm2], uuid: 4214a3c8-7b1e-4f52-9d06-5c2e8f1a7b30, user: fence, "
     "key_file: /etc/sundog/kvm-key, known_hosts: /etc/sundog/kvm-hosts}"
 )
@@ -73,7 +73,7 @@ def identity(spec: ParsedSection) -> tuple[str, ...]:
 
 
 def label(params: Params) -> str:
-    return msg("libvirt {hosts}", hosts=", ".join(params.hosts))
+    return f"libvirt {', '.join(params.hosts)}"
 
 
 def device(level: FenceLevel, node: str, me: str) -> Device:

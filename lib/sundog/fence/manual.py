@@ -6,8 +6,8 @@ from sundog.config.model import FenceLevel
 from sundog.fence.parts.device import UNKNOWN, Device, OperatorNeeded
 from sundog.messages import msg
 
-TITLE = msg("confirmation by an operator")
-EXAMPLE = msg("{type: manual}")
+TITLE = "confirmation by an operator"
+EXAMPLE = "{type: manual}"
 BY_HAND = True
 
 

@@ -24,8 +24,8 @@ from sundog.fence.parts.proxmox_api import ParameterRefused, ProxmoxApi, read_to
 from sundog.messages import msg
 from sundog.text import clean
 
-TITLE = msg("guest of Proxmox VE")
-EXAMPLE = msg(
+TITLE = "guest of Proxmox VE"
+EXAMPLE = (
     "{type: proxmox, hosts: [pve1, pve2], vmid: 101, token: 'fence@pve!sundog', password_file: "
     "/etc/sundog/pve, certificate: /etc/sundog/pve.pem}"
 )
@@ -74,7 +74,7 @@ def device(level: FenceLevel, node: str, me: str) -> Device:
 
 
 def label(params: Params) -> str:
-    return msg("proxmox {vmid}", vmid=params.vmid)
+    return f"proxmox {params.vmid}"
 
 
 def identity(spec: ParsedSection) -> tuple[str, ...]:
@@ -82,7 +82,7 @@ def identity(spec: ParsedSection) -> tuple[str, ...]:
     if "vmid" not in spec:
         return ()
     hosts = sorted({str(host.value).lower() for host in spec.value("hosts", ())})
-    return (msg("proxmox {value}", value=spec.value("vmid")), str(spec.value("port", _DEFAULT_PORT)), *hosts)
+    return (f"proxmox {spec.value('vmid')}", str(spec.value("port", _DEFAULT_PORT)), *hosts)
 
 
 def takes_s(params: Params) -> float:

@@ -25,11 +25,11 @@ from sundog.config.fields import AbsPath, Address, Field
 from sundog.config.model import FenceLevel
 from sundog.fence.parts.device import OFF, ON, UNKNOWN, Device, FenceFailed, LoginRefused, NoAnswer, read_password
 from sundog.messages import msg
-from sundog.net import pinned_tls
+from sundog.net import bounded_http, pinned_tls
 from sundog.text import clean
 
-TITLE = msg("controller by Redfish")
-EXAMPLE = msg(
+TITLE = "controller by Redfish"
+EXAMPLE = (
     "{type: redfish, address: 10.9.0.1, user: sundog, password_file: /etc/sundog/bmc, certificate: /etc/sundog/bmc.pem}"
 )
 
@@ -327,19 +327,18 @@ class RedfishDevice(Device):
             headers["X-Auth-Token"] = self._token
         elif login:
             basic = base64.b64encode(f"{params.user}:{read_password(params.password_file)}".encode()).decode()
-            headers["Authorization"] = msg("Basic {basic}", basic=basic)
+            headers["Authorization"] = f"Basic {basic}"
         # getaddrinfo refuses a subclass of int.
         connection = http.client.HTTPSConnection(
             params.address, int(params.port), timeout=remaining_s, context=self._tls_context()
         )
         try:
-            connection.request(method, path, None if body is None else json.dumps(body), headers)
-            response = connection.getresponse()
+            text = None if body is None else json.dumps(body)
+            reply = bounded_http.request(
+                connection, method, path, headers, text, deadline=deadline, max_bytes=_MAX_RESPONSE_BYTES
+            )
             return RedfishResponse(
-                response.status,
-                response.read(_MAX_RESPONSE_BYTES),
-                response.getheader("Location") or "",
-                response.getheader("X-Auth-Token") or "",
+                reply.status, reply.body, reply.headers.get("Location", ""), reply.headers.get("X-Auth-Token", "")
             )
         except ssl.SSLCertVerificationError as error:
             raise FenceFailed(
@@ -362,11 +361,10 @@ class RedfishDevice(Device):
                 self._remedy(path),
                 str(error),
             ) from None
-        finally:
-            connection.close()
 
     def _parse_response(self, method: str, path: str, status: int, text: bytes) -> dict[str, Any]:
-        detail = f"status {status} {_error_message(text)}".strip()
+        output = _error_message(text).rstrip()
+        detail = msg("status {status}", status=status) + (f" {output}" if output else "")
         if status == 401:
             raise LoginRefused(
                 msg(

@@ -15,8 +15,8 @@ from sundog.messages import msg
 from sundog.solaris.sg_persist import ScsiDisk, find_sg_persist
 from sundog.system.run import Run, run
 
-TITLE = msg("SCSI-3 persistent reservations")
-EXAMPLE = msg("{type: scsi, disks: [/dev/rdsk/c0t3d0s2]}")
+TITLE = "SCSI-3 persistent reservations"
+EXAMPLE = "{type: scsi, disks: [/dev/rdsk/c0t3d0s2]}"
 BARS = True
 Params = scsi_fencing.Scsi
 KEYS = scsi_fencing.KEYS
@@ -24,7 +24,7 @@ build = scsi_fencing.build_params
 
 
 def label(params: scsi_fencing.Scsi) -> str:
-    return msg("scsi {disks}", disks=", ".join(map(scsi_fencing.whole_disk, params.disks or params.devices[0][1])))
+    return f"scsi {', '.join(map(scsi_fencing.whole_disk, params.disks or params.devices[0][1]))}"
 
 
 def device(level: FenceLevel, node: str, me: str) -> Device:
@@ -51,7 +51,7 @@ class ScsiDevice(Device):
         missing = [disk.path for disk in self.disks if not os.path.exists(disk.path)]
         if missing:
             raise FenceFailed(
-                msg("disk {missing} is not on this host", missing=", ".join(missing)), msg("list its disks: format")
+                msg("disk {disks} is not on this host", disks=", ".join(missing)), msg("list its disks: format")
             )
 
     def status(self, timeout_s: float) -> str:
@@ -73,10 +73,9 @@ class ScsiDevice(Device):
         """Raise FenceFailed if there are no disks, because an empty list would look like a fenced node."""
         if not self.disks:
             raise FenceFailed(
-                msg(
-                    "the fence of type scsi has no devices for this host, {me}",
-                    me=self.me or msg("which is not a node"),
-                ),
+                msg("the fence of type scsi has no devices for this host, {node}", node=self.me)
+                if self.me
+                else msg("the fence of type scsi has no devices for this host, which is not a node"),
                 msg("add them to its devices in the configuration"),
             )
 
@@ -87,10 +86,10 @@ class ScsiDevice(Device):
         if self.own_key not in keys:
             raise FenceFailed(
                 msg(
-                    "disk {path} has no key of this node, {me} ({own_key:#x})",
+                    "disk {path} has no key of this node, {node} ({key:#x})",
                     path=disk.path,
-                    me=self.me,
-                    own_key=self.own_key,
+                    node=self.me,
+                    key=self.own_key,
                 ),
                 msg("the key is registered when no group runs here; 'sundog log' shows what it waits for"),
             )

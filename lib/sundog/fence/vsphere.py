@@ -29,8 +29,8 @@ from sundog.fence.parts.vsphere_session import ManagedObject, VsphereFault, Vsph
 from sundog.messages import msg
 from sundog.text import clean
 
-TITLE = msg("guest of VMware vSphere")
-EXAMPLE = msg(
+TITLE = "guest of VMware vSphere"
+EXAMPLE = (
     "{type: vsphere, hosts: [vcenter], uuid: 4214a3c8-7b1e-4f52-9d06-5c2e8f1a7b30, user: "
     "fence@vsphere.local, password_file: /etc/sundog/vsphere, certificate: /etc/sundog/vsphere.pem}"
 )
@@ -81,7 +81,7 @@ def identity(spec: ParsedSection) -> tuple[str, ...]:
 
 
 def label(params: Params) -> str:
-    return msg("vsphere {hosts}", hosts=", ".join(params.hosts))
+    return f"vsphere {', '.join(params.hosts)}"
 
 
 class VsphereDevice(Device):

@@ -10,6 +10,7 @@ from sundog.config.fields import Address, BadValue, Name, Network
 from sundog.config.model import Cluster, LanLink, WitnessHolder
 from sundog.config.new_node import NewNode, sites_in_subnet
 from sundog.config.sections.heartbeat_links import is_in_subnets
+from sundog.durations import format_duration
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.records import dataclass
@@ -93,13 +94,12 @@ def check_clock(joiner: JoiningHost, now: float) -> None:
     """Raise NotAdmitted if the joining host's clock differs too much from `now`."""
     ahead = joiner.clock - now
     if not abs(ahead) <= MAX_CLOCK_SKEW_S:
+        if ahead > 0:
+            problem = msg("the clock of {joiner} is {duration} ahead of this cluster's")
+        else:
+            problem = msg("the clock of {joiner} is {duration} behind this cluster's")
         raise NotAdmitted(
-            msg(
-                "the clock of {joiner} is {duration} {value} this cluster's",
-                joiner=joiner.name,
-                duration=_format_duration(abs(ahead)),
-                value=msg("ahead of") if ahead > 0 else "behind",
-            ),
+            problem.format(joiner=joiner.name, duration=_describe_skew(abs(ahead))),
             msg("synchronise both hosts with NTP: svcadm enable network/ntp"),
         )
 
@@ -114,8 +114,8 @@ def choose_addresses(joiner: JoiningHost, cluster: Cluster, known_nodes: KnownNo
     if existing is not None and not is_rejoining:
         raise NotAdmitted(
             msg(
-                "there is a node {existing} in cluster {cluster}, at {addresses}",
-                existing=existing,
+                "there is a node {node} in cluster {cluster}, at {addresses}",
+                node=existing,
                 cluster=cluster.name,
                 addresses=", ".join(cluster.nodes[existing].addresses),
             ),
@@ -167,11 +167,11 @@ def missing_addresses(joiner: JoiningHost, cluster: Cluster) -> Sequence[str]:
     return sorted(_normalize_addresses(cluster.nodes[joiner.name].addresses) - set(joiner.addresses))
 
 
-def _format_duration(seconds: float) -> str:
-    for unit, length in (("days", 86400), ("h", 3600), ("min", 60)):
-        if seconds >= 2 * length:
-            return f"{seconds / length:.0f} {unit}"
-    return f"{seconds:.0f} s"
+def _describe_skew(seconds: float) -> str:
+    """The other host may have sent a time that is not finite."""
+    if seconds >= 2 * 86400:
+        return msg("{days:.0f} days", days=seconds / 86400)
+    return format_duration(seconds, rounding="{:.0f}".format)
 
 
 def _check_hostid(joiner: JoiningHost, known_nodes: KnownNodes) -> None:
@@ -181,9 +181,9 @@ def _check_hostid(joiner: JoiningHost, known_nodes: KnownNodes) -> None:
     if duplicate:
         raise NotAdmitted(
             msg(
-                "{joiner} has the hostid of {duplicate}, {hostid}: ZFS could not tell them apart",
+                "{joiner} has the hostid of {node}, {hostid}: ZFS could not tell them apart",
                 joiner=joiner.name,
-                duplicate=duplicate,
+                node=duplicate,
                 hostid=joiner.hostid,
             ),
             msg("one host may be a clone of the other; give one of them another hostid"),
@@ -242,7 +242,7 @@ def _address_owner(address: str, cluster: Cluster) -> Optional[str]:
             return msg("that of witness {device}", device=device.name)
     for node_name, levels in cluster.fence.items():
         if address in _normalize_addresses([getattr(level.params, "address", "") for level in levels]):
-            return msg("that of the controller of node {node_name}", node_name=node_name)
+            return msg("that of the controller of node {node}", node=node_name)
     return None
 
 

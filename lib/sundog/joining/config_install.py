@@ -38,7 +38,7 @@ class StagedInstall:
         except OSError as error:
             self.abort()
             raise SundogError(
-                msg("{filename}: {error}", filename=error.filename, error=error.strerror),
+                msg("{path}: {error}", path=error.filename, error=error.strerror),
                 msg("run it as root; is {directory} writable?", directory=directory),
             ) from None
 
@@ -54,7 +54,7 @@ class StagedInstall:
         except OSError as error:
             self.abort()
             raise SundogError(
-                msg("{filename2}: {error}", filename2=error.filename2 or error.filename, error=error.strerror),
+                msg("{path}: {error}", path=error.filename2 or error.filename, error=error.strerror),
                 msg("check the file and which program writes it, then try again"),
             ) from None
 

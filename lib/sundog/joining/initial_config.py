@@ -6,7 +6,6 @@ from sundog.config.fence_offers import format_offers
 from sundog.config.fields import Name
 from sundog.config.hypervisors import VirtualMachine
 from sundog.joining.host_discovery import HostAddress
-from sundog.messages import msg
 from sundog.records import dataclass
 
 KEY_FILE = "/etc/sundog/key"
@@ -55,11 +54,9 @@ class InitialConfig:
             f"# Cluster {self.cluster}. This file is the same on every node. To change it, edit a copy on any node:",
             "#   sundog check COPY && sundog apply COPY",
             "",
-            msg("cluster: {quote_name}", quote_name=_quote_name(self.cluster)),
-            _with_comment(f"key_file: {self.key_file}", msg("the cluster key: on every node, readable only by root")),
-            _with_comment(
-                msg("timing: {timeout: 2s}"), msg("the groups of a node that is silent for this long fail over")
-            ),
+            f"cluster: {_quote_name(self.cluster)}",
+            _with_comment(f"key_file: {self.key_file}", "the cluster key: on every node, readable only by root"),
+            _with_comment("timing: {timeout: 2s}", "the groups of a node that is silent for this long fail over"),
         )
 
     def _nodes(self) -> Sequence[str]:
@@ -82,13 +79,9 @@ class InitialConfig:
             "links:",
             *(
                 _with_comment(
-                    msg(
-                        "  lan{number}: {{type: lan, network: {link_network}}}",
-                        number=number,
-                        link_network=_link_network(seat),
-                    ),
-                    msg("{interface} here", interface=seat.interface)
-                    + ("" if seat.is_static else msg(", by DHCP: reserve a fixed address for this host")),
+                    f"  lan{number}: {{type: lan, network: {_link_network(seat)}}}",
+                    f"{seat.interface} here"
+                    + ("" if seat.is_static else ", by DHCP: reserve a fixed address for this host"),
                 )
                 for number, seat in enumerate(self.seats, 1)
             ),
@@ -105,20 +98,12 @@ class InitialConfig:
             return (
                 *introduction,
                 "quorum:",
-                msg("  holders:"),
-                msg(
-                    "    disk1: {{type: disk, device: {vote_disk}{site_key}}}",
-                    vote_disk=self.vote_disk,
-                    site_key=_site_key(self.site),
-                ),
+                "  holders:",
+                f"    disk1: {{type: disk, device: {self.vote_disk}{_site_key(self.site)}}}",
             )
         if self.witness:
-            witness = msg(
-                "    {witness_name}: {{type: witness, address: {quote_ipv6}}}",
-                witness_name=WITNESS_NAME,
-                quote_ipv6=_quote_ipv6(self.witness),
-            )
-            return (*introduction, "quorum:", msg("  holders:"), witness)
+            witness = f"    {WITNESS_NAME}: {{type: witness, address: {_quote_ipv6(self.witness)}}}"
+            return (*introduction, "quorum:", "  holders:", witness)
         blank = (
             (f"# Blank partitions, usable if the other nodes reach them too: {', '.join(self.candidates)}",)
             if self.candidates
@@ -144,11 +129,11 @@ class InitialConfig:
 
     def _guest_fence(self, machine: VirtualMachine) -> Sequence[str]:
         node = _quote_name(self.node)
-        offers = format_offers(node, machine) or [msg("{node}: [{{type: manual}}]", node=node)]
+        offers = format_offers(node, machine) or [f"{node}: [{{type: manual}}]"]
         return (
             "",
             f"# {self.node} is a guest of {machine.hypervisor}. Without fencing, a pause can corrupt a shared pool.",
-            _with_comment(msg("unfenced_vms: warn"), msg("health warns of that risk; 'accept' acknowledges it")),
+            _with_comment("unfenced_vms: warn", "health warns of that risk; 'accept' acknowledges it"),
             "# Add one line for each node. The manual's page 'Run on virtual machines' has the steps.",
             "#fence:",
             *(f"#  {offer}" for offer in offers),
@@ -156,23 +141,16 @@ class InitialConfig:
 
     def _groups(self) -> Sequence[str]:
         introduction = ("", "# Groups: sets of resources that run on one node and fail over together.")
-        address = msg(
-            "      ip:   {{type: floating-ip, address: {example_address}, needs: [data]}}",
-            example_address=_example_address(self.seats[0]),
-        )
+        address = f"      ip:   {{type: floating-ip, address: {_example_address(self.seats[0])}, needs: [data]}}"
         if self.pair is not None:
             return (
                 *introduction,
                 "# A zfs-replica is copied to the other node every second; max_loss bounds what a failover may lose.",
                 "groups:",
                 f"  {_quote_name(self.replicated_group)}:",
-                msg(
-                    "    nodes: [{quote_name}, {quote_name2}]",
-                    quote_name=_quote_name(self.node),
-                    quote_name2=_quote_name(self.pair.standby),
-                ),
-                msg("    resources:"),
-                msg('      data: {{type: zfs-replica, dataset: "{dataset}"}}', dataset=self.pair.dataset),
+                f"    nodes: [{_quote_name(self.node)}, {_quote_name(self.pair.standby)}]",
+                "    resources:",
+                f'      data: {{type: zfs-replica, dataset: "{self.pair.dataset}"}}',
                 f"#{address}",
             )
         return (
@@ -188,20 +166,15 @@ class InitialConfig:
 
 def bmc_comment(controller: str) -> str:
     """Return the comment beside a node that gives its BMC address, as a help for writing the fence section."""
-    return msg("its controller is {controller}", controller=controller) if controller else ""
+    return f"its controller is {controller}" if controller else ""
 
 
 def _node_line(name: str, addresses: str, site: str) -> str:
-    return msg(
-        "  {quote_name}: {{addresses: [{quote_ipv6}]{site_key}}}",
-        quote_name=_quote_name(name),
-        quote_ipv6=_quote_ipv6(addresses),
-        site_key=_site_key(site),
-    )
+    return f"  {_quote_name(name)}: {{addresses: [{_quote_ipv6(addresses)}]{_site_key(site)}}}"
 
 
 def _site_key(site: str) -> str:
-    return msg(", site: {quote_name}", quote_name=_quote_name(site)) if site else ""
+    return f", site: {_quote_name(site)}" if site else ""
 
 
 def _link_network(seat: HostAddress) -> str:

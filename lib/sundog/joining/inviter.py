@@ -7,6 +7,7 @@ import threading
 import time
 from typing import Callable
 
+from sundog import polling
 from sundog.errors import SundogError
 from sundog.joining import secrets_and_pools_transfer
 from sundog.joining.admission import JoiningHost, check_clock, parse_joining_host
@@ -64,7 +65,7 @@ class Inviter:
             self.report(msg("{address} is refused: {error}", address=address, error=error))
             connection.send(
                 ok=False,
-                error=error.what + (msg(" (output: {said})", said=error.said) if error.said else ""),
+                error=str(SundogError(error.what, said=error.said)),
                 remedy=error.remedy,
             )
         finally:
@@ -72,10 +73,10 @@ class Inviter:
 
     def give_up(self, within_s: float) -> None:
         """Stop waiting for further hosts, and send an error to those that are waiting."""
-        until = time.monotonic() + within_s
-        while self._joining and not self.finished.is_set() and time.monotonic() < until:
+        for _ in polling.attempts(within_s, _POLL_INTERVAL_S):
+            if not self._joining or self.finished.is_set():
+                return
             self._confirm_barrier.abort()
-            time.sleep(_POLL_INTERVAL_S)
 
     def _negotiate(self, connection: JoinConnection, address: str) -> None:
         joiner = parse_joining_host(connection.receive(_HELLO_TIMEOUT_S).get("host"))
@@ -103,7 +104,7 @@ class Inviter:
         missing = self._confirm_barrier.missing
         if missing:
             self.report(
-                msg("{joiner} has connected; waiting for {missing} more host(s)", joiner=joiner.name, missing=missing)
+                msg("{joiner} has connected; waiting for {count} more host(s)", joiner=joiner.name, count=missing)
             )
             connection.send(waits=missing)
         self._confirm_barrier.wait(_CONFIRM_TIMEOUT_S, connection.check_alive)
@@ -126,7 +127,7 @@ class Inviter:
             connection.send(ok=True, text=self._result_text)
         except JoinConnectionLost:
             raise JoinConnectionLost(
-                msg("it disconnected before it received the result: {result_text}", result_text=self._result_text),
+                msg("it disconnected before it received the result: {result}", result=self._result_text),
                 msg("join it again with the same code"),
             ) from None
         with self._lock:

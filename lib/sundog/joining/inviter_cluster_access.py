@@ -80,9 +80,9 @@ class InvitingCluster:
         if others and new is not old and self.coordinator.running() is None:
             raise NotAdmitted(
                 msg(
-                    "no coordinator runs on the inviting host, so {others} would not learn of {joiners}",
-                    others=", ".join(others),
-                    joiners=joiners[-1].name,
+                    "no coordinator runs on the inviting host, so {nodes} would not learn of {joiner}",
+                    nodes=", ".join(others),
+                    joiner=joiners[-1].name,
                 ),
                 msg("start the coordinator there, and on the other nodes"),
             )
@@ -103,9 +103,9 @@ class InvitingCluster:
             errors = [problem for problem in reading.problems if problem.severity == ERROR]
             raise NotAdmitted(
                 msg(
-                    "{joiner} cannot be added to the configuration automatically: {text}",
+                    "{joiner} cannot be added to the configuration automatically: {reason}",
                     joiner=joiner.name,
-                    text=errors[0].text if errors else msg("its nodes are written in an unusual way"),
+                    reason=errors[0].text if errors else msg("its nodes are written in an unusual way"),
                 ),
                 msg(
                     "add {joiner} by hand ({remedy}), sundog apply it, and join again",

@@ -70,8 +70,8 @@ def join_cluster(
     if "waits" in payload:
         report(
             msg(
-                "Waiting for {printable_field} more host(s) to join with this code; Ctrl-C cancels.",
-                printable_field=printable_field(payload, "waits"),
+                "Waiting for {count} more host(s) to join with this code; Ctrl-C cancels.",
+                count=printable_field(payload, "waits"),
             )
         )
         payload = connection.receive(_OTHER_JOINERS_TIMEOUT_S)

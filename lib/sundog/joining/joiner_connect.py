@@ -77,9 +77,9 @@ def _authenticate(connection: JoinConnection, host: str, code: str) -> None:
     if reply.get("ok") is not True:
         raise JoinHandshakeFailed(
             msg(
-                "{host} refuses this host: {printable_field}",
+                "{host} refuses this host: {reason}",
                 host=host,
-                printable_field=printable_field(reply, "error"),
+                reason=printable_field(reply, "error"),
             ),
             printable_field(reply, "remedy"),
         )

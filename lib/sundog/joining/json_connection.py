@@ -3,7 +3,6 @@
 The certificate is temporary, and proves nothing by itself: see joining/authentication.py.
 """
 
-import json
 import select
 import socket
 import ssl
@@ -12,6 +11,8 @@ from typing import Any
 
 from sundog.config.size_limits import MAX_MESSAGE_BYTES
 from sundog.errors import SundogError
+from sundog.json_lines import LineBuffer, MalformedLine, decode_line, encode_line
+from sundog.message_codec import KEY, attach, restore
 from sundog.messages import msg
 from sundog.text import printable, shorten_message
 
@@ -32,44 +33,41 @@ class JoinConnection:
 
     def __init__(self, sock: ssl.SSLSocket) -> None:
         self.sock = sock
-        self._buffer = bytearray()
+        self._lines = LineBuffer()
 
     def send(self, **message: Any) -> None:
+        line = encode_line(attach(message))
+        if len(line) > MAX_SHORT_MESSAGE_BYTES:
+            line = encode_line(message)  # the IDs must not push a message over the peer's limit
         try:
             self.sock.settimeout(_SEND_TIMEOUT_S)
-            self.sock.sendall(json.dumps(message).encode() + b"\n")
+            self.sock.sendall(line)
         except OSError as error:
             raise _connection_error(error) from None
 
     def receive(self, within_s: float, max_bytes: int = MAX_LONG_MESSAGE_BYTES) -> JoinMessage:
         """Return the next message, which must arrive completely within `within_s`."""
         deadline = time.monotonic() + within_s
-        searched = 0
-        while self._buffer.find(b"\n", searched) < 0:
-            searched = len(self._buffer)
+
+        def receive_chunk() -> bytes:
             remaining_s = deadline - time.monotonic()
             if remaining_s <= 0:
-                raise JoinConnectionLost(msg("the other host has sent nothing for {within_s:.0f} s", within_s=within_s))
-            if len(self._buffer) > max_bytes:
-                raise JoinConnectionLost(msg("the other host does not follow Sundog's join protocol"))
+                raise socket.timeout
             self.sock.settimeout(remaining_s)
-            try:
-                chunk = self.sock.recv(65536)
-            except socket.timeout:
-                continue
-            except OSError as error:
-                raise _connection_error(error) from None
-            if not chunk:
-                raise JoinConnectionLost(msg("the other host has ended the connection"))
-            self._buffer += chunk
-        raw, _, self._buffer = self._buffer.partition(b"\n")
+            return self.sock.recv(65536)
+
         try:
-            message = json.loads(raw)
-        except (ValueError, RecursionError):
-            message = None
-        if not isinstance(message, dict):
-            raise JoinConnectionLost(msg("the other host does not follow Sundog's join protocol"))
-        return message
+            return decode_line(self._lines.read_line(receive_chunk, max_bytes))
+        except socket.timeout:
+            raise JoinConnectionLost(
+                msg("the other host has sent nothing for {within_s:.0f} s", within_s=within_s)
+            ) from None
+        except OSError as error:
+            raise _connection_error(error) from None
+        except EOFError:
+            raise JoinConnectionLost(msg("the other host has ended the connection")) from None
+        except MalformedLine:
+            raise JoinConnectionLost(msg("the other host does not follow Sundog's join protocol")) from None
 
     def check_alive(self) -> None:
         """Check that a peer that should be waiting has neither disconnected nor sent anything."""
@@ -83,7 +81,8 @@ class JoinConnection:
 
 def printable_field(message: JoinMessage, key: str) -> str:
     """Return a text field of a peer's message, shortened and safe to show on a terminal."""
-    return shorten_message(printable(str(message.get(key, ""))), 1000)
+    text = restore({key: str(message.get(key, "")), KEY: message.get(KEY)})[key]
+    return shorten_message(printable(text), 1000)
 
 
 def _connection_error(error: OSError) -> JoinConnectionLost:

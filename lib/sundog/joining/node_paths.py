@@ -60,8 +60,8 @@ class NodePaths:
                 msg("this host is in {cluster} already: {file}", cluster=self._describe_cluster(), file=self.file),
                 msg(
                     "'sundog invite' adds other hosts. If this host has left that cluster permanently: "
-                    "{stop_command}; then remove the contents of {etc} and {var}",
-                    stop_command=STOP_COMMAND,
+                    "{command}; then remove the contents of {etc} and {var}",
+                    command=STOP_COMMAND,
                     etc=self.etc,
                     var=self.var,
                 ),

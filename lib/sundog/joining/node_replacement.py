@@ -39,8 +39,8 @@ class ReplacingCluster(InvitingCluster):
             if missing:
                 raise NotAdmitted(
                     msg(
-                        "the host does not have the address {missing} of node {node}",
-                        missing=", ".join(missing),
+                        "the host does not have the address {addresses} of node {node}",
+                        addresses=", ".join(missing),
                         node=self.node,
                     ),
                     msg(

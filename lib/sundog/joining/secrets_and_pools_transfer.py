@@ -28,5 +28,5 @@ def store_state(payload: dict[str, Any], places: NodePaths) -> None:
         )
     except OSError as error:
         raise SundogError(
-            msg("{filename}: {error}", filename=error.filename, error=error.strerror), msg("run it as root")
+            msg("{path}: {error}", path=error.filename, error=error.strerror), msg("run it as root")
         ) from None

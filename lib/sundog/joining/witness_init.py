@@ -5,8 +5,8 @@ import os
 from pathlib import Path
 from typing import Optional
 
+from sundog.atomic_files import write_atomically
 from sundog.config import witness_config
-from sundog.config.install import write_atomically
 from sundog.config.model import WitnessHolder
 from sundog.config.sections.quorum_devices import Server
 from sundog.config.witness_config import WitnessConfig

@@ -85,11 +85,7 @@ class UnixGroupAccounts(Accounts):
 
     def grant_by_hand(self, user: str, authorisations: Sequence[str], profiles: Sequence[str]) -> str:
         groups = " ".join(name for name in map(self.name_right, authorisations) if _to_authorisation(name))
-        return msg(
-            "for group in {groups}; do groupadd -f --system $group; gpasswd --add {user} $group; done",
-            groups=groups,
-            user=user,
-        )
+        return f"for group in {groups}; do groupadd -f --system $group; gpasswd --add {user} $group; done"
 
     def name_right(self, authorisation: str) -> str:
         """Return the Unix group whose members have this authorisation."""
@@ -97,7 +93,7 @@ class UnixGroupAccounts(Accounts):
         return _ONE_GROUP_PREFIX + _shorten(group) if slash else _UNIX_GROUPS.get(authorisation, authorisation)
 
     def show_rights(self, user: str) -> str:
-        return msg("id {user}", user=user)
+        return f"id {user}"
 
     def prepare_console(self, run: Run) -> None:
         from sundog.linux import console_setup
@@ -127,5 +123,6 @@ def _change(run: Run, *argv: str) -> None:
     result = run(argv, timeout_s=COMMAND_TIMEOUT_S)
     if not result.ok:
         raise CommandFailed(
-            result, msg("if the group {argv} comes from a name service, change its members there", argv=argv[-1])
+            result,
+            msg("if the group {unix_group} comes from a name service, change its members there", unix_group=argv[-1]),
         )

@@ -121,6 +121,6 @@ def _read_process_file(pid: int, name: str) -> str:
 
 def _describe_error(error: OSError) -> SundogError:
     return SundogError(
-        msg("cannot read the control group {filename}: {error}", filename=error.filename, error=error.strerror),
+        msg("cannot read the control group {path}: {error}", path=error.filename, error=error.strerror),
         "systemd-cgls",
     )

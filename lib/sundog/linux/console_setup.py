@@ -4,7 +4,7 @@ import os
 import pwd
 from typing import Sequence
 
-from sundog.config.install import write_atomically
+from sundog.atomic_files import write_atomically
 from sundog.control.rights import CONSOLE_USER
 from sundog.errors import ConfigProblem
 from sundog.messages import msg
@@ -35,7 +35,7 @@ def create_account(run: Run) -> None:
         pwd.getpwnam(CONSOLE_USER)
     except KeyError:
         options = ["--system", "--user-group", "--no-create-home", "--home-dir", "/", "--shell", "/usr/sbin/nologin"]
-        result = run([USERADD, *options, "--comment", msg("Sundog console"), CONSOLE_USER], timeout_s=COMMAND_TIMEOUT_S)
+        result = run([USERADD, *options, "--comment", "Sundog console", CONSOLE_USER], timeout_s=COMMAND_TIMEOUT_S)
         if not result.ok:
             raise CommandFailed(
                 result, msg("create the system account {console_user} by hand", console_user=CONSOLE_USER)
@@ -55,8 +55,8 @@ def write_pam_service(directories: Sequence[str] = PAM_DIRECTORIES) -> None:
     if stack is None:
         raise ConfigProblem(
             msg(
-                "{directories} has no password-auth, common-auth or system-auth, so logins cannot be checked",
-                directories=directories[0],
+                "{directory} has no password-auth, common-auth or system-auth, so logins cannot be checked",
+                directory=directories[0],
             ),
             msg("write the rules 'auth' and 'account' of the console to {path}", path=path),
         )

@@ -12,6 +12,7 @@ import glob
 import os
 from typing import Collection
 
+from sundog.atomic_files import write_atomically
 from sundog.directories import make_directory
 from sundog.linux import systemctl
 from sundog.linux.unit_syntax import quote_command
@@ -53,10 +54,7 @@ def _write(path: str, text: str) -> bool:
         if file.read() == text:
             return False
     make_directory(os.path.dirname(path), 0o755)
-    with open(f"{path}.new", "w", encoding="utf-8") as file:
-        os.fchmod(file.fileno(), 0o644)
-        file.write(text)
-    os.replace(f"{path}.new", path)
+    write_atomically(path, text.encode(), 0o644, sync=False)
     return True
 
 

@@ -35,13 +35,14 @@ def find_defect(name: str, unit: Properties) -> Optional[Problem]:
         return Problem(msg("unit {name} is masked", name=name), f"systemctl unmask {name}")
     if unit["LoadState"] != "loaded":
         return Problem(
-            msg("systemd cannot load unit {name} ({loadstate})", name=name, loadstate=unit["LoadState"]),
+            msg("systemd cannot load unit {name} ({state})", name=name, state=unit["LoadState"]),
             f"systemctl status {name}",
         )
     if unit["Id"] != name:
         # Two resources could otherwise manage one unit, and `systemctl disable` removes most aliases.
         return Problem(
-            msg("unit {name} is an alias of {id}", name=name, id=unit["Id"]), msg("write 'unit: {id}'", id=unit["Id"])
+            msg("unit {name} is an alias of {unit}", name=name, unit=unit["Id"]),
+            msg("write 'unit: {unit}'", unit=unit["Id"]),
         )
     if unit.get("Type") == "oneshot" and unit.get("RemainAfterExit") != "yes":
         return Problem(
@@ -63,7 +64,7 @@ def describe_state(unit: Properties) -> str:
     detail = unit.get("Result") if unit["ActiveState"] == "failed" else unit["SubState"]
     if unit["ActiveState"] == "inactive" and unit.get("ConditionTimestamp") and unit.get("ConditionResult") == "no":
         detail = msg("condition failed")
-    return msg("{activestate} ({detail})", activestate=unit["ActiveState"], detail=detail)
+    return msg("{state} ({detail})", state=unit["ActiveState"], detail=detail)
 
 
 def start(run: Run, name: str) -> None:
@@ -85,11 +86,7 @@ def _prepare_for_suspension(run: Run, name: str, unit: Properties) -> None:
         if hold_drop_ins.update(name, unit):
             systemctl.reload_units(run)
     except (OSError, SundogError) as error:
-        log(
-            msg(
-                "sundog: systemd may restart {name} for a moment while it is suspended: {error}", name=name, error=error
-            )
-        )
+        log(f"sundog: systemd may restart {name} for a moment while it is suspended: {error}")
 
 
 def stop(run: Run, name: str) -> None:
@@ -166,7 +163,7 @@ def find_activity(run: Run, name: str) -> Optional[Activity]:
     is_enabled = is_started_at_boot(unit)
     remedy = f"systemctl disable --now {name}" if is_enabled else f"systemctl stop {name}"
     return Activity(
-        msg("service {name} is {activestate}", name=name, activestate=unit["ActiveState"]),
+        msg("service {name} is {state}", name=name, state=unit["ActiveState"]),
         remedy,
         adoptable=not is_enabled,
     )
@@ -189,7 +186,7 @@ def preflight(run: Run, name: str) -> list[Problem]:
     for trigger in filter(is_started_at_boot, triggers):
         problems.append(
             Problem(
-                msg("unit {id} is enabled, and starts {name} without its group", id=trigger["Id"], name=name),
+                msg("unit {unit} is enabled, and starts {name} without its group", unit=trigger["Id"], name=name),
                 f"systemctl disable --now {trigger['Id']}",
             )
         )

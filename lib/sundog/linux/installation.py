@@ -68,9 +68,7 @@ def warn_of_foreign_owner() -> ServiceChanges:
 
 def _warn(text: str) -> ServiceChanges:
     return ServiceChanges(
-        warnings=(msg("{text}; {reinstall_remedy}", text=text, reinstall_remedy=python_environment.REINSTALL_REMEDY),)
-        if text
-        else ()
+        warnings=(msg("{text}; {remedy}", text=text, remedy=python_environment.REINSTALL_REMEDY),) if text else ()
     )
 
 
@@ -134,7 +132,9 @@ def install_witness(run: Run, config_file: str, directory: str, key_files: Seque
         # Other files, such as the cluster key of a node, keep their owner.
         if os.path.dirname(path) == os.path.join(os.path.dirname(config_file), "keys"):
             os.chown(path, user.pw_uid, user.pw_gid, follow_symlinks=False)
-        _require_access(user, "-r", path, msg("move the key to {dirname}/keys", dirname=os.path.dirname(config_file)))
+        _require_access(
+            user, "-r", path, msg("move the key to {directory}/keys", directory=os.path.dirname(config_file))
+        )
     return install_service(run, service_units.witness_unit(directory), "\n".join(versions))
 
 
@@ -153,7 +153,7 @@ def _ensure_account(run: Run, name: str) -> pwd.struct_passwd:
 def _require_access(user: pwd.struct_passwd, test: str, path: str, remedy: str) -> None:
     if not run_as(user, ["/usr/bin/test", test, path], timeout_s=_COMMAND_TIMEOUT_S).ok:
         raise SundogError(
-            msg("the witness runs as user {pw_name}, who has no access to {path}", pw_name=user.pw_name, path=path),
+            msg("the witness runs as user {user}, who has no access to {path}", user=user.pw_name, path=path),
             remedy,
         )
 

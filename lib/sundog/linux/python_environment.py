@@ -16,7 +16,7 @@ from sundog.system.run import Run
 PACKAGE = Path(__file__).resolve().parents[1]
 REINSTALL_REMEDY = msg("as root and with umask 022, install Sundog into a virtual environment such as /opt/sundog")
 _PROBE_TIMEOUT_S = 60.0
-_FIND_PACKAGE = msg("import os, click, yaml, sundog.version as v; print(os.path.dirname(os.path.realpath(v.__file__)))")
+_FIND_PACKAGE = "import os, click, yaml, sundog.version as v; print(os.path.dirname(os.path.realpath(v.__file__)))"
 
 
 @lru_cache(maxsize=None)

@@ -58,7 +58,7 @@ class SystemdCommands(ServiceCommands):
         return f"systemctl restart {name}"
 
     def clear(self, name: str) -> str:
-        return msg("systemctl reset-failed {name} && systemctl start {name}", name=name)
+        return f"systemctl reset-failed {name} && systemctl start {name}"
 
     def enable_sundog(self) -> str:
         return "systemctl enable --now sundog" if _is_installed("sundog") else "sundog init --single"
@@ -76,18 +76,18 @@ class SystemdCommands(ServiceCommands):
         if not is_configured or not _is_installed("sundog"):
             return msg("this host is not set up yet: run 'sundog init --single'")
         return msg(
-            "see 'systemctl status sundog-coordinator'; start it with '{enable_sundog}'",
-            enable_sundog=self.enable_sundog(),
+            "see 'systemctl status sundog-coordinator'; start it with '{command}'",
+            command=self.enable_sundog(),
         )
 
     def show_stack(self, pid: int) -> str:
-        return msg("cat /proc/{pid}/stack", pid=pid)
+        return f"cat /proc/{pid}/stack"
 
     def show_open_files(self, pid: int) -> str:
         return f"ls -l /proc/{pid}/fd"
 
     def show_memory(self) -> str:
-        return msg("free -m")
+        return "free -m"
 
     def program(self) -> str:
         return "systemctl"

@@ -8,7 +8,6 @@ import sys
 from typing import Mapping, NamedTuple
 
 from sundog.config.witness_config import WITNESS_USER
-from sundog.messages import msg
 
 #: The first line of every unit file that Sundog writes. A file without it is the operator's, and is never replaced.
 MARKER = "# Written by 'sundog init', which replaces this file. To change a setting, run 'systemctl edit'."
@@ -48,7 +47,7 @@ UMBRELLA = ServiceUnit(
 )
 FAILFAST = ServiceUnit(
     "sundog-failfast.service",
-    msg("Sundog failfast"),
+    "Sundog failfast",
     "sundog.failfast.main",
     unit={"PartOf": UMBRELLA.name, "Wants": "", "After": UMBRELLA.name},
     service={**_ENDS_BY_ITSELF, "RestartSec": "200ms", "OOMScoreAdjust": "-1000"},
@@ -57,7 +56,7 @@ FAILFAST = ServiceUnit(
 # The coordinator only wants failfast. With Requires=, a restart of failfast would restart the coordinator too.
 COORDINATOR = ServiceUnit(
     "sundog-coordinator.service",
-    msg("Sundog coordinator"),
+    "Sundog coordinator",
     "sundog.daemon.start",
     unit={
         "PartOf": UMBRELLA.name,
@@ -69,7 +68,7 @@ COORDINATOR = ServiceUnit(
 )
 MONITOR = ServiceUnit(
     "sundog-monitor.service",
-    msg("Sundog health checks and alerts"),
+    "Sundog health checks and alerts",
     "sundog.monitord.main",
     unit={"PartOf": UMBRELLA.name, "Wants": "", "After": UMBRELLA.name},
     service={"TimeoutStopSec": "30"},
@@ -79,13 +78,13 @@ NODE_UNITS = (UMBRELLA, FAILFAST, COORDINATOR, MONITOR)
 # The console starts as root and drops its privileges itself. It is ready when its port is open.
 CONSOLE = ServiceUnit(
     "sundog-console.service",
-    msg("Sundog web console"),
+    "Sundog web console",
     "sundog.console.main",
     service={"Type": "notify", "TimeoutStartSec": "180", "TimeoutStopSec": "60"},
 )
 WITNESS = ServiceUnit(
     "sundog-witness.service",
-    msg("Sundog witness"),
+    "Sundog witness",
     "sundog.daemon.start",
     ("--witness",),
     service={

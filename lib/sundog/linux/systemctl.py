@@ -5,7 +5,6 @@ import os
 import time
 from typing import Iterable, Mapping, NamedTuple, Sequence
 
-from sundog.messages import msg
 from sundog.system.run import CommandFailed, CommandResult, Run
 
 SYSTEMCTL = "/usr/bin/systemctl" if os.path.exists("/usr/bin/systemctl") else "/bin/systemctl"
@@ -22,8 +21,8 @@ _TABLE_OPTIONS = ("--full", "--plain", "--no-legend", "--no-pager")
 #: systemd closes all connections when it executes itself again, as after an upgrade of its package or of the C library.
 _CONNECTION_ERRORS = (
     *map(os.strerror, (errno.ECONNRESET, errno.ECONNREFUSED, errno.ENOTCONN, errno.EPIPE)),
-    msg("Message recipient disconnected"),
-    msg("Remote peer disconnected"),
+    "Message recipient disconnected",
+    "Remote peer disconnected",
 )
 RETRY_PAUSES_S = (0.1, 0.2, 0.4, 0.8, 1.5, 2.0)
 

@@ -8,7 +8,7 @@ import os
 from pathlib import Path
 from typing import NamedTuple, Optional, Sequence
 
-from sundog.config.install import write_atomically
+from sundog.atomic_files import write_atomically
 from sundog.errors import SundogError
 from sundog.linux.python_environment import package_digest
 from sundog.linux.service_commands import UNIT_DIRECTORY

@@ -9,6 +9,7 @@ import signal
 import time
 from typing import Collection, Mapping, NamedTuple, Optional, Sequence
 
+from sundog import polling
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.system.run import Run
@@ -35,7 +36,7 @@ class ProcessTracker:
     """The processes of this host by service. Each call blocks, and raises SundogError if it cannot list them."""
 
     #: The command that shows an operator where a process is blocked.
-    stack_command = msg("ps -l -p {pid}")
+    stack_command = "ps -l -p {pid}"
 
     def list_members(self, run: Run, name: str) -> list[int]:
         """Return the pids of all processes that the service's methods have started, and of those methods.
@@ -76,18 +77,14 @@ class ProcessTracker:
 
     def kill_all(self, run: Run, name: str) -> None:
         """Kill the service's processes, except this one, and wait until they have exited. Raises ProcessStuck."""
-        deadline = time.monotonic() + KILL_TIMEOUT_S
-        while True:
+        for _ in polling.attempts(KILL_TIMEOUT_S, _POLL_INTERVAL_S):
             remaining = self.signal_members(run, name, signal.SIGKILL)
             if not remaining:
                 return
-            if time.monotonic() >= deadline:
-                command = self.stack_command.format(pid=remaining[0])
-                raise ProcessStuck(
-                    msg("process {remaining} does not exit", remaining=remaining[0]),
-                    msg("'{command}' shows where it is blocked", command=command),
-                )
-            time.sleep(_POLL_INTERVAL_S)
+        raise ProcessStuck(
+            msg("process {pid} does not exit", pid=remaining[0]),
+            msg("'{command}' shows where it is blocked", command=self.stack_command.format(pid=remaining[0])),
+        )
 
     def terminate(self, run: Run, name: str, term_at: float, kill_at: float) -> None:
         """Terminate the service's processes, except this one: SIGTERM at `term_at`, SIGKILL at `kill_at`.
@@ -121,8 +118,7 @@ def as_all_stopped(pids: Sequence[int]) -> Optional[StoppedProcesses]:
 
 def wait_for_exit(pids: Sequence[int], deadline: float) -> None:
     """Wait until these processes have exited, at most until the monotonic time `deadline`."""
-    while any(map(is_process_alive, pids)) and time.monotonic() < deadline:
-        time.sleep(_POLL_INTERVAL_S)
+    polling.wait_until(lambda: not any(map(is_process_alive, pids)), deadline - time.monotonic(), _POLL_INTERVAL_S)
 
 
 def is_process_alive(pid: int) -> bool:

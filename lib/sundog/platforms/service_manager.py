@@ -53,9 +53,9 @@ class UnitSetupFailed(SundogError):
             groups.setdefault(cause, []).append(name)
         clauses = (
             msg(
-                "cannot set up the {units_noun} of {names}: {cause}",
+                "cannot set up the {units_noun} of {groups}: {cause}",
                 units_noun=units_noun,
-                names=", ".join(names),
+                groups=", ".join(names),
                 cause=cause,
             )
             for cause, names in groups.items()

@@ -89,7 +89,7 @@ class WitnessClient(QuorumDeviceClient):
             raw = self._receive(deadline)
             if raw[:1] == witness_handshake.REFUSAL:
                 raise QuorumDeviceRefused(
-                    msg("{where} refuses: {raw}", where=self.where, raw=witness_handshake.printable(raw[1:]))
+                    msg("{where} refuses: {output}", where=self.where, output=witness_handshake.printable(raw[1:]))
                 )
             return self._accept_reply(witness_messages.decode_reply(self._in.open(raw)))
         except OSError as error:
@@ -137,7 +137,7 @@ class WitnessClient(QuorumDeviceClient):
         text = raw[_MAC_BYTES:] if self._block_key else raw
         if not hmac.compare_digest(self._sign_block(text), raw):
             raise QuorumDeviceRefused(
-                msg("{where}: the block of {name} was not signed with the cluster key", where=self.where, name=name),
+                msg("{where}: the block of {node} was not signed with the cluster key", where=self.where, node=name),
                 msg(
                     "if the witness was given another key, stop it, remove the subdirectory of {cluster} from "
                     "its directory, and start it again; it then has a new store ID",
@@ -149,9 +149,9 @@ class WitnessClient(QuorumDeviceClient):
         except FrameError as error:
             raise QuorumDeviceRefused(
                 msg(
-                    "{where}: the block of {name} was written by another version of Sundog ({error})",
+                    "{where}: the block of {node} was written by another version of Sundog ({error})",
                     where=self.where,
-                    name=name,
+                    node=name,
                     error=error,
                 ),
                 msg("run the same version on every node"),
@@ -159,9 +159,9 @@ class WitnessClient(QuorumDeviceClient):
         if block.writer != name:
             raise QuorumDeviceRefused(
                 msg(
-                    "{where}: the block of {name} names {writer} as its writer",
+                    "{where}: the block of {node} names {writer} as its writer",
                     where=self.where,
-                    name=name,
+                    node=name,
                     writer=block.writer,
                 )
             )
@@ -180,9 +180,9 @@ class WitnessClient(QuorumDeviceClient):
         if challenge[:1] == witness_handshake.REFUSAL:
             raise QuorumDeviceRefused(
                 msg(
-                    "{where} refuses: {challenge}",
+                    "{where} refuses: {output}",
                     where=self.where,
-                    challenge=witness_handshake.printable(challenge[1:]),
+                    output=witness_handshake.printable(challenge[1:]),
                 )
             )
         key = self._select_key(hello, challenge)
@@ -192,9 +192,7 @@ class WitnessClient(QuorumDeviceClient):
                 deadline,
             )
         except AuthenticationFailed as error:
-            self._send(
-                witness_handshake.build_refusal(msg("node {name}: {error}", name=self.name, error=error)), deadline
-            )
+            self._send(witness_handshake.build_refusal(f"node {self.name}: {error}"), deadline)
             raise QuorumDeviceRefused(
                 msg("{where}: {error}", where=self.where, error=error),
                 msg(

@@ -230,7 +230,7 @@ class ZooKeeperClient(QuorumDeviceClient):
         if f"{stat.czxid:016x}" != self.store_id:
             self._version = None
             raise QuorumDeviceRefused(
-                msg("{where}: {blocks_at} was deleted and created again", where=self.where, blocks_at=self._blocks_at),
+                msg("{where}: {path} was deleted and created again", where=self.where, path=self._blocks_at),
                 msg("it now has a new store ID; see 'sundog log'"),
             )
         self._blocks = blocks
@@ -250,7 +250,7 @@ class ZooKeeperClient(QuorumDeviceClient):
         text = raw[_MAC_BYTES:]
         if not any(hmac.compare_digest(self._mac(text, candidate), mac) for candidate in accepted_keys(self.key)):
             raise QuorumDeviceRefused(
-                msg("{where}: {blocks_at} was written with another key", where=self.where, blocks_at=self._blocks_at),
+                msg("{where}: {path} was written with another key", where=self.where, path=self._blocks_at),
                 msg("put the same key file on every node; check who else may write to that path"),
             )
         try:
@@ -258,9 +258,9 @@ class ZooKeeperClient(QuorumDeviceClient):
         except FrameError as error:
             raise QuorumDeviceRefused(
                 msg(
-                    "{where}: {blocks_at} was written by another version of Sundog ({error})",
+                    "{where}: {path} was written by another version of Sundog ({error})",
                     where=self.where,
-                    blocks_at=self._blocks_at,
+                    path=self._blocks_at,
                     error=error,
                 ),
                 msg("run the same version on every node"),

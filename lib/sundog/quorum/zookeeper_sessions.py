@@ -141,16 +141,17 @@ class Ensemble:
                 return session.client
             if session.refused:
                 self.switch_server()
-                raise AuthFailedError(msg("{server} refuses the login", server=session.server))
+                raise AuthFailedError(msg("{host} refuses the login", host=session.server))
             now = time.monotonic()
             if now >= session.until or session.failed:
-                self._last_error = f"{session.server}: {session.failed or 'no answer'}"
+                self._last_error = msg("{host}: {error}", host=session.server, error=session.failed or msg("no answer"))
                 self.switch_server()
             elif now < end:
                 session.state_changed.wait(min(end, session.until) - now)
                 session.state_changed.clear()
             if now >= end:
-                raise KazooTimeoutError(f"{self._last_error}, no connection to any server".lstrip(", "))
+                problem = msg("no connection to any server")
+                raise KazooTimeoutError(self._last_error + ", " + problem if self._last_error else problem)
 
     def _start_session(self) -> ZooKeeperSession:
         servers = self.holder.servers

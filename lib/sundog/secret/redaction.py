@@ -6,6 +6,8 @@ import re
 import stat
 from typing import Callable, Iterable, Match, Pattern, Sequence, Union
 
+from sundog.messages import Message, edit
+
 REMOVED = "(removed)"
 #: A shorter secret would match in any text.
 MIN_SECRET_LENGTH = 4
@@ -57,6 +59,8 @@ _PATTERNS: tuple[tuple[Pattern[str], Union[str, Callable[[Match[str]], str]]], .
 
 def redact(text: str, secrets: Sequence[str] = ()) -> str:
     """Return `text` without recognisable secrets, and without any occurrence of `secrets`."""
+    if isinstance(text, Message):
+        return edit(text, lambda part: redact(part, secrets))
     for secret in sorted(secrets, key=len, reverse=True):
         text = text.replace(secret, REMOVED)
     for pattern, replacement in _PATTERNS:

@@ -3,7 +3,8 @@
 import codecs
 import re
 
-from sundog.config.install import DIRECTORY, EDITED_SUBDIR, FILE, FILES_SUBDIR, PREVIOUS_SUBDIR, TEMP_SUFFIX
+from sundog.atomic_files import TEMP_SUFFIX
+from sundog.config.install import DIRECTORY, EDITED_SUBDIR, FILE, FILES_SUBDIR, PREVIOUS_SUBDIR
 from sundog.errors import ConfigProblem
 from sundog.messages import msg
 from sundog.text import shorten

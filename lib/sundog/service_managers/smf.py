@@ -8,7 +8,7 @@ from functools import lru_cache, partial
 from typing import Mapping, Optional, Sequence
 
 from sundog import fmris, platforms, resource
-from sundog.config.install import write_atomically
+from sundog.atomic_files import write_atomically
 from sundog.config.model import Cluster
 from sundog.errors import SundogError
 from sundog.platforms.service_manager import ServiceManager, StartRecord, UnitLog

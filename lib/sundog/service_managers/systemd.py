@@ -13,7 +13,7 @@ from graphlib import TopologicalSorter
 from typing import Collection, Mapping, Optional, Sequence
 
 from sundog import platforms
-from sundog.config.install import write_atomically
+from sundog.atomic_files import write_atomically
 from sundog.config.model import Cluster, Group
 from sundog.errors import SundogError
 from sundog.kinds import defect
@@ -272,16 +272,12 @@ def _list_defined() -> dict[str, Unit]:
 def _describe_file_error(error: OSError) -> SundogError:
     directory = systemctl.RUNTIME_DIRECTORY
     return SundogError(
-        msg("{filename}: {error}", filename=error.filename or directory, error=error.strerror), f"df -h {directory}"
+        msg("{path}: {error}", path=error.filename or directory, error=error.strerror), f"df -h {directory}"
     )
 
 
 def _describe_unit(unit: systemctl.Properties) -> str:
-    since = (
-        msg(" since {statechangetimestamp}", statechangetimestamp=unit["StateChangeTimestamp"])
-        if unit.get("StateChangeTimestamp")
-        else ""
-    )
+    since = f" since {unit['StateChangeTimestamp']}" if unit.get("StateChangeTimestamp") else ""
     return (
         f"{unit['Id']} ({unit.get('Description', '')})\n"
         f"Active: {unit['ActiveState']} ({unit['SubState']}){since}\n"

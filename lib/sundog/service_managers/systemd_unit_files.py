@@ -25,7 +25,6 @@ from sundog.config.smf_values import property_value
 from sundog.linux.systemctl import HOST_TARGETS
 from sundog.linux.unit_names import name_of
 from sundog.linux.unit_syntax import quote_command
-from sundog.messages import msg
 from sundog.resource import by_hook, trait
 from sundog.units import Unit
 
@@ -38,7 +37,7 @@ def render_group(group: Group, factor: float = 1.0) -> dict[str, str]:
     names = {one.name: name_of(Unit(group.name, one.name, one.type)) for one in group.resources}
     files = {names[one.name]: _render_resource(group, one, names, factor) for one in group.resources}
     files[name_of(Unit(group.name))] = _render_file(
-        {"Description": msg("Sundog group {group}", group=group.name), "After": " ".join(names.values())},
+        {"Description": f"Sundog group {group.name}", "After": " ".join(names.values())},
         {"Type": "oneshot", "RemainAfterExit": "yes", "ExecStart": "/bin/true"},
     )
     return files
@@ -50,7 +49,7 @@ def _render_resource(group: Group, resource: Resource, names: Mapping[str, str],
     host_services = [find_host_service(one) for one in group.resources if one.name in resource.needs]
     coordinator = platforms.LINUX.commands.daemon_name("coordinator")
     unit = {
-        "Description": msg("Sundog resource {group}.{resource}", group=group.name, resource=resource.name),
+        "Description": f"Sundog resource {group.name}.{resource.name}",
         "Requisite": " ".join(needs),
         "After": " ".join(filter(None, [*needs, *host_services, coordinator, *HOST_TARGETS])),
     }

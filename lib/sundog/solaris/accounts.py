@@ -2,7 +2,6 @@
 
 from typing import Sequence
 
-from sundog.messages import msg
 from sundog.platforms.accounts import Accounts
 from sundog.solaris import rbac, smf_operator_rights
 from sundog.system.run import Run
@@ -34,4 +33,4 @@ class RbacAccounts(Accounts):
         return f"usermod {' '.join(options)} {user}"
 
     def show_rights(self, user: str) -> str:
-        return msg("auths {user}", user=user)
+        return f"auths {user}"

@@ -59,9 +59,9 @@ def missing_prerequisites(watchdog: Watchdog) -> list[str]:
     elif path and password_file_problem(path):
         problems.append(
             msg(
-                "protection.watchdog.password_file: {path} {password_file_problem}",
+                "protection.watchdog.password_file: {path} {problem}",
                 path=path,
-                password_file_problem=password_file_problem(path),
+                problem=password_file_problem(path),
             )
         )
     return problems

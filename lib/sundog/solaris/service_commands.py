@@ -59,9 +59,7 @@ class SmfCommands(ServiceCommands):
 
     def describe_start(self, is_configured: bool) -> str:
         if is_configured:
-            return msg(
-                "see 'svcs -x sundog/coordinator'; start it with '{enable_sundog}'", enable_sundog=self.enable_sundog()
-            )
+            return msg("see 'svcs -x sundog/coordinator'; start it with '{command}'", command=self.enable_sundog())
         return msg(
             "this host is not in a cluster yet: run 'sundog init' to create one, or 'sundog join HOST' to join one"
         )
@@ -70,10 +68,10 @@ class SmfCommands(ServiceCommands):
         return f"pstack {pid}"
 
     def show_open_files(self, pid: int) -> str:
-        return msg("pfiles {pid}", pid=pid)
+        return f"pfiles {pid}"
 
     def show_memory(self) -> str:
-        return msg("swap -s")
+        return "swap -s"
 
     def program(self) -> str:
         return "svcadm"

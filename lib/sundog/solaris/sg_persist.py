@@ -21,7 +21,7 @@ PATHS = (
     "/opt/local/bin/sg_persist",
 )
 #: The reservation type that lets only initiators with a registered key write (SPC-4, table 64).
-REGISTRANTS_ONLY = msg("Write Exclusive, registrants only")
+REGISTRANTS_ONLY = "Write Exclusive, registrants only"
 _TYPE = "5"
 _ILLEGAL_REQUEST = 5
 _UNIT_ATTENTION = 6
@@ -143,7 +143,7 @@ class ScsiDisk:
         raise self._to_error(result)
 
     def _to_error(self, result: CommandResult) -> ReservationFailed:
-        remedy = msg("try: {argv}", argv=" ".join(result.argv))
+        remedy = msg("try: {command}", command=" ".join(result.argv))
         last_line = result.last_line or None
         if result.timed_out:
             return DiskNotResponding(
@@ -159,22 +159,24 @@ class ScsiDisk:
         if result.rc in (_ILLEGAL_REQUEST, _INVALID_OPCODE):
             return ReservationsNotSupported(
                 msg(
-                    "disk {path} does not support {lstrip} of SCSI-3 persistent reservations",
+                    "disk {path} does not support {action} of SCSI-3 persistent reservations",
                     path=self.path,
-                    lstrip=result.argv[3].lstrip("-"),
+                    action=result.argv[3].lstrip("-"),
                 ),
                 remedy,
                 last_line,
             )
         if result.rc == _FILE_ERROR or result.rc in _ERRNO:
-            problem = msg("does not answer") if opened else msg("cannot be opened")
+            problem = msg("disk {path} does not answer") if opened else msg("disk {path} cannot be opened")
             return DiskNotResponding(
-                msg("disk {path} {problem}", path=self.path, problem=problem),
+                problem.format(path=self.path),
                 msg("check the path to the disk on this node with 'format'"),
                 last_line,
             )
         return ReservationFailed(
-            msg("sg_persist failed on disk {path} with status {rc}", path=self.path, rc=result.rc), remedy, last_line
+            msg("sg_persist failed on disk {path} with status {status}", path=self.path, status=result.rc),
+            remedy,
+            last_line,
         )
 
 

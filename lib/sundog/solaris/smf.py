@@ -133,9 +133,7 @@ def enable_once(run: Run, fmri: str) -> None:
     is_first_time = read_property(run, fmri, "sundog/begun", current=True) == "false"
     if is_first_time and not read_property(run, fmri, "general_ovr/enabled", current=True):
         run_svcadm(run, "enable", [], [fmri])
-        run_svccfg(
-            run, msg("select {rpartition}\nsetprop sundog/begun = boolean: true\n", rpartition=fmri.rpartition(":")[0])
-        )
+        run_svccfg(run, f"select {fmri.rpartition(':')[0]}\nsetprop sundog/begun = boolean: true\n")
 
 
 def run_svcadm(run: Run, subcommand: str, options: list[str], fmris: Sequence[str]) -> None:

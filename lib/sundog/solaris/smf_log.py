@@ -10,7 +10,6 @@ import re
 from contextlib import suppress
 from typing import Iterator, Optional
 
-from sundog.messages import msg
 from sundog.platforms.service_manager import PROCESS, FailedRun
 
 DIRECTORY = "/var/svc/log"
@@ -30,7 +29,7 @@ _STARTD_LINE = re.compile(
 _EXECUTING = re.compile(r"Executing (\w+) method")
 _ENDED = re.compile(r'Method "(\w+)" (?:exited with status (\d+)|failed )')
 _KANA = re.compile("[\u3041-\u30ff]")
-_TIMED_OUT = msg("Method or service exit timed out")
+_TIMED_OUT = "Method or service exit timed out"
 _DIED = re.compile(r"Stopping because (?:all processes in service exited|process )")
 
 

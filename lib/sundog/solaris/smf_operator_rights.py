@@ -10,7 +10,6 @@ among the properties that an operator can write, so they are restored whenever a
 
 from sundog.errors import SundogError
 from sundog.fmris import GROUP_PREFIX
-from sundog.messages import msg
 from sundog.solaris import smf, svccfg
 from sundog.system.log import log
 from sundog.system.run import Run
@@ -27,11 +26,11 @@ def sync_operator_rights(run: Run) -> None:
         present = svccfg.add_instances(run, list(wanted), existing=wanted.keys())
         lines = []
         for fmri, names in wanted.items():
-            lines.append(msg("select {fmri}", fmri=fmri))
+            lines.append(f"select {fmri}")
             if "general_ovr" not in present[fmri]:
                 lines.append("addpg general_ovr framework P")
             values = " ".join(map(smf.quote_value, names.split()))
             lines += [f"setprop {name} = astring: ({values})" for name in PROPERTIES]
         svccfg.run_batch(run, "".join(f"{line}\n" for line in lines))
     except SundogError as error:
-        log(msg("sundog: warning: cannot update who may enable and disable groups with svcadm: {error}", error=error))
+        log(f"sundog: warning: cannot update who may enable and disable groups with svcadm: {error}")

@@ -13,7 +13,6 @@ import threading
 import time
 from typing import Any, Callable, Generic, Mapping, NamedTuple, Optional, TypeVar
 
-from sundog.messages import msg
 from sundog.system.log import log
 
 REPOSITORY = "/etc/svc/volatile/svc_nonpersist.db"
@@ -73,12 +72,7 @@ class SmfQueryCache(Generic[Key, State]):
         has_changed = any(last.result.get(key, state) != state for key, state in result.items())
         if self._is_reliable and has_changed and self._is_unchanged(last, arguments):
             self._is_reliable = False
-            log(
-                msg(
-                    "sundog: {path} does not show changes of SMF's states, which are polled every second instead",
-                    path=self._path,
-                )
-            )
+            log(f"sundog: {self._path} does not show changes of SMF's states, which are polled every second instead")
         seen_at = last.version_seen_at if version == last.version else began_at
         self._last = Reading(arguments, result, began_at, version, seen_at)
         return result

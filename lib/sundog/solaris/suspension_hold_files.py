@@ -1,6 +1,5 @@
 """The exclude_all dependency by which SMF does not start a service while its hold file exists."""
 
-from sundog.messages import msg
 from sundog.platforms.hold_files import HoldFiles as HoldFiles
 from sundog.solaris import smf
 from sundog.system.run import Run
@@ -20,15 +19,13 @@ def add_dependency(run: Run, fmri: str) -> None:
     """
     has_group = f"{DEPENDENCY} " in smf.run_svccfg(run, f"select {fmri}\nlistpg {DEPENDENCY}\n")
     properties = {
-        "grouping": msg("astring: exclude_all"),
-        "restart_on": msg("astring: none"),
-        "type": msg("astring: path"),
-        "entities": msg(
-            "fmri: {quote_value}", quote_value=smf.quote_value("file://localhost" + HoldFiles().path(fmri))
-        ),
+        "grouping": "astring: exclude_all",
+        "restart_on": "astring: none",
+        "type": "astring: path",
+        "entities": f"fmri: {smf.quote_value('file://localhost' + HoldFiles().path(fmri))}",
     }
     lines = [
-        msg("select {fmri}", fmri=fmri),
+        f"select {fmri}",
         *([] if has_group else [f"addpg {DEPENDENCY} dependency"]),
         *(f"setprop {DEPENDENCY}/{name} = {value}" for name, value in properties.items()),
         "refresh",

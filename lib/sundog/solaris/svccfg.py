@@ -30,11 +30,13 @@ class BatchFailed(CommandFailed):
         line_number = int(prefix[1]) if prefix and prefix[1] else 0
         self.said = message[prefix.end() :] if prefix else message or None
         if failed.done.timed_out:
-            self.what = msg("svccfg did not finish within {scale:g} s", scale=host_speed.scale(smf.BATCH_TIMEOUT_S))
+            self.what = msg(
+                "svccfg did not finish within {timeout_s:g} s", timeout_s=host_speed.scale(smf.BATCH_TIMEOUT_S)
+            )
         elif 0 < line_number <= len(lines):
-            self.what = f"svccfg refused '{_without_value(lines[line_number - 1])}'"
+            self.what = msg("svccfg refused '{command}'", command=_without_value(lines[line_number - 1]))
         else:
-            self.what = msg("svccfg failed with status {rc}", rc=failed.done.rc)
+            self.what = msg("svccfg failed with status {status}", status=failed.done.rc)
 
 
 def run_batch(run: Run, batch: str) -> str:
@@ -50,9 +52,9 @@ def run_batch(run: Run, batch: str) -> str:
         ):
             raise SundogError(
                 msg(
-                    "the value in '{without_value}' of {selected} is longer than the {max_token_bytes} bytes "
+                    "the value in '{command}' of {selected} is longer than the {max_token_bytes} bytes "
                     "that svccfg accepts",
-                    without_value=_without_value(line),
+                    command=_without_value(line),
                     selected=selected,
                     max_token_bytes=MAX_TOKEN_BYTES,
                 )
@@ -74,17 +76,17 @@ def add_instances(run: Run, fmris: Sequence[str], existing: AbstractSet[str]) ->
     adding = [fmri.rpartition(":") for fmri in missing if fmri not in hidden]
     output = run_batch(
         run,
-        "".join(msg("select {service}\nadd {name}\n", service=service, name=name) for service, _, name in adding)
+        "".join(f"select {service}\nadd {name}\n" for service, _, name in adding)
         + "".join(f"select {fmri}\nlist\nlistpg\n" for fmri in fmris),
     )
     sections = output.split(_LIST_OF_INSTANCE)[1:]
     if len(sections) != len(fmris):  # this version of svccfg prints a different separator
-        sections = [run_batch(run, msg("select {fmri}\nlistpg\n", fmri=fmri)) for fmri in fmris]
+        sections = [run_batch(run, f"select {fmri}\nlistpg\n") for fmri in fmris]
     return {fmri: set(_first_words(section)) for fmri, section in zip(fmris, sections)}
 
 
 def _instance_names(run: Run, service: str) -> list[str]:
-    return _first_words(run_batch(run, msg("select {service}\nlist\n", service=service)))
+    return _first_words(run_batch(run, f"select {service}\nlist\n"))
 
 
 def _first_words(text: str) -> list[str]:

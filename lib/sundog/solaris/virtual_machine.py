@@ -8,14 +8,13 @@ import re
 from typing import Optional
 
 from sundog.config.hypervisors import KVM, VMWARE, VirtualMachine
-from sundog.messages import msg
 from sundog.system.run import CommandNotRun, Run
 
 SMBIOS = "/usr/sbin/smbios"
 VIRTINFO = "/usr/sbin/virtinfo"
 QUERY_TIMEOUT_S = 10.0
 
-LOGICAL_DOMAINS = msg("Oracle VM Server for SPARC")
+LOGICAL_DOMAINS = "Oracle VM Server for SPARC"
 
 #: Patterns for "MANUFACTURER PRODUCT" of the SMBIOS system record. Some of these makers also build physical hosts.
 _SMBIOS_NAMES = {
@@ -26,12 +25,12 @@ _SMBIOS_NAMES = {
     r"^Microsoft Corporation Virtual Machine": "Hyper-V",
     r"^Xen\b": "Xen",
     r"^Parallels\b": "Parallels",
-    r"^Amazon EC2 (?!.*\.metal)": msg("Amazon EC2"),
-    r"\bGoogle Compute Engine\b": msg("Google Compute Engine"),
+    r"^Amazon EC2 (?!.*\.metal)": "Amazon EC2",
+    r"\bGoogle Compute Engine\b": "Google Compute Engine",
 }
 #: The environments that virtinfo names on Oracle Solaris, except logical domains, whose role matters.
 _VIRTINFO_NAMES = {
-    "kernel-zone": msg("Oracle Solaris Kernel Zones"),
+    "kernel-zone": "Oracle Solaris Kernel Zones",
     "kvm": KVM,
     "vmware": VMWARE,
     "virtualbox": "VirtualBox",

@@ -19,8 +19,6 @@ import os
 import pwd
 import sys
 
-from sundog.messages import msg
-
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Any, Sequence
@@ -66,7 +64,7 @@ def set_credentials(user: str) -> None:
     handle = ctypes.c_void_p()
     conversation = _Conversation(_Converse(converse), None)
     if pam.pam_start(SERVICE, os.fsencode(user), ctypes.byref(conversation), ctypes.byref(handle)) != _SUCCESS:
-        raise CredentialsRefused(msg("PAM cannot be started"))
+        raise CredentialsRefused("PAM cannot be started")
     status = pam.pam_setcred(handle, _ESTABLISH_CRED)
     if status != _SUCCESS and not reasons:
         reasons.append(pam.pam_strerror(handle, status) or b"PAM refuses")
@@ -102,12 +100,8 @@ def main(arguments: Sequence[str]) -> int:
         os.execv(argv[0], argv)
     except (CredentialsRefused, OSError, KeyError) as error:
         sys.stderr.write(
-            msg(
-                "sundog: cannot run as user {user}: {error}; try 'su {user} -c true', and see /etc/project and "
-                "/etc/user_attr\n",
-                user=user,
-                error=error,
-            )
+            f"sundog: cannot run as user {user}: {error}; try 'su {user} -c true', and see /etc/project "
+            "and /etc/user_attr\n"
         )
     return CANNOT_RUN
 

@@ -6,7 +6,6 @@ import os
 import sys
 from typing import Callable
 
-from sundog.messages import msg
 from sundog.system.log import log
 
 FAILED = 1
@@ -28,14 +27,7 @@ def run_with_output(program: str, command: Callable[[], int]) -> int:
         return status
     except OSError as error:
         if error.errno != errno.EPIPE:
-            log(
-                msg(
-                    "{program}: {filename}: {error}",
-                    program=program,
-                    filename=error.filename or msg("standard output"),
-                    error=error.strerror,
-                )
-            )
+            log(f"{program}: {error.filename or 'standard output'}: {error.strerror}")
         # The unwritten buffer would fail again when the process exits.
         os.dup2(os.open(os.devnull, os.O_WRONLY), 1)
         return FAILED

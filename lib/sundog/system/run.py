@@ -74,14 +74,12 @@ class CommandFailed(SundogError):
 
     def __init__(self, done: CommandResult, remedy: str = "") -> None:
         name = describe_command(done.argv)
-        problem = (
-            msg("did not end within {took_s:.0f} s", took_s=done.took_s)
-            if done.timed_out
-            else msg("failed with status {rc}", rc=done.rc)
-        )
-        super().__init__(
-            f"'{name}' {problem}", remedy or msg("run '{name}' by hand to see why", name=name), done.last_line or None
-        )
+        if done.timed_out:
+            problem = msg("'{command}' did not end within {took_s:.0f} s", command=name, took_s=done.took_s)
+        else:
+            problem = msg("'{command}' failed with status {status}", command=name, status=done.rc)
+        remedy = remedy or msg("run '{command}' by hand to see why", command=name)
+        super().__init__(problem, remedy, done.last_line or None)
         self.done = done
 
 

@@ -61,7 +61,7 @@ class Spawner:
         """Start the spawner process unless it is running. Raises OSError."""
         with self._lock:
             if self.pid and os.waitpid(self.pid, os.WNOHANG)[0]:
-                log(msg("sundog: the spawner process {pid} has died; starting a new one", pid=self.pid))
+                log(f"sundog: the spawner process {self.pid} has died; starting a new one")
                 self.pid = 0
             if self.pid:
                 return
@@ -204,10 +204,8 @@ def enable(on_demand: bool = False) -> None:
     """
     if not hasattr(socket, "send_fds"):
         log(
-            msg(
-                "sundog: warning: this Python cannot pass descriptors (socket.sendmsg), so on illumos a disk "
-                "that pauses can stop this daemon; use the Python of the operating system's own packages"
-            )
+            "sundog: warning: this Python cannot pass descriptors (socket.sendmsg), so on illumos a disk "
+            "that pauses can stop this daemon; use the Python of the operating system's own packages"
         )
     elif process.spawner is None:
         process.spawner = Spawner()

@@ -18,6 +18,7 @@ from typing import Optional
 from sundog.config.validation_errors import ERROR, ConfigError, Problem
 from sundog.config.witness_config import WITNESS_USER, WitnessConfig, load
 from sundog.errors import ConfigProblem, SundogError
+from sundog.language.translation import translate
 from sundog.messages import msg
 from sundog.net.key_files import load_key, require_trusted_owner
 from sundog.net.tcp.connection_limits import raise_descriptor_limit
@@ -38,26 +39,24 @@ REMEDIES = {
 
 
 def log_line(text: str) -> None:
-    log(msg("sundogd: {text}", text=text))
+    log(f"sundogd: {text}")
 
 
 def build_parser() -> argparse.ArgumentParser:
     result = argparse.ArgumentParser(
-        prog=msg("sundogd --witness"),
+        prog="sundogd --witness",
         formatter_class=argparse.RawDescriptionHelpFormatter,
-        description=msg(
-            "Run a witness: a quorum device for Sundog clusters, on a host that runs none of their groups."
-        ),
+        description="Run a witness: a quorum device for Sundog clusters, on a host that runs none of their groups.",
         epilog="example:\n  sundogd --witness --config /etc/sundog/witness.yaml --check && sundogd --witness\n\n"
         "exit status: 0 stopped on request, or --check found no problem; 1 failed, and may be restarted;\n"
         "2 usage error; 96 the file or a key is invalid (the message gives the location)",
     )
     result.add_argument(
-        "--witness", action="store_true", required=True, help=msg("run as a witness instead of a node's coordinator")
+        "--witness", action="store_true", required=True, help="run as a witness instead of a node's coordinator"
     )
-    result.add_argument("--config", default=CONFIG, metavar="FILE", help=msg("default: {config}", config=CONFIG))
-    result.add_argument("--check", action="store_true", help=msg("check the file, its address and its keys, then exit"))
-    result.add_argument("--json", action="store_true", help=msg("with --check: print the result as JSON"))
+    result.add_argument("--config", default=CONFIG, metavar="FILE", help=f"default: {CONFIG}")
+    result.add_argument("--check", action="store_true", help="check the file, its address and its keys, then exit")
+    result.add_argument("--json", action="store_true", help="with --check: print the result as JSON")
     return result
 
 
@@ -120,7 +119,8 @@ def check(path: str, as_json: bool) -> int:
             json.dumps({"ok": not all_problems, "problems": [problem.plain() for problem in all_problems]}) + "\n"
         )
     else:
-        sys.stdout.write(("\n".join(map(str, all_problems)) or msg("{path}: good", path=path)) + "\n")
+        for line in [str(problem) for problem in all_problems] or [msg("{path}: good", path=path)]:
+            sys.stdout.write(translate(line) + "\n")
     return MISCONFIGURED if all_problems else OK
 
 

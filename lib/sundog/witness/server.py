@@ -13,7 +13,6 @@ from typing import Callable, Optional
 
 from sundog.config.witness_config import WitnessConfig
 from sundog.errors import ConfigProblem, SundogError
-from sundog.messages import msg
 from sundog.net.frame import cluster_id
 from sundog.net.key_files import load_key
 from sundog.net.tcp import witness_handshake
@@ -68,14 +67,7 @@ class WitnessServer:
                 self._add_cluster(name, key, self._open_store(name))
             except StoreFailed as error:
                 self._unopened[name] = key
-                self._mark_unusable(
-                    name,
-                    msg(
-                        "{error}; it is tried again every {reopen_interval_s:g} s",
-                        error=error,
-                        reopen_interval_s=_REOPEN_INTERVAL_S,
-                    ),
-                )
+                self._mark_unusable(name, f"{error}; it is tried again every {_REOPEN_INTERVAL_S:g} s")
             except ConfigProblem as error:
                 self._mark_unusable(name, str(error))
 
@@ -86,11 +78,9 @@ class WitnessServer:
             try:
                 keys[name] = load_key(file)
             except ConfigProblem as error:
-                self._mark_unusable(name, msg("{error}; then start the witness again", error=error))
+                self._mark_unusable(name, f"{error}; then start the witness again")
         if not keys:
-            raise ConfigProblem(
-                msg("no cluster has a key that can be used"), msg("'sundogd --witness --check' shows the reason")
-            )
+            raise ConfigProblem("no cluster has a key that can be used", "'sundogd --witness --check' shows the reason")
         return keys
 
     def _lock_directory(self) -> SingleInstanceLock:
@@ -104,22 +94,18 @@ class WitnessServer:
             status = os.stat(directory)
             if status.st_uid not in (0, os.geteuid()) or status.st_mode & 0o022:
                 self.log(
-                    msg(
-                        "warning: other users can replace the votes in {directory}; to prevent that, run "
-                        "'chown root {directory}; chmod 700 {directory}'",
-                        directory=directory,
-                    )
+                    f"warning: other users can replace the votes in {directory}; to prevent that, run "
+                    f"'chown root {directory}; chmod 700 {directory}'"
                 )
             return SingleInstanceLock(
                 os.path.join(directory, ".witness.lock"),
-                msg("another witness serves {directory}", directory=directory),
-                msg("stop it, or give each witness.yaml its own directory"),
+                f"another witness serves {directory}",
+                "stop it, or give each witness.yaml its own directory",
                 os.path.join(directory, ".lock"),
             )
         except OSError as error:
             raise StoreFailed(
-                msg("{directory}: {error}", directory=directory, error=error.strerror),
-                msg("check its type and owner with 'ls -ld {directory}'", directory=directory),
+                f"{directory}: {error.strerror}", f"check its type and owner with 'ls -ld {directory}'"
             ) from None
 
     def _open_store(self, name: str) -> WitnessStore:
@@ -131,7 +117,7 @@ class WitnessServer:
 
     def _mark_unusable(self, name: str, reason: str) -> None:
         self.unusable.add(cluster_id(name))
-        self.log(msg("cluster {name} is not served: {reason}", name=name, reason=reason))
+        self.log(f"cluster {name} is not served: {reason}")
 
     async def open(self) -> None:
         self._server = await asyncio.start_server(
@@ -155,7 +141,7 @@ class WitnessServer:
                 return
             else:
                 self._add_cluster(name, key, store)
-                self.log(msg("cluster {name} is served: store ID {life}", name=name, life=store.life))
+                self.log(f"cluster {name} is served: store ID {store.life}")
                 return
 
     async def close(self) -> None:
@@ -195,7 +181,7 @@ class WitnessServer:
         if len(self._refusal_logged_at) >= 1000:
             self._refusal_logged_at.clear()
         self._refusal_logged_at[peer, reason] = now
-        self.log(msg("refused {peer}: {reason}", peer=peer, reason=reason))
+        self.log(f"refused {peer}: {reason}")
 
 
 class WitnessConnection:
@@ -235,21 +221,15 @@ class WitnessConnection:
         served = self.server.clusters.get(cluster)
         if version != witness_handshake.VERSION:
             await self._refuse(
-                msg(
-                    "this witness speaks version {version}, the node version {version2}; install the same "
-                    "version of Sundog on both",
-                    version=witness_handshake.VERSION,
-                    version2=version,
-                )
+                f"this witness speaks version {witness_handshake.VERSION}, the node version {version}; "
+                "install the same version of Sundog on both"
             )
         if cluster in self.server.unusable:
-            await self._refuse(msg("this witness cannot use its files for that cluster; see the witness's log"))
+            await self._refuse("this witness cannot use its files for that cluster; see the witness's log")
         if served is None:
             await self._refuse(
-                msg(
-                    "this witness does not serve that cluster; add it to clusters in witness.yaml, or correct "
-                    "the quorum device's address"
-                )
+                "this witness does not serve that cluster; add it to clusters in witness.yaml, or "
+                "correct the quorum device's address"
             )
         assert served is not None
         challenge = witness_handshake.build_challenge(served.key, hello)
@@ -257,30 +237,14 @@ class WitnessConnection:
         response = await self._read_message(witness_handshake.MAX_UNAUTHENTICATED_BYTES)
         if response[:1] == witness_handshake.REFUSAL:
             raise AuthenticationFailed(
-                msg(
-                    "cluster {served}: the node reports: {response}",
-                    served=served.name,
-                    response=witness_handshake.printable(response[1:]),
-                )
+                f"cluster {served.name}: the node reports: {witness_handshake.printable(response[1:])}"
             )
         try:
             self.name = witness_handshake.verify_response(served.key, hello, challenge, response)
         except AuthenticationFailed as error:
-            await self._refuse(
-                msg(
-                    "cluster {served}: {error}; put the same key file on every node and here",
-                    served=served.name,
-                    error=error,
-                )
-            )
+            await self._refuse(f"cluster {served.name}: {error}; put the same key file on every node and here")
         if self.name not in served.connections and len(served.connections) >= MAX_WRITERS:
-            await self._refuse(
-                msg(
-                    "cluster {served} has {max_writers} connections here already",
-                    served=served.name,
-                    max_writers=MAX_WRITERS,
-                )
-            )
+            await self._refuse(f"cluster {served.name} has {MAX_WRITERS} connections here already")
         self._receive_seal, self._send_seal = witness_handshake.create_signers(served.key, hello, challenge, self.name)
         return served
 
@@ -295,43 +259,31 @@ class WitnessConnection:
     async def _read_message(self, max_bytes: int) -> bytes:
         size = LENGTH.unpack(await self.reader.readexactly(LENGTH.size))[0]
         if not 0 < size <= max_bytes:
-            raise AuthenticationFailed(msg("a message of {size} bytes", size=size))
+            raise AuthenticationFailed(f"a message of {size} bytes")
         return await self.reader.readexactly(size)
 
     async def _handle_request(self, served: ServedCluster) -> None:
         message = await wait_for(self._read_message(_MAX_REQUEST_BYTES), _IDLE_TIMEOUT_S)
         if message[:1] == witness_handshake.REFUSAL:
-            raise AuthenticationFailed(
-                msg("node {name} reports: {message}", name=self.name, message=witness_handshake.printable(message[1:]))
-            )
+            raise AuthenticationFailed(f"node {self.name} reports: {witness_handshake.printable(message[1:])}")
         seen_number, block = witness_messages.decode_request(self._receive_seal.open(message))
         async with served.lock:
             if served.connections.get(self.name) is not self:
-                raise AuthenticationFailed(msg("node {name} has a newer connection", name=self.name))
+                raise AuthenticationFailed(f"node {self.name} has a newer connection")
             if block is not None:
                 await asyncio.get_running_loop().run_in_executor(self.server.pool, self._write, served, block)
             elif seen_number == witness_messages.CLEAR | served.store.contents().number:
                 await asyncio.get_running_loop().run_in_executor(self.server.pool, self._clear, served)
                 self.server.log(
-                    msg(
-                        "cluster {served}: a restore on {peer} has cleared its votes; new store ID {life}",
-                        served=served.name,
-                        peer=self.peer,
-                        life=served.store.life,
-                    )
+                    f"cluster {served.name}: a restore on {self.peer} has cleared its votes; "
+                    f"new store ID {served.store.life}"
                 )
             contents = served.store.contents()
         if contents.number < seen_number < witness_messages.CLEAR:
             self.server.log_refusal(
                 self.peer,
-                msg(
-                    "cluster {served}: node {name} has seen write {seen_number}, but the witness's files end "
-                    "at write {number}: they were lost or restored from a backup",
-                    served=served.name,
-                    name=self.name,
-                    seen_number=seen_number,
-                    number=contents.number,
-                ),
+                f"cluster {served.name}: node {self.name} has seen write {seen_number}, but the witness's files end at "
+                f"write {contents.number}: they were lost or restored from a backup",
             )
         self.writer.write(
             witness_handshake.prefix_length(self._send_seal.seal(witness_messages.encode_reply(contents)))

@@ -13,10 +13,10 @@ import shutil
 import struct
 from typing import Optional
 
-from sundog.config.install import sync_directory, write_atomically, write_failure_hint
+from sundog.atomic_files import sync_directory, write_atomically
+from sundog.config.install import write_failure_hint
 from sundog.directories import make_directory
 from sundog.errors import ConfigProblem, SundogError
-from sundog.messages import msg
 from sundog.quorum.witness_messages import STORE_ID_LENGTH, WitnessState
 
 SLOT_BYTES = 64 * 1024
@@ -59,8 +59,7 @@ class WitnessStore:
         except OSError as error:
             self.close()
             raise StoreFailed(
-                msg("{filename}: {error}", filename=error.filename or folder, error=error.strerror),
-                write_failure_hint(os.path.dirname(folder)),
+                f"{error.filename or folder}: {error.strerror}", write_failure_hint(os.path.dirname(folder))
             ) from None
         except ConfigProblem:
             self.close()
@@ -70,12 +69,12 @@ class WitnessStore:
         path = os.path.join(self.directory, "life")
         if not os.path.exists(path):
             if not all(_ABANDONED_ID_FILE.fullmatch(entry) for entry in os.listdir(self.directory)):
-                raise self._damage_error(msg("there are blocks, but no store ID (file 'life')"))
+                raise self._damage_error("there are blocks, but no store ID (file 'life')")
             write_atomically(path, os.urandom(STORE_ID_LENGTH // 2).hex().encode(), 0o600)
         with open(path, encoding="ascii", errors="replace") as file:
             store_id = file.read(STORE_ID_LENGTH + 1)
         if not re.fullmatch(f"[0-9a-f]{{{STORE_ID_LENGTH}}}", store_id):
-            raise self._damage_error(msg("its store ID (file 'life') is not readable"))
+            raise self._damage_error("its store ID (file 'life') is not readable")
         return store_id
 
     def _load(self, writer: str) -> None:
@@ -87,7 +86,7 @@ class WitnessStore:
         valid = [(record[0], record[1], slot) for slot, record in enumerate(slots) if record is not None]
         if not valid:
             if os.fstat(file).st_size > 0:
-                raise self._damage_error(msg("both copies of {writer}'s block are damaged", writer=writer))
+                raise self._damage_error(f"both copies of {writer}'s block are damaged")
             return
         number, block, slot = max(valid)
         self._blocks[writer] = block
@@ -96,12 +95,9 @@ class WitnessStore:
 
     def _damage_error(self, problem: str) -> ConfigProblem:
         return ConfigProblem(
-            msg("{directory}: {problem}", directory=self.directory, problem=problem),
-            msg(
-                "if the cluster has quorum without this witness, remove {directory} and start the witness "
-                "again: it gets a new store ID",
-                directory=self.directory,
-            ),
+            f"{self.directory}: {problem}",
+            f"if the cluster has quorum without this witness, remove {self.directory} and start the witness again: it "
+            "gets a new store ID",
         )
 
     def _open(self, writer: str) -> int:
@@ -116,24 +112,17 @@ class WitnessStore:
     def write(self, writer: str, block: bytes) -> None:
         """Store a writer's block. The block is durable when the call returns. Raises StoreFailed."""
         if not _NAME.fullmatch(writer):
-            raise StoreFailed(msg("the writer's name is not a valid node name"))
+            raise StoreFailed("the writer's name is not a valid node name")
         if len(block) > SLOT_BYTES - _HEADER.size:
             raise StoreFailed(
-                msg(
-                    "a block of {count} bytes is too large; the limit is {slot_bytes}",
-                    count=len(block),
-                    slot_bytes=SLOT_BYTES - _HEADER.size,
-                ),
-                msg("make the configuration smaller: fewer groups in one cluster"),
+                f"a block of {len(block)} bytes is too large; the limit is {SLOT_BYTES - _HEADER.size}",
+                "make the configuration smaller: fewer groups in one cluster",
             )
         if writer not in self._blocks and len(self._blocks) >= MAX_WRITERS:
             raise StoreFailed(
-                msg("{max_writers} nodes have blocks here already", max_writers=MAX_WRITERS),
-                msg(
-                    "if some belong to removed nodes and the cluster has quorum without this witness, remove "
-                    "{directory} and start the witness again",
-                    directory=self.directory,
-                ),
+                f"{MAX_WRITERS} nodes have blocks here already",
+                "if some belong to removed nodes and the cluster has quorum without this witness, remove "
+                f"{self.directory} and start the witness again",
             )
         number = self._number + 1
         slot = self._next_slots.get(writer, 0)
@@ -141,15 +130,10 @@ class WitnessStore:
         try:
             file = self._open(writer)
             if os.pwrite(file, raw, slot * SLOT_BYTES) != len(raw):
-                raise StoreFailed(
-                    msg("{directory}: no space left", directory=self.directory), write_failure_hint(self.directory)
-                )
+                raise StoreFailed(f"{self.directory}: no space left", write_failure_hint(self.directory))
             os.fdatasync(file)
         except OSError as error:
-            raise StoreFailed(
-                msg("{directory}: {error}", directory=self.directory, error=error.strerror),
-                write_failure_hint(self.directory),
-            ) from None
+            raise StoreFailed(f"{self.directory}: {error.strerror}", write_failure_hint(self.directory)) from None
         self._number = number
         self._blocks[writer] = block
         self._next_slots[writer] = 1 - slot
@@ -166,8 +150,7 @@ class WitnessStore:
             os.rename(self.directory, backup)
         except OSError as error:
             raise StoreFailed(
-                msg("{directory}: {error}", directory=self.directory, error=error.strerror),
-                write_failure_hint(os.path.dirname(self.directory)),
+                f"{self.directory}: {error.strerror}", write_failure_hint(os.path.dirname(self.directory))
             ) from None
         return WitnessStore(self.directory)
 
@@ -194,8 +177,6 @@ def _parse_slot(raw: bytes, name: str) -> Optional[tuple[int, bytes]]:
         return None
     magic, number, length, digest = _HEADER.unpack_from(raw)
     if magic[:_MAGIC_PREFIX_BYTES] == _MAGIC[:_MAGIC_PREFIX_BYTES] and magic != _MAGIC:
-        raise ConfigProblem(
-            msg("{name}: written by another version of Sundog", name=name), msg("install that version again")
-        )
+        raise ConfigProblem(f"{name}: written by another version of Sundog", "install that version again")
     block = raw[_HEADER.size : _HEADER.size + length]
     return (number, block) if magic == _MAGIC and _digest(number, block) == digest else None

@@ -35,21 +35,21 @@ def run_to_success(name: str, argv: Sequence[str], input: str, timeout_s: float,
     if result.flooded:
         raise SundogError(
             msg(
-                "the command {name} printed more than {output_bytes} KiB, and was killed",
+                "the command {name} printed more than {limit} KiB, and was killed",
                 name=name,
-                output_bytes=_OUTPUT_BYTES >> 10,
+                limit=_OUTPUT_BYTES >> 10,
             )
         )
     outcome = (
-        msg("did not end within {timeout_s:g} s", timeout_s=timeout_s)
+        msg("the command {name} did not end within {timeout_s:g} s", name=name, timeout_s=timeout_s)
         if result.timed_out
-        else msg("ended with status {rc}", rc=result.rc)
+        else msg("the command {name} ended with status {status}", name=name, status=result.rc)
     )
     line = clean(result.last_line, _SEARCHED_CHARACTERS)
     if line and reveals_secret(line, secrets):
-        raise SundogError(msg("the command {name} {outcome}", name=name, outcome=outcome), WITHHELD)
+        raise SundogError(outcome, WITHHELD)
     line = re.sub(_SECRETS_IN_OUTPUT, lambda found: (found[1] or "") + MASK, line)
-    raise SundogError(msg("the command {name} {outcome}", name=name, outcome=outcome), clean(line, _QUOTED_CHARACTERS))
+    raise SundogError(outcome, clean(line, _QUOTED_CHARACTERS))
 
 
 def possible_secrets(command: str) -> list[str]:

@@ -21,6 +21,7 @@ from sundog.alert.parts import tls
 from sundog.alert.parts.limited_socket import ANSWER_BYTES, AnswerCutOff, LimitedSocket
 from sundog.errors import SundogError
 from sundog.messages import msg
+from sundog.net import bounded_http
 
 #: A longer Retry-After is shortened to this, so that no receiver can silence an alert for days.
 LONGEST_PAUSE_S = 3600.0
@@ -91,7 +92,7 @@ def request(
         path = f"http://{target.netloc}{path}"
         all_headers.update(_proxy_headers(proxy))
     first_hop = urlsplit(proxy.url) if proxy else target
-    peer = msg("proxy {hostname}", hostname=first_hop.hostname) if proxy else str(target.hostname)
+    peer = msg("proxy {host}", host=first_hop.hostname) if proxy else str(target.hostname)
     try:
         with contextlib.ExitStack() as stack:
             connection = stack.enter_context(
@@ -100,7 +101,7 @@ def request(
             if proxy and is_tls:
                 _open_tunnel(connection, peer, target, proxy)
             if proxy:
-                peer = msg("{hostname} through {peer}", hostname=target.hostname, peer=peer)
+                peer = msg("{host} through {peer}", host=target.hostname, peer=peer)
             if is_tls:
                 connection = stack.enter_context(
                     tls.context(certificate).wrap_socket(connection, server_hostname=target.hostname)
@@ -108,7 +109,7 @@ def request(
             connection.sendall(_request_head(method, path, all_headers) + body)
             return _read_response(connection, peer, wants_body)
     except (OSError, HTTPException, ValueError) as error:
-        raise SundogError(msg("cannot send to {peer}: {explain}", peer=peer, explain=_explain(error))) from None
+        raise SundogError(msg("cannot send to {peer}: {reason}", peer=peer, reason=_explain(error))) from None
 
 
 def status_text(status: int) -> str:
@@ -131,7 +132,7 @@ def _request_head(method: str, path: str, headers: Mapping[str, str]) -> bytes:
 def _proxy_headers(proxy: Proxy) -> dict[str, str]:
     if not proxy.login:
         return {}
-    return {"Proxy-Authorization": msg("Basic ") + base64.b64encode(proxy.login.encode()).decode()}
+    return {"Proxy-Authorization": "Basic " + base64.b64encode(proxy.login.encode()).decode()}
 
 
 def _open_tunnel(connection: socket.socket, peer: str, target: SplitResult, proxy: Proxy) -> None:
@@ -148,13 +149,7 @@ def _open_tunnel(connection: socket.socket, peer: str, target: SplitResult, prox
 
 
 def _read_head(connection: socket.socket, peer: str) -> HTTPResponse:
-    response = HTTPResponse(LimitedSocket(connection, peer, alert.ANSWER_S))  # type: ignore[arg-type]
-    response.begin()
-    # http.client skips only status 100 of the interim answers.
-    while response.status < 200 and response.status != HTTPStatus.SWITCHING_PROTOCOLS:
-        response.headers = None  # type: ignore[assignment]
-        response.begin()
-    return response
+    return bounded_http.read_head(LimitedSocket(connection, peer, alert.ANSWER_S))
 
 
 def _read_response(connection: socket.socket, peer: str, wants_body: bool) -> Response:
@@ -172,7 +167,7 @@ def _read_response(connection: socket.socket, peer: str, wants_body: bool) -> Re
 
 def _explain(error: Exception) -> str:
     if isinstance(error, ssl.SSLCertVerificationError):
-        return msg("{verify_message}; set 'certificate' to its file", verify_message=error.verify_message)
+        return msg("{output}; set 'certificate' to its file", output=error.verify_message)
     if isinstance(error, ssl.SSLError):
         return msg("the TLS handshake failed: {reason}; should the url begin with http?", reason=tls.reason(error))
     if isinstance(error, socket.timeout):

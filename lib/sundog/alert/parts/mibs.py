@@ -7,7 +7,6 @@ from typing import Any
 from pysnmp.proto.rfc1902 import Integer32, ObjectIdentifier, OctetString, TimeTicks, Unsigned32
 
 from sundog.alert import Message
-from sundog.messages import msg
 
 _UP_TIME = "1.3.6.1.2.1.1.3.0"
 _NAME = "1.3.6.1.6.3.1.1.4.1.0"
@@ -60,7 +59,7 @@ def syslog_bindings(message: Message, now: float) -> Bindings:
         _text(message.incident),
         _text(_worst_kind(message)),
         Unsigned32(0),
-        _text(msg("{cluster}: {headline}", cluster=message.cluster, headline=message.headline), 1000),
+        _text(f"{message.cluster}: {message.headline}", 1000),
     )
     return [*_head(f"{_SYSLOG}.0.1"), *((f"{_SYSLOG}.1.2.1.{column}.1", one) for column, one in enumerate(columns, 2))]
 

@@ -31,7 +31,7 @@ def quote_answer(answer: Union[bytes, str], secrets: Iterable[str] = ()) -> str:
         return ""
     if reveals_secret(text, secrets):
         return WITHHELD
-    return msg("it says: {text}", text=clean(text, _QUOTED_CHARACTERS))
+    return msg("it says: {output}", output=clean(text, _QUOTED_CHARACTERS))
 
 
 def reveals_secret(text: str, secrets: Iterable[str]) -> bool:

@@ -40,7 +40,7 @@ class SmtpClient(smtplib.SMTP):
         timeout_s = self._confirmation_s if is_confirmation else self.reply_s
         if self.file is None:  # a new connection, or TLS has just begun
             if self.sock is None:
-                raise smtplib.SMTPServerDisconnected(msg("the connection is closed"))
+                raise smtplib.SMTPServerDisconnected("the connection is closed")
             self._limited = LimitedSocket(self.sock, self._peer, timeout_s)
             self.file = self._limited.makefile()
         self._limited.restart(timeout_s)

@@ -10,7 +10,7 @@ from sundog.messages import msg
 class SecretUrl(Url):
     """A URL whose path and query work as a password."""
 
-    kind = "a URL"
+    kind = msg("a URL")
     example = "https://chat.example.com/hooks/T0/x9"
     _instead_of_login = msg("use token_file")
 
@@ -23,7 +23,7 @@ class SecretUrl(Url):
     @classmethod
     def objection(cls, text: str) -> str:
         if re.match(r"\w+://[^/?#]*@", text):
-            return msg("it contains a user name: {instead_of_login}", instead_of_login=cls._instead_of_login)
+            return msg("it contains a user name: {remedy}", remedy=cls._instead_of_login)
         from urllib.parse import urlsplit
 
         try:

@@ -51,7 +51,7 @@ class CertificateFile(AbsPath):
 
 
 class GuestUuid(Field):
-    kind = "a UUID"
+    kind = msg("a UUID")
     example = "4214a3c8-7b1e-4f52-9d06-5c2e8f1a7b30"
 
     @classmethod

@@ -2,7 +2,6 @@
 
 import contextlib
 import http.client
-import socket
 import ssl
 import threading
 import time
@@ -11,7 +10,8 @@ from typing import Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.fence.parts.device import FenceFailed, NoAnswer
 from sundog.messages import msg
-from sundog.net import pinned_tls
+from sundog.net import bounded_http, pinned_tls
+from sundog.net.bounded_http import socket_timeout_s
 
 MAX_RESPONSE_BYTES = 16 << 20
 #: X509_V_ERR_HOSTNAME_MISMATCH and X509_V_ERR_IP_ADDRESS_MISMATCH of OpenSSL.
@@ -55,39 +55,31 @@ class HttpsServer(NamedTuple):
     ) -> Response:
         """Send one request, and follow no redirect. `deadline` is a time of `time.monotonic`. Raises FenceFailed."""
         try:
-            with contextlib.closing(self._wait_for_connection(deadline)) as connection:
-                # The socket's timeout starts again with each byte, so it does not end a reply that trickles in.
-                watchdog = threading.Timer(_remaining_s(deadline), _interrupt, [connection.sock])
-                watchdog.daemon = True
-                watchdog.start()
-                try:
-                    connection.request(method, path, body, dict(headers))
-                    with connection.getresponse() as reply:
-                        response = Response(reply.status, reply.reason, reply.msg, reply.read(MAX_RESPONSE_BYTES + 1))
-                        if reply.length and len(response.body) <= MAX_RESPONSE_BYTES:
-                            raise http.client.IncompleteRead(response.body, reply.length)
-                finally:
-                    watchdog.cancel()
-                    _remaining_s(deadline)
+            connection = self._wait_for_connection(deadline)
+            reply = bounded_http.request(
+                connection, method, path, headers, body, deadline=deadline, max_bytes=MAX_RESPONSE_BYTES
+            )
+            if reply.missing_bytes:
+                raise http.client.IncompleteRead(reply.body, reply.missing_bytes)
         except ssl.SSLCertVerificationError as error:
             raise self._certificate_error(error) from None
-        except (OSError, RuntimeError, UnicodeError, http.client.HTTPException) as error:  # RuntimeError: no thread
+        except (OSError, RuntimeError, ValueError, http.client.HTTPException) as error:  # RuntimeError: no thread
             raise NoAnswer(
                 msg("{name}: {authority} does not answer", name=self.name, authority=self.authority),
                 msg("check the hypervisor and the network to it"),
                 str(error),
             ) from None
-        if len(response.body) > MAX_RESPONSE_BYTES:
+        if reply.is_too_large:
             raise FenceFailed(
                 msg(
-                    "{name}: {authority} sends a reply of over {max_response_bytes} MiB",
+                    "{name}: {authority} sends a reply of over {limit} MiB",
                     name=self.name,
                     authority=self.authority,
-                    max_response_bytes=MAX_RESPONSE_BYTES >> 20,
+                    limit=MAX_RESPONSE_BYTES >> 20,
                 ),
                 "",
             )
-        return response
+        return Response(reply.status, reply.reason, reply.headers, reply.body)
 
     def _certificate_error(self, error: ssl.SSLCertVerificationError) -> FenceFailed:
         return FenceFailed(
@@ -138,7 +130,9 @@ class HttpsServer(NamedTuple):
         tls = self.create_tls_context()
         tls.check_hostname = check_name
         # getaddrinfo refuses a subclass of int.
-        connection = http.client.HTTPSConnection(self.host, int(self.port), timeout=_remaining_s(deadline), context=tls)
+        connection = http.client.HTTPSConnection(
+            self.host, int(self.port), timeout=socket_timeout_s(deadline), context=tls
+        )
         connection.connect()
         return connection
 
@@ -175,15 +169,3 @@ def _try_handshakes(
 def _discard_connection(attempt: "futures.Future[http.client.HTTPSConnection]") -> None:
     if attempt.exception() is None:
         attempt.result().close()
-
-
-def _remaining_s(deadline: float) -> float:
-    remaining_s = deadline - time.monotonic()
-    if remaining_s <= 0:
-        raise TimeoutError(msg("timed out"))
-    return remaining_s
-
-
-def _interrupt(connection: socket.socket) -> None:
-    with contextlib.suppress(OSError):
-        socket.socket.shutdown(connection, socket.SHUT_RDWR)  # SSLSocket.shutdown would race with the reader

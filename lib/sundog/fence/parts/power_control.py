@@ -7,7 +7,7 @@ from sundog.config.model import FenceLevel
 from sundog.errors import SundogError
 from sundog.fence.parts.device import OFF, ON, UNKNOWN, Device, FenceFailed, LoginRefused, NoAnswer
 from sundog.kinds import FENCES
-from sundog.messages import msg
+from sundog.messages import join, msg
 
 #: The first interval between two status readings. A BMC sends no event when the power changes.
 _POLL_INTERVAL_S = 0.2
@@ -95,7 +95,7 @@ def switch_off(
     acted = not was_off or clock() < float(device.memory.get(_OFF_EXPECTED_UNTIL, "-inf"))
     if was_off and not device.resumes:
         device.memory.pop(_OFF_EXPECTED_UNTIL, None)
-        return PowerOffResult(acted, f"{device.name} {device.done if acted else device.found}", device.bars)
+        return PowerOffResult(acted, join(" ", (device.name, device.done if acted else device.found)), device.bars)
     if not wanted():
         # Reading a device may take its whole timeout, and the node may have booted meanwhile.
         raise FenceFailed(msg("fencing is no longer needed"), "")
@@ -121,7 +121,7 @@ def switch_off(
             last_error = error
         if state == OFF:
             device.memory.pop(_OFF_EXPECTED_UNTIL, None)
-            return PowerOffResult(acted, f"{device.name} {device.done}", device.bars)
+            return PowerOffResult(acted, join(" ", (device.name, device.done)), device.bars)
         interval_s = _pause(interval_s, _remaining_time(device, deadline, clock, last_error), sleep)
 
 

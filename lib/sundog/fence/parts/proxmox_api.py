@@ -62,8 +62,8 @@ class ProxmoxApi(NamedTuple):
         if not isinstance(data, expected):
             raise FenceFailed(
                 msg(
-                    "{server}: {authority} sends an unexpected reply to {method} {path}",
-                    server=self.server.name,
+                    "{name}: {authority} sends an unexpected reply to {method} {path}",
+                    name=self.server.name,
                     authority=self.server.authority,
                     method=method,
                     path=path,
@@ -76,7 +76,7 @@ class ProxmoxApi(NamedTuple):
     def _describe_refusal(self, request: str, response: Response) -> FenceFailed:
         name, host = self.server.name, self.server.host
         # All versions put the cause into the reason phrase. Only recent ones repeat it in the body.
-        detail = msg("status {status} {reason}", status=response.status, reason=clean(response.reason, 300))
+        detail = msg("status {status} {output}", status=response.status, output=clean(response.reason, 300))
         if response.status == 401:
             return LoginRefused(
                 msg(

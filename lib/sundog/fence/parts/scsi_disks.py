@@ -32,13 +32,15 @@ def check_no_foreign_keys(
         0,
     )
     if foreign:
-        problem = msg("key {foreign:#x}, which does not belong to this cluster", foreign=foreign)
+        problem = msg(
+            "disk {path} has key {key:#x}, which does not belong to this cluster", path=disk.path, key=foreign
+        )
     elif reservation and reservation.type != REGISTRANTS_ONLY:
-        problem = msg("a reservation of another type: {type}", type=reservation.type)
+        problem = msg("disk {path} has a reservation of another type: {type}", path=disk.path, type=reservation.type)
     else:
         return
     raise FenceFailed(
-        msg("disk {path} has {problem}", path=disk.path, problem=problem),
+        problem,
         msg(
             "if no other host uses the disk, remove all its keys: sg_persist --out --register-ignore "
             "--param-sark=0x1 {path}, then sg_persist --out --clear --param-rk=0x1 {path}",
@@ -107,11 +109,14 @@ def _check_not_stuck(disk: ScsiDisk) -> None:
 def _unexpected_error(disk: ScsiDisk, error: Exception) -> FenceFailed:
     if isinstance(error, SundogError):
         return FenceFailed(
-            msg("disk {path} could not be queried: {what}", path=disk.path, what=error.what), error.remedy, error.said
+            msg("disk {path} could not be queried: {error}", path=disk.path, error=error.what), error.remedy, error.said
         )
     return FenceFailed(
         msg(
-            "disk {path} could not be queried: {name}: {error}", path=disk.path, name=type(error).__name__, error=error
+            "disk {path} could not be queried: {error_type}: {error}",
+            path=disk.path,
+            error_type=type(error).__name__,
+            error=error,
         ),
         "sundog fence test",
     )

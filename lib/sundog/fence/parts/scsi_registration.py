@@ -87,9 +87,9 @@ def register_on_disk(disk: ScsiDisk, registrant: Registrant, deadline: float) ->
         return DiskRegistration(
             OPEN,
             msg(
-                "disk {path} is not reserved: it waits for the key of {missing}",
+                "disk {path} is not reserved: it waits for the key of {nodes}",
                 path=disk.path,
-                missing=", ".join(missing),
+                nodes=", ".join(missing),
             ),
             must_register,
         )
@@ -97,12 +97,11 @@ def register_on_disk(disk: ScsiDisk, registrant: Registrant, deadline: float) ->
 
 
 def _describe_missing_key(disk: ScsiDisk, reservation: Optional[Reservation]) -> str:
-    detail = msg("which is reserved for others") if reservation else msg("which is not reserved either")
-    return msg(
-        "this node has no key on disk {path}, {detail}; it registers one when no group runs here: sundog group move",
-        path=disk.path,
-        detail=detail,
-    )
+    if reservation:
+        problem = msg("this node has no key on disk {path}, which is reserved for others", path=disk.path)
+    else:
+        problem = msg("this node has no key on disk {path}, which is not reserved either", path=disk.path)
+    return msg("{problem}; it registers one when no group runs here: sundog group move", problem=problem)
 
 
 def _check_capabilities(disk: ScsiDisk, deadline: float) -> bool:

@@ -27,8 +27,8 @@ _SSH_OPTIONS = (
     "IgnoreUnknown=GSSAPIKeyExchange",
     "GSSAPIKeyExchange=no",
 )
-_SHUT_OFF = msg("shut off")
-_STATES = (_SHUT_OFF, "running", "idle", "paused", msg("in shutdown"), "crashed", "pmsuspended")
+_SHUT_OFF = "shut off"
+_STATES = (_SHUT_OFF, "running", "idle", "paused", "in shutdown", "crashed", "pmsuspended")
 
 
 class LibvirtDomain(NamedTuple):
@@ -62,7 +62,7 @@ class Virsh(NamedTuple):
     def read_domain(self, uuid: str, timeout_s: float) -> Optional[LibvirtDomain]:
         """Return the guest that has this UUID in either byte order, or None if the hypervisor has no such guest."""
         spellings = sorted(set(uuid_spellings(uuid)))
-        queries = [f"{verb} {spelling}" for spelling in spellings for verb in (msg("domstate --reason"), "dominfo")]
+        queries = [f"{verb} {spelling}" for spelling in spellings for verb in ("domstate --reason", "dominfo")]
         # A failed lookup does not say why it failed, so only the list proves absence. It comes last, because virsh
         # exits with the status of its last command. The URI distinguishes an empty list from a login that ran nothing.
         result = self.execute(";".join(["uri", *queries, "list --all --uuid"]), timeout_s)
@@ -88,7 +88,7 @@ class Virsh(NamedTuple):
         argv = [SSH, "-F", "/dev/null", "-T", "-i", self.key_file, "-l", self.user, "-p", str(self.port)]
         for option in (*_SSH_OPTIONS, f"UserKnownHostsFile={self.known_hosts}"):
             argv += ["-o", option]
-        argv += ["--", self.host, msg("env LC_ALL=C virsh -c {uri} '{commands}'", uri=self.uri, commands=commands)]
+        argv += ["--", self.host, f"env LC_ALL=C virsh -c {self.uri} '{commands}'"]
         result = self.run(argv, timeout_s=timeout_s)
         if not result.ok:
             raise self._to_error(result)

@@ -13,7 +13,7 @@ from xml.etree.ElementTree import Element
 
 from sundog.fence.parts.device import FenceFailed, LoginRefused, NoAnswer, read_password
 from sundog.fence.parts.https import HttpsServer, Response
-from sundog.messages import join, msg
+from sundog.messages import msg
 from sundog.text import clean
 
 _ENVELOPE = (
@@ -37,8 +37,8 @@ class VsphereFault(FenceFailed):
         self.details = {child.tag: clean(child.text or "", 200) for child in fault}
         super().__init__(
             msg(
-                "{server}: {host} reports the fault {kind}",
-                server=server.name,
+                "{name}: {host} reports the fault {kind}",
+                name=server.name,
                 host=server.host,
                 kind=clean(self.kind, 60),
             ),
@@ -111,8 +111,8 @@ class VsphereSession:
             if deadline - time.monotonic() < 2 * _TASK_POLL_INTERVAL_S:
                 raise NoAnswer(
                     msg(
-                        "{server}: {host} has not finished {method} in time",
-                        server=self.server.name,
+                        "{name}: {host} has not finished {method} in time",
+                        name=self.server.name,
                         host=self.server.host,
                         method=method,
                     ),
@@ -159,8 +159,8 @@ class VsphereSession:
                     raise
                 self._refusal = LoginRefused(
                     msg(
-                        "{server}: {host} rejects user {user} or the password in {password_file}",
-                        server=self.server.name,
+                        "{name}: {host} rejects user {user} or the password in {password_file}",
+                        name=self.server.name,
                         host=self.server.host,
                         user=self._user,
                         password_file=self._password_file,
@@ -177,7 +177,7 @@ class VsphereSession:
         response = self.server.request("POST", "/sdk", headers, body.encode(errors="replace"), deadline)
         reply = parse_soap_reply(self.server, method, response)
         if method == "Login":
-            self._cookie = join("; ", (line.partition(";")[0] for line in response.headers.get_all("Set-Cookie", [])))
+            self._cookie = "; ".join(line.partition(";")[0] for line in response.headers.get_all("Set-Cookie", []))
         return reply
 
 
@@ -193,8 +193,8 @@ def parse_soap_reply(server: HttpsServer, method: str, response: Response) -> El
         error_class = NoAnswer if response.status in (502, 503, 504) else FenceFailed
         raise error_class(
             msg(
-                "{server}: {authority} sends no vSphere reply to {method}",
-                server=server.name,
+                "{name}: {authority} sends no vSphere reply to {method}",
+                name=server.name,
                 authority=server.authority,
                 method=method,
             ),

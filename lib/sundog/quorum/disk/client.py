@@ -137,16 +137,16 @@ class QuorumDiskClient(QuorumDeviceClient):
             self._require_blank()
             return None
         if seen.cluster != self.cluster:
-            whose = (
-                msg("the Sundog cluster {seen}", seen=seen.name)
+            problem = (
+                msg("{device}: belongs to the Sundog cluster {cluster}", device=self.device, cluster=seen.name)
                 if seen.name
-                else msg("another Sundog cluster, whose label is damaged")
+                else msg("{device}: belongs to another Sundog cluster, whose label is damaged", device=self.device)
             )
             raise DiskUnusable(
-                msg("{device}: belongs to {whose}", device=self.device, whose=whose),
+                problem,
                 msg(
-                    "give every cluster its own partition; if that cluster no longer exists: {init_command}",
-                    init_command=self._init_command(f"sundog:{seen.name or UNNAMED}"),
+                    "give every cluster its own partition; if that cluster no longer exists: {command}",
+                    command=self._init_command(f"sundog:{seen.name or UNNAMED}"),
                 ),
             )
         if not seen.is_current_version:
@@ -160,8 +160,8 @@ class QuorumDiskClient(QuorumDeviceClient):
                 msg("{device}: labelled with another key for a cluster of the same name", device=self.device),
                 msg(
                     "put the same key_file on every node; if the partition is left over from an earlier key or "
-                    "cluster: {init_command}",
-                    init_command=self._init_command("sundog"),
+                    "cluster: {command}",
+                    command=self._init_command("sundog"),
                 ),
             )
         return seen.label()
@@ -186,10 +186,10 @@ class QuorumDiskClient(QuorumDeviceClient):
                 msg("{device}: several nodes are labelling it at the same time", device=self.device), _RETRY_REMEDY
             )
         raise DiskUnusable(
-            msg("{device}: holds {text}", device=self.device, text=what.text),
+            msg("{device}: holds {contents}", device=self.device, contents=what.text),
             msg(
-                "choose another partition, or to overwrite its contents: {init_command}",
-                init_command=self._init_command(what.kind),
+                "choose another partition, or to overwrite its contents: {command}",
+                command=self._init_command(what.kind),
             ),
         )
 
@@ -197,8 +197,8 @@ class QuorumDiskClient(QuorumDeviceClient):
         return DiskUnusable(
             msg("{device}: {what} was written by another version of Sundog", device=self.device, what=what),
             msg(
-                "run the same version on every node; if the data is no longer in use: {init_command}",
-                init_command=self._init_command("sundog"),
+                "run the same version on every node; if the data is no longer in use: {command}",
+                command=self._init_command("sundog"),
             ),
         )
 
@@ -324,11 +324,11 @@ class QuorumDiskClient(QuorumDeviceClient):
         if cluster != self.cluster or not hmac.compare_digest(self._mac(name, text), mac):
             return None
         if raw[:8] != _SLOT_MAGIC:
-            raise self._version_error(msg("the slot of {name}", name=name))
+            raise self._version_error(msg("the slot of {node}", node=name))
         try:
             block: Block = unpack(Block, text[_SLOT_HEAD.size :])
         except FrameError:
-            raise self._version_error(msg("the slot of {name}", name=name)) from None
+            raise self._version_error(msg("the slot of {node}", node=name)) from None
         if block.writer != name:
             return None
         self._slot_cache[name, side] = (text + mac, sequence, block)

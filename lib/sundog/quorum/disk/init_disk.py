@@ -136,7 +136,7 @@ def initialise(
 
 def _occupied_error(device: str, contents: PartitionContents) -> DiskUnusable:
     return DiskUnusable(
-        msg("{device}: holds {text}", device=device, text=contents.text),
+        msg("{device}: holds {contents}", device=device, contents=contents.text),
         msg(
             "choose another partition, or to overwrite its contents: sundog quorum init-disk {device} --force {kind}",
             device=device,
@@ -166,12 +166,12 @@ def _describe_contents(
     if label is None:
         return detect_contents(device)
     text = (
-        msg("the votes of the Sundog cluster {label}", label=label.name)
+        msg("the votes of the Sundog cluster {cluster}", cluster=label.name)
         if label.name
         else msg("the damaged label of a Sundog cluster")
     )
     if label.is_intact and not label.is_signed_with(key):
-        text += msg(", labelled with another key")
+        text = msg("{contents}, labelled with another key", contents=text)
     # Overwriting another cluster's votes requires that cluster's name. An operator who mistypes the device then names
     # the cluster that was expected, not the one on the disk, and is refused.
     ours = label.cluster == cluster_id(cluster)

@@ -102,7 +102,7 @@ def _detect_zfs_label(raw: bytes) -> Optional[PartitionContents]:
         return None
     name = _nvlist_string(raw[_NVLIST_AT:_UBERBLOCKS_AT], b"name")
     return PartitionContents(
-        "zfs", msg("a device of the ZFS pool {name}", name=name) if name else msg("a device of a ZFS pool")
+        "zfs", msg("a device of the ZFS pool {pool}", pool=name) if name else msg("a device of a ZFS pool")
     )
 
 

@@ -87,7 +87,7 @@ def create_address(run: Run, name: str, cidr: str, up: bool = True) -> None:
         return
     if ":" in cidr and "assign requested address" in result.said:
         raise NoLinkLocal(
-            msg("interface {partition} has no link-local address", partition=name.partition("/")[0]),
+            msg("interface {interface} has no link-local address", interface=name.partition("/")[0]),
             f"ipadm create-addr -T addrconf {name.partition('/')[0]}/v6",
             result.last_line,
         )

@@ -6,7 +6,6 @@ parsed messages come from stmfadm.c and itadm.c of illumos.
 
 import os
 
-from sundog.messages import msg
 from sundog.system.run import CommandFailed, CommandResult, Run
 
 STMFADM = "/usr/sbin/stmfadm"
@@ -14,9 +13,9 @@ ITADM = "/usr/sbin/itadm"
 VOLUME_DIRECTORIES = ("/dev/zvol/rdsk/", "/dev/zvol/dsk/")
 QUERY_TIMEOUT_S = 30.0
 CHANGE_TIMEOUT_S = 60.0
-BUSY = msg("resource busy")
+BUSY = "resource busy"
 #: Transient errors: another command is running, or a target needs more than the 9 s that stmfadm waits.
-TRANSIENT_ERRORS = (BUSY, msg("Configuration changed during processing"), msg("Waiting for completion timed out"))
+TRANSIENT_ERRORS = (BUSY, "Configuration changed during processing", "Waiting for completion timed out")
 
 
 def logical_units_of_pool(run: Run, pool: str) -> dict[str, str]:

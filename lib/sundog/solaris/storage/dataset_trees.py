@@ -10,4 +10,4 @@ def is_in_tree(name: str, top: str) -> bool:
 
 def describe_tree(top: str) -> str:
     """Return "pool tank" or "dataset tank/shop"."""
-    return msg("dataset {top}", top=top) if "/" in top else msg("pool {top}", top=top)
+    return msg("dataset {dataset}", dataset=top) if "/" in top else msg("pool {pool}", pool=top)

@@ -50,7 +50,7 @@ def find_processes(run: Run, mountpoints: Sequence[str]) -> list[FileSystemUser]
                 pid,
                 login,
                 mountpoint,
-                next((_USAGE_BY_LETTER[letter] for letter in _USAGE_BY_LETTER if letter in letters), "uses"),
+                next((_USAGE_BY_LETTER[letter] for letter in _USAGE_BY_LETTER if letter in letters), msg("uses")),
             ),
         )
     return list(processes.values())

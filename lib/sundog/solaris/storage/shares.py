@@ -11,7 +11,7 @@ SHARE = "/usr/sbin/share"
 UNSHARE = "/usr/sbin/unshare"
 SHARE_TIMEOUT_S = 60.0
 #: libshare.c, sa_errorstr.
-_NESTED_SHARE_ERRORS = (msg("path is a subpath of share"), msg("path is parent of a share"))
+_NESTED_SHARE_ERRORS = ("path is a subpath of share", "path is parent of a share")
 
 
 class ShareUnchanged(SundogError):
@@ -111,6 +111,6 @@ def unshare(run: Run, protocol: str, path: str, persistent: bool = False) -> Non
                 path=path,
                 protocol=protocol.upper(),
             ),
-            msg("grep {path} {sharetab}; sharemgr show -v", path=path, sharetab=SHARETAB),
+            f"grep {path} {SHARETAB}; sharemgr show -v",
             result.last_line or None,
         )

@@ -15,7 +15,7 @@ SHARE_PROPERTIES = "name,mounted,zoned,mountpoint,sharenfs,sharesmb"
 SPACE_TIMEOUT_S = 5.0
 #: An import silently skips a file system in these states, and an explicit mount fails with these messages (zfs_main.c,
 #: share_mount_one).
-NOT_MOUNTABLE_ERRORS = (msg("encryption key not loaded"), msg("partially-completed state"))
+NOT_MOUNTABLE_ERRORS = ("encryption key not loaded", "partially-completed state")
 
 
 class NotMountable(SundogError):
@@ -221,7 +221,7 @@ def share_missing(run: Run, wanted: Sequence[ConfiguredShare]) -> list[str]:
     }
     return [
         errors.get(entry.name)
-        or msg("{entry} is not shared by {protocol}", entry=entry.name, protocol=entry.protocol.upper())
+        or msg("{dataset} is not shared by {protocol}", dataset=entry.name, protocol=entry.protocol.upper())
         for entry in find_unshared(wanted)
     ]
 

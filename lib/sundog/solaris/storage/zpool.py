@@ -22,9 +22,9 @@ _NO_POOL = re.compile("no such pool|no pools available")
 
 #: Phrases in the first status line of a pool from a later ZFS version (zpool_main.c, show_import).
 _NEWER_VERSION_MESSAGES = (
-    msg("feature(s) not supported on this system"),
-    msg("read-only mode on this system"),
-    msg("incompatible version"),
+    "feature(s) not supported on this system",
+    "read-only mode on this system",
+    "incompatible version",
 )
 
 #: The sections that hold no data disks. A pool works without these devices, and a cache may be local to one host.
@@ -32,7 +32,7 @@ _AUXILIARY_SECTIONS = ("logs", "cache", "spares")
 
 #: The message IDs of a pool whose I/O is suspended or failing, or that another host has taken over (illumos.org/msg).
 SUSPENDED_MESSAGE = re.compile(r"ZFS-8000-(?:HC|JQ|MM)\b")
-_RESILVERING = msg("currently being resilvered")
+_RESILVERING = "currently being resilvered"
 
 
 class PoolInUse(SundogError):
@@ -240,10 +240,12 @@ def import_error(pool: str, result: CommandResult, force: bool) -> SundogError:
         )
     if "in use from other system" in result.said or "in use from another system" in result.said:
         problem = (
-            msg("was refused even by force") if force else msg("was last used by another host, which did not export it")
+            msg("pool {pool} was refused even by force")
+            if force
+            else msg("pool {pool} was last used by another host, which did not export it")
         )
         return PoolInUse(
-            msg("pool {pool} {problem}", pool=pool, problem=problem),
+            problem.format(pool=pool),
             msg(
                 "run 'sundog group online', which forces the import only if that host is known to be off; or "
                 "export the pool on that host"

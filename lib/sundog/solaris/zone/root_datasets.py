@@ -99,9 +99,9 @@ def mount_last_root(run: Run, zonepath: str) -> str:
     if len(chosen) != 1:
         raise ZoneRootAmbiguous(
             msg(
-                "{zonepath}/root could be any of {chosen}",
+                "{zonepath}/root could be any of {dataset}",
                 zonepath=zonepath,
-                chosen=", ".join(root.name for root in chosen or all_roots),
+                dataset=", ".join(root.name for root in chosen or all_roots),
             ),
             msg(
                 "import the zone's pool, and set {active_property} to on for the root on which the zone last "
@@ -117,15 +117,15 @@ def mount_last_root(run: Run, zonepath: str) -> str:
         if mountpoint != f"{zonepath}/root":  # a detached zone was renamed, or copied to another pool
             raise SundogError(
                 msg(
-                    "the zone's root {chosen} has the mount point {mountpoint}, but its zonepath is {zonepath}",
-                    chosen=chosen[0].name,
+                    "the zone's root {dataset} has the mount point {mountpoint}, but its zonepath is {zonepath}",
+                    dataset=chosen[0].name,
                     mountpoint=mountpoint,
                     zonepath=zonepath,
                 ),
                 msg(
-                    "run 'zfs set mountpoint={zonepath}/root {chosen}', and correct the datasets below it too",
+                    "run 'zfs set mountpoint={zonepath}/root {dataset}', and correct the datasets below it too",
                     zonepath=zonepath,
-                    chosen=chosen[0].name,
+                    dataset=chosen[0].name,
                 ),
             ) from failed
         # An interrupted attach has set canmount=noauto, but has not made the mount point legacy yet.

@@ -2,9 +2,9 @@
 
 import contextlib
 import shlex
-import time
 from typing import Optional, Sequence
 
+from sundog import polling
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.solaris import smf
@@ -38,22 +38,14 @@ def wait_for_boot(host: Host, zone: str) -> None:
 
     Raises SundogError if the zone has halted.
     """
-    deadline = time.monotonic() + BOOT_TIMEOUT_S * host.stretch
-    while time.monotonic() < deadline:
+    for _ in polling.attempts(BOOT_TIMEOUT_S * host.stretch, _POLL_INTERVAL_S):
         with contextlib.suppress(CommandFailed):
             milestone = smf.read_states(make_runner(host.run, zone), MULTI_USER).get(MULTI_USER)
             if milestone is not None and milestone.state in (smf.ONLINE, smf.DEGRADED, smf.MAINTENANCE):
                 return
         if not zones.has_zoneadmd(zone) and zones.read_running_id(host.run, zone) is None:
             raise SundogError(msg("zone {zone} is not running", zone=zone), "zoneadm list -cv")
-        time.sleep(_POLL_INTERVAL_S)
-    log(
-        msg(
-            "sundog: {multi_user} is not online in zone {zone}; starting the resource anyway",
-            multi_user=MULTI_USER,
-            zone=zone,
-        )
-    )
+    log(f"sundog: {MULTI_USER} is not online in zone {zone}; starting the resource anyway")
 
 
 def describe_early_start(run: Run, zone: str, fmri: str) -> str:

@@ -32,9 +32,9 @@ class ZoneFailed(SundogError):
             phrase in (self.said or "")
             for phrase in (
                 "busy",
-                msg("unable to unmount"),
-                msg("mounted on subdirectories"),
-                msg("operation in progress"),
+                "unable to unmount",
+                "mounted on subdirectories",
+                "operation in progress",
             )
         )
 
@@ -48,9 +48,7 @@ class ZoneFailed(SundogError):
         """Whether the zonepath's parent is not a dataset, or is the boot environment (omniosorg/pkg5,
         ipkg/common.ksh).
         """
-        return any(
-            phrase in (self.said or "") for phrase in (msg("must be a ZFS dataset"), msg("root pool's 'ROOT' dataset"))
-        )
+        return any(phrase in (self.said or "") for phrase in ("must be a ZFS dataset", "root pool's 'ROOT' dataset"))
 
     @property
     def is_pool_full(self) -> bool:
@@ -95,9 +93,12 @@ def run_zoneadm(run: Run, zone: str, *command: str, timeout_s: float, environmen
     result = run([*prefix, ZONEADM, "-z", zone, *command], timeout_s=timeout_s)
     if result.ok:
         return
-    problem = msg("did not end within {took_s:.0f} s", took_s=result.took_s) if result.timed_out else "failed"
+    if result.timed_out:
+        problem = msg("zone {zone}: {command} did not end within {took_s:.0f} s")
+    else:
+        problem = msg("zone {zone}: {command} failed")
     raise ZoneFailed(
-        msg("zone {zone}: {command} {problem}", zone=zone, command=command[0], problem=problem),
+        problem.format(zone=zone, command=command[0], took_s=result.took_s),
         msg("run 'zoneadm -z {zone} {command}' by hand for details", zone=zone, command=" ".join(command)),
         " ".join(result.said.split()) or None,
     )
