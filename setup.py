@@ -84,6 +84,7 @@ setup(
             "pytest",
             "pytest-xdist>=3.8",
             "pytest-timeout",
+            "Babel>=2.17",
             "greenlet",
             "hypothesis",
             "jsonschema",

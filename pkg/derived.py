@@ -145,7 +145,8 @@ def render_codes() -> Iterator[str]:
         )
         for name, code in listed.items():
             yield (
-                f"| {name} | {code.number} | {code.severity} | {code.who} | {code.happened} | {code.remedy or '–'} |"
+                f"| {name} | {code.number} | {code.severity} | {code.who} | {code.happened} | "
+                f"{code.remedy_markdown or '–'} |"
             )
         yield ""
 

@@ -4,7 +4,8 @@
 and turns each text that a description renders exactly into a `Message` again. So a description can neither change a
 text nor bring back a part that was masked, and a reader that ignores the key sees the document as before.
 
-A description is {"id": TEMPLATE, "args": {...}}, perhaps with "plural" and "context", or a list of parts.
+A description is {"id": TEMPLATE, "args": {...}}, perhaps with "plural" and "context", or a list of parts. Where the
+same English may mean something else, such as a group named "never", "keys" lists the keys under which it applies.
 """
 
 from __future__ import annotations
@@ -45,25 +46,26 @@ def rebuild(description: Any) -> str:
 
 def find_messages(value: Any) -> list[Message]:
     """Return the distinct messages among the values of a JSON document."""
-    found: dict[Message, None] = {}
-    pending = [value]
-    while pending:
-        item = pending.pop()
-        if isinstance(item, Message):
-            found[item] = None
-        elif isinstance(item, dict):
-            pending.extend(item.values())
-        elif isinstance(item, (list, tuple)):
-            pending.extend(item)
-    return list(found)
+    return list(dict.fromkeys(text for _, text in _find_texts(value) if isinstance(text, Message)))
 
 
 def attach(document: Mapping[str, Any]) -> dict[str, Any]:
     """Return a copy of the document that is ready for `json.dumps`."""
-    result = dict(document)
-    messages = find_messages(result)
-    if messages:
-        result[KEY] = [describe(message) for message in messages]
+    result = dict(restore(document))
+    texts = _find_texts(result)
+    places: dict[tuple[Message, str], set[str]] = {}
+    for key, text in texts:
+        if isinstance(text, Message):
+            places.setdefault((text, text.context), set()).add(str(key))
+    if not places:
+        return result
+    names = {text for _, text in texts if not isinstance(text, Message) and " " not in text}
+    result[KEY] = []
+    for (message, context), keys in places.items():
+        description = describe(message)
+        if isinstance(description, dict) and (context or message in names):
+            description["keys"] = sorted(keys)
+        result[KEY].append(description)
     return result
 
 
@@ -71,16 +73,43 @@ def restore(document: Any) -> Any:
     """Reverse `attach` after `json.loads`. Any other value is returned as it is."""
     if not isinstance(document, dict) or not isinstance(document.get(KEY), list):
         return document
-    messages = {message: message for message in map(rebuild, document[KEY]) if message}
-    return {key: _replace(value, messages) for key, value in document.items() if key != KEY}
+    content = {key: value for key, value in document.items() if key != KEY}
+    texts = {text for _, text in _find_texts(content)}
+    messages: dict[str, dict[str | None, str]] = {}
+    for description in document[KEY]:
+        message = rebuild(description)
+        if message and message in texts:
+            keys = description.get("keys") if isinstance(description, dict) else None
+            for key in keys if isinstance(keys, list) else [None]:
+                messages.setdefault(message, {})[key if isinstance(key, str) else None] = message
+    try:
+        return _replace("", content, messages)
+    except RecursionError:
+        return content
 
 
-def _replace(value: Any, messages: Mapping[str, str]) -> Any:
+def _find_texts(value: Any) -> list[tuple[Any, str]]:
+    """Return each text among the values of a document, after the nearest key above it."""
+    found = []
+    pending = [("", value)]
+    while pending:
+        key, item = pending.pop()
+        if isinstance(item, str):
+            found.append((key, item))
+        elif isinstance(item, dict):
+            pending.extend(item.items())
+        elif isinstance(item, (list, tuple)):
+            pending.extend([(key, one) for one in item])
+    return found
+
+
+def _replace(key: str, value: Any, messages: Mapping[str, Mapping[str | None, str]]) -> Any:
     if isinstance(value, str):
-        return messages.get(value, value)
+        by_key = messages.get(value)
+        return by_key.get(key, by_key.get(None, value)) if by_key else value
     if isinstance(value, dict):
-        return {key: _replace(item, messages) for key, item in value.items()}
-    return [_replace(item, messages) for item in value] if isinstance(value, list) else value
+        return {name: _replace(name, item, messages) for name, item in value.items()}
+    return [_replace(key, item, messages) for item in value] if isinstance(value, list) else value
 
 
 def _rebuild(description: Any) -> Any:

@@ -14,6 +14,9 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Any, Callable, Iterable, Mapping
 
+#: The ID of the operating system's text for an error. Its context is the name of the errno, such as ENOENT.
+STRERROR = "{strerror}"
+
 
 class Message(str):
     """Either a `template` with its `arguments`, or the concatenation of `parts`. The value is the English text.
@@ -103,6 +106,27 @@ def edit(text: str, change: Callable[[str], str]) -> str:
     return edited if edited == changed else changed
 
 
+def strerror(error: BaseException) -> str:
+    """Return `error.strerror or str(error)`. The system's own text, which varies by platform, gets the errno as ID."""
+    import errno
+    import os
+
+    if not isinstance(error, OSError) or not error.strerror:
+        return str(error)
+    if error.errno and error.errno in errno.errorcode and error.strerror == os.strerror(error.errno):
+        return msg_in(errno.errorcode[error.errno], STRERROR, strerror=error.strerror)
+    return str(error.strerror)
+
+
+def text_of(value: object) -> str:
+    """Return `str(value)`. In the text of an OSError, the part that `strerror` returns keeps its ID."""
+    if not isinstance(value, OSError) or not value.strerror:
+        return str(value)
+    reason = strerror(value)
+    before, found, after = str(value).partition(reason)
+    return join("", (before, reason, after)) if found else str(value)
+
+
 def plain(text: str) -> str:
     """Return the English as an exact `str`, for libraries that refuse a subclass."""
     return str.__str__(text)
@@ -113,7 +137,7 @@ def _create(wording: str, template: str, arguments: dict[str, object]) -> Messag
     message.template = template
     if arguments:
         message.arguments = {
-            name: value if isinstance(value, (str, int, float)) else str(value) for name, value in arguments.items()
+            name: value if isinstance(value, (str, int, float)) else text_of(value) for name, value in arguments.items()
         }
     return message
 

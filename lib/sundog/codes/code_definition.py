@@ -1,5 +1,6 @@
 """The definition of one journal code."""
 
+import re
 from typing import NamedTuple
 
 NOTICE = "notice"
@@ -10,7 +11,7 @@ ERROR = "error"
 class JournalCode(NamedTuple):
     """One journal code. `who` names the node that logs it.
 
-    `happened` and `remedy` are Markdown. An empty remedy means that no action is needed.
+    `happened` is Markdown for the manual. `remedy` is a message, and is empty if no action is needed.
     """
 
     number: int
@@ -18,3 +19,8 @@ class JournalCode(NamedTuple):
     who: str
     happened: str
     remedy: str = ""
+
+    @property
+    def remedy_markdown(self) -> str:
+        """The remedy with its quoted commands as code."""
+        return re.sub(r"(?<!\w)'([^']+)'(?!\w)", r"`\1`", self.remedy)

@@ -5,304 +5,258 @@ from sundog.messages import msg
 
 GROUPS: dict[str, JournalCode] = {
     "ASSIGNED": JournalCode(
-        25, NOTICE, "leader", msg("a group was assigned to a node, after a confirmed stop or for the first time")
+        25, NOTICE, "leader", "a group was assigned to a node, after a confirmed stop or for the first time"
     ),
     "TAKEOVER": JournalCode(
         26,
         WARNING,
         "leader",
-        msg(
-            "failover: a group was assigned to another node because its owner can no longer write; the entry "
-            "gives the evidence. The group's pool may be imported by force"
-        ),
-        msg("find out what happened to the previous owner: check its console, /var/adm/messages and `sundog log`"),
+        "failover: a group was assigned to another node because its owner can no longer write; the entry "
+        "gives the evidence. The group's pool may be imported by force",
+        msg("find out what happened to the previous owner: check its console, /var/adm/messages and 'sundog log'"),
     ),
     "MOVE": JournalCode(
         27,
         NOTICE,
         "leader",
-        msg(
-            "a switchover, or a failover after a resource failure, has begun: the group stops on its owner, "
-            "and then starts on another node"
-        ),
+        "a switchover, or a failover after a resource failure, has begun: the group stops on its owner, "
+        "and then starts on another node",
     ),
     "STOPPING": JournalCode(
-        28, NOTICE, "leader", msg("a group is being stopped, at an operator's request or after a failure")
+        28, NOTICE, "leader", "a group is being stopped, at an operator's request or after a failure"
     ),
     "OFFLINE": JournalCode(
         29,
         NOTICE,
         "leader",
-        msg("a group is offline; the entry gives the reason, for each node if no node can run the group"),
-        msg("if no node can run the group, run `sundog explain GROUP` to see why"),
+        "a group is offline; the entry gives the reason, for each node if no node can run the group",
+        msg("if no node can run the group, run 'sundog explain GROUP' to see why"),
     ),
     "BLOCKED": JournalCode(
         30,
         ERROR,
         "leader",
-        msg(
-            "a group failed to stop; it starts on no other node until its owner is down or an operator clears "
-            "the failure"
-        ),
-        msg("end the blocking processes on the owner and run `sundog group clear GROUP`, or reset that host"),
+        "a group failed to stop; it starts on no other node until its owner is down or an operator clears the failure",
+        msg("end the blocking processes on the owner and run 'sundog group clear GROUP', or reset that host"),
     ),
     "STRAY-ACTIVE": JournalCode(
         420,
         ERROR,
-        msg("the node"),
-        msg("a resource is active on this node without a permit; its group starts on no other node"),
+        "the node",
+        "a resource is active on this node without a permit; its group starts on no other node",
         msg(
             "stop the resource with the command in the message, unless the group is offline and should adopt "
             "it on this node"
         ),
     ),
-    "STRAY-GONE": JournalCode(
-        421, NOTICE, msg("the node"), msg("a resource that was active without a permit has stopped")
-    ),
+    "STRAY-GONE": JournalCode(421, NOTICE, "the node", "a resource that was active without a permit has stopped"),
     "STRAY-ADOPTED": JournalCode(
-        422,
-        NOTICE,
-        msg("the node"),
-        msg("a group is starting on this node, and adopts a resource that was already active"),
+        422, NOTICE, "the node", "a group is starting on this node, and adopts a resource that was already active"
     ),
     "STRAY-EXPIRED": JournalCode(
         423,
         WARNING,
-        msg("leader, the node"),
-        msg(
-            "a resource that was active without a permit no longer blocks its group, because its node is "
-            "silent or cannot check it"
-        ),
+        "leader, the node",
+        "a resource that was active without a permit no longer blocks its group, because its node is "
+        "silent or cannot check it",
         msg("make sure that the resource has stopped on that host, or that the host is powered off"),
     ),
     "PROBE-UNTRUSTED": JournalCode(
         424,
         WARNING,
-        msg("the node"),
-        msg(
-            "a probe command reports its resource as running on a node where it is stopped, so the probe is "
-            "used neither to detect a second copy nor to confirm a stop"
-        ),
+        "the node",
+        "a probe command reports its resource as running on a node where it is stopped, so the probe is "
+        "used neither to detect a second copy nor to confirm a stop",
         msg(
             "check whether the server really runs on that node; if not, make the probe check only its own "
-            "host, or set `watch: {standby: off}`"
+            "host, or set 'watch: {standby: off}'"
         ),
     ),
-    "GROUP-STARTING": JournalCode(31, NOTICE, "owner", msg("the SMF instances of a group are being enabled")),
-    "GROUP-ONLINE": JournalCode(32, NOTICE, "owner", msg("all SMF instances of a group are online")),
+    "GROUP-STARTING": JournalCode(31, NOTICE, "owner", "the SMF instances of a group are being enabled"),
+    "GROUP-ONLINE": JournalCode(32, NOTICE, "owner", "all SMF instances of a group are online"),
     "GROUP-ANSWERS": JournalCode(
-        331, NOTICE, "owner", msg("every monitor of a group has passed its first health check since the group started")
+        331, NOTICE, "owner", "every monitor of a group has passed its first health check since the group started"
     ),
     "POOL-REGUID": JournalCode(
         33,
         NOTICE,
         "owner",
-        msg(
-            "`zpool reguid` changed the GUID of an online pool; the cluster identifies the pool by the new "
-            "GUID from now on"
-        ),
+        "`zpool reguid` changed the GUID of an online pool; the cluster identifies the pool by the new "
+        "GUID from now on",
     ),
     "POOL-STALE": JournalCode(
         450,
         WARNING,
         "owner",
+        "some devices of a pool have missed writes, and the ledger records them as stale: the group does "
+        "not start on these devices alone",
         msg(
-            "some devices of a pool have missed writes, and the ledger records them as stale: the group does "
-            "not start on these devices alone"
-        ),
-        msg(
-            "run `zpool status POOL`; repair the device, then run `zpool online` or `zpool clear`. The device "
+            "run 'zpool status POOL'; repair the device, then run 'zpool online' or 'zpool clear'. The device "
             "is current again after its resilver"
         ),
     ),
-    "POOL-CURRENT": JournalCode(451, NOTICE, "owner", msg("all devices of a pool are current again")),
+    "POOL-CURRENT": JournalCode(451, NOTICE, "owner", "all devices of a pool are current again"),
     "POOL-UNRECORDED": JournalCode(
         452,
         WARNING,
         "owner",
+        "the ledger's record of a pool's current devices is missing or not being updated; the entry gives the reason",
         msg(
-            "the ledger's record of a pool's current devices is missing or not being updated; the entry gives "
-            "the reason"
-        ),
-        msg(
-            "check that `zpool status POOL` responds. Until it does, check the pool's mirrors before you let "
+            "check that 'zpool status POOL' responds. Until it does, check the pool's mirrors before you let "
             "the group move"
         ),
     ),
     "REPLICATION-SETUP-FAILED": JournalCode(
         560,
         ERROR,
-        msg("any node"),
-        msg(
-            "the coordinator cannot enable the replication service, or cannot write its list of replicated "
-            "datasets; it tries again every 30 s"
-        ),
-        msg("run `svcs -x sundog/replication`, and check the free space in /var/sundog"),
+        "any node",
+        "the coordinator cannot enable the replication service, or cannot write its list of replicated "
+        "datasets; it tries again every 30 s",
+        msg("run 'svcs -x sundog/replication', and check the free space in /var/sundog"),
     ),
     "REPLICA-RELEASED": JournalCode(
         561,
         NOTICE,
-        msg("any node"),
-        msg("a dataset is no longer replicated, and Sundog's snapshots and holds were removed from this node's copy"),
+        "any node",
+        "a dataset is no longer replicated, and Sundog's snapshots and holds were removed from this node's copy",
     ),
     "REPLICA-NOT-RELEASED": JournalCode(
         562,
         WARNING,
-        msg("any node"),
+        "any node",
+        "a dataset is no longer replicated, but Sundog's snapshots or holds could not be removed from this node's copy",
         msg(
-            "a dataset is no longer replicated, but Sundog's snapshots or holds could not be removed from this "
-            "node's copy"
-        ),
-        msg(
-            "list them with `zfs list -r -t snapshot -o name,userrefs DATASET`, then use `zfs release` and "
-            "`zfs destroy`"
+            "list them with 'zfs list -r -t snapshot -o name,userrefs DATASET', then use 'zfs release' and "
+            "'zfs destroy'"
         ),
     ),
     "KEPT-DATA-DISCARDED": JournalCode(
-        563,
-        NOTICE,
-        msg("any node"),
-        msg("a dataset that replication had set aside was destroyed at an operator's request"),
+        563, NOTICE, "any node", "a dataset that replication had set aside was destroyed at an operator's request"
     ),
-    "DRILL-STARTED": JournalCode(590, NOTICE, msg("any node"), msg("a drill has begun on this standby")),
-    "DRILL-PASSED": JournalCode(591, NOTICE, msg("any node"), msg("every step that a drill could try has passed")),
+    "DRILL-STARTED": JournalCode(590, NOTICE, "any node", "a drill has begun on this standby"),
+    "DRILL-PASSED": JournalCode(591, NOTICE, "any node", "every step that a drill could try has passed"),
     "DRILL-FAILED": JournalCode(
         592,
         WARNING,
-        msg("any node"),
-        msg("a drill has failed, so a failover to this standby may fail too"),
-        msg("remove the cause, then repeat `sundog drill`"),
+        "any node",
+        "a drill has failed, so a failover to this standby may fail too",
+        msg("remove the cause, then repeat 'sundog drill'"),
     ),
-    "DRILL-ABORTED": JournalCode(593, NOTICE, msg("any node"), msg("a drill was ended early, and has no result")),
+    "DRILL-ABORTED": JournalCode(593, NOTICE, "any node", "a drill was ended early, and has no result"),
     "LOSS-ACCEPTED": JournalCode(
         453,
         WARNING,
-        msg("the node that got the request"),
-        msg(
-            "an operator allowed a group to start on stale devices; the entry names the operator and the "
-            "devices, and gives the age of their data"
-        ),
+        "the node that got the request",
+        "an operator allowed a group to start on stale devices; the entry names the operator and the "
+        "devices, and gives the age of their data",
         msg(
             "when a device with newer data returns, copy the data that you need from it, then add it with "
-            "`zpool attach -f`"
+            "'zpool attach -f'"
         ),
     ),
-    "GROUP-STOPPING": JournalCode(34, NOTICE, "owner", msg("the SMF instances of a group are being disabled")),
-    "GROUP-STOPPED": JournalCode(35, NOTICE, "owner", msg("all SMF instances of a group are confirmed to be disabled")),
+    "GROUP-STOPPING": JournalCode(34, NOTICE, "owner", "the SMF instances of a group are being disabled"),
+    "GROUP-STOPPED": JournalCode(35, NOTICE, "owner", "all SMF instances of a group are confirmed to be disabled"),
     "GROUP-FAILED": JournalCode(
         36,
         ERROR,
         "owner",
-        msg("a group failed to start, or started only in part; it is stopped on this node and fails over"),
-        msg("read the log of the failed resource on that node: `svcs -xv`, `svcs -L FMRI`"),
+        "a group failed to start, or started only in part; it is stopped on this node and fails over",
+        msg("read the log of the failed resource on that node: 'svcs -xv', 'svcs -L FMRI'"),
     ),
     "RESOURCE-ILL": JournalCode(
         37,
         WARNING,
         "owner",
-        msg("a running resource failed its health check, or SMF has stopped restarting it; the entry gives the reason"),
-        msg("unless RESOURCE-WELL follows, read the resource's log: `svcs -L FMRI`"),
+        "a running resource failed its health check, or SMF has stopped restarting it; the entry gives the reason",
+        msg("unless RESOURCE-WELL follows, read the resource's log: 'svcs -L FMRI'"),
     ),
     "RESTARTING": JournalCode(
-        38,
-        NOTICE,
-        "owner",
-        msg("an unhealthy resource is being restarted, together with the resources that depend on it"),
+        38, NOTICE, "owner", "an unhealthy resource is being restarted, together with the resources that depend on it"
     ),
     "STARTED-AGAIN": JournalCode(
         332,
         WARNING,
         "owner",
-        msg(
-            "SMF restarted a resource of an online group on its own, for example after its process died; "
-            "logged at most once in ten minutes"
-        ),
-        msg("find out why the resource stopped; `svcs -L FMRI` shows the path of its log"),
+        "SMF restarted a resource of an online group on its own, for example after its process died; "
+        "logged at most once in ten minutes",
+        msg("find out why the resource stopped; 'svcs -L FMRI' shows the path of its log"),
     ),
     "RESTART-FAILED": JournalCode(
         39,
         ERROR,
         "owner",
-        msg("the restart of an unhealthy resource failed"),
-        msg("read the resource's log: `svcs -L FMRI`"),
+        "the restart of an unhealthy resource failed",
+        msg("read the resource's log: 'svcs -L FMRI'"),
     ),
-    "RESOURCE-WELL": JournalCode(40, NOTICE, "owner", msg("an unhealthy resource is healthy again")),
+    "RESOURCE-WELL": JournalCode(40, NOTICE, "owner", "an unhealthy resource is healthy again"),
     "GROUP-ILL": JournalCode(
         41,
         ERROR,
         "leader",
-        msg("a group is unhealthy, restarts have not helped, and it does not fail over; the entry gives the reason"),
-        msg("fix the reported problem; run `sundog explain GROUP` to see why the group does not fail over"),
+        "a group is unhealthy, restarts have not helped, and it does not fail over; the entry gives the reason",
+        msg("fix the reported problem; run 'sundog explain GROUP' to see why the group does not fail over"),
     ),
-    "GROUP-WELL": JournalCode(42, NOTICE, "leader", msg("an unhealthy group is healthy again on the same node")),
+    "GROUP-WELL": JournalCode(42, NOTICE, "leader", "an unhealthy group is healthy again on the same node"),
     "FAILURE-CLEARED": JournalCode(
         370,
         NOTICE,
         "leader",
-        msg(
-            "a recorded failure no longer keeps a group off a node, because its cause is gone; the entry gives "
-            "the evidence"
-        ),
+        "a recorded failure no longer keeps a group off a node, because its cause is gone; the entry gives "
+        "the evidence",
     ),
     "GROUP-KEPT": JournalCode(
         43,
         WARNING,
         "owner",
-        msg(
-            "a graceful stop, requested by an operator or for a better placement, was aborted because the "
-            "group is in use; all its resources keep running"
-        ),
-        msg("end the blocking processes, or force the switchover with `sundog group move GROUP --force`"),
+        "a graceful stop, requested by an operator or for a better placement, was aborted because the "
+        "group is in use; all its resources keep running",
+        msg("end the blocking processes, or force the switchover with 'sundog group move GROUP --force'"),
     ),
     "STAYS": JournalCode(
         44,
         WARNING,
         "leader",
-        msg(
-            "an operator's switchover or stop was aborted because the group is in use; the entry names the "
-            "node where it stays"
-        ),
-        msg("end the blocking processes, or force the switchover with `sundog group move GROUP --force`"),
+        "an operator's switchover or stop was aborted because the group is in use; the entry names the "
+        "node where it stays",
+        msg("end the blocking processes, or force the switchover with 'sundog group move GROUP --force'"),
     ),
     "STOP-FAILED": JournalCode(
         45,
         ERROR,
         "owner",
-        msg("a resource failed to stop"),
-        msg("end the blocking processes; `svcs -L FMRI` shows the path of the stop method's log"),
+        "a resource failed to stop",
+        msg("end the blocking processes; 'svcs -L FMRI' shows the path of the stop method's log"),
     ),
     "SELF-FENCING": JournalCode(
         46,
         ERROR,
         "owner",
-        msg(
-            "the node resets its own host, because a resource failed to stop (`on_stop_failed: fence`), or "
-            "because the host was paused and the cluster continued without it"
-        ),
+        "the node resets its own host, because a resource failed to stop (`on_stop_failed: fence`), or "
+        "because the host was paused and the cluster continued without it",
         msg("find out which resource failed to stop, or what paused the host; the node rejoins after it boots"),
     ),
-    "ADOPTED": JournalCode(47, NOTICE, "owner", msg("the coordinator started, and found a group already running")),
+    "ADOPTED": JournalCode(47, NOTICE, "owner", "the coordinator started, and found a group already running"),
     "PERMIT-REFUSED": JournalCode(
         48,
         WARNING,
-        msg("the node"),
-        msg("a start method was refused a permit; the entry gives the reason"),
-        msg("start groups with `sundog group online`; do not enable their SMF instances with svcadm"),
+        "the node",
+        "a start method was refused a permit; the entry gives the reason",
+        msg("start groups with 'sundog group online'; do not enable their SMF instances with svcadm"),
     ),
     "REQUEST-REFUSED": JournalCode(
         49,
         WARNING,
-        msg("the node"),
-        msg("a request that was made with svcadm was refused"),
+        "the node",
+        "a request that was made with svcadm was refused",
         msg("follow the advice in the message"),
     ),
     "SUSPENDED-DOWN": JournalCode(
         116,
         ERROR,
         "leader",
-        msg("the node of a suspended group is down, and the group does not fail over"),
+        "the node of a suspended group is down, and the group does not fail over",
         msg(
-            "to allow the failover, run `sundog resume`, or `sundog group resume GROUP` if the group itself is "
+            "to allow the failover, run 'sundog resume', or 'sundog group resume GROUP' if the group itself is "
             "suspended"
         ),
     ),

@@ -7,14 +7,12 @@ HOST_MONITORS = {
     "HOST-MONITOR-BAD": JournalCode(
         210,
         ERROR,
-        msg("the node"),
-        msg("a host monitor failed its health check, and the failure is confirmed"),
-        msg("fix the reported problem; to repeat the health check, run `sundog monitor test NAME`"),
+        "the node",
+        "a host monitor failed its health check, and the failure is confirmed",
+        msg("fix the reported problem; to repeat the health check, run 'sundog monitor test NAME'"),
     ),
-    "HOST-MONITOR-GOOD": JournalCode(
-        211, NOTICE, msg("the node"), msg("a failed host monitor passes its health check again")
-    ),
+    "HOST-MONITOR-GOOD": JournalCode(211, NOTICE, "the node", "a failed host monitor passes its health check again"),
     "HOST-MONITOR-SCRIPT": JournalCode(
-        212, NOTICE, msg("the node"), msg("the `recovery.script` of a failed host monitor is being run")
+        212, NOTICE, "the node", "the `recovery.script` of a failed host monitor is being run"
     ),
 }

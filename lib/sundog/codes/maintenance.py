@@ -8,35 +8,35 @@ MAINTENANCE: dict[str, JournalCode] = {
         270,
         WARNING,
         "leader",
-        msg("an operator set a timeout multiplier for the cluster or for a group"),
-        msg("to end it early, run `sundog timeouts reset`"),
+        "an operator set a timeout multiplier for the cluster or for a group",
+        msg("to end it early, run 'sundog timeouts reset'"),
     ),
-    "STRETCH-OVER": JournalCode(271, NOTICE, "leader", msg("a timeout multiplier has ended")),
+    "STRETCH-OVER": JournalCode(271, NOTICE, "leader", "a timeout multiplier has ended"),
     "TIMEOUT-CHANGED": JournalCode(
-        272, NOTICE, "leader", msg("the time for which a node may be silent before its groups fail over has changed")
+        272, NOTICE, "leader", "the time for which a node may be silent before its groups fail over has changed"
     ),
     "STRETCH-FAILED": JournalCode(
         273,
         WARNING,
-        msg("the node"),
-        msg("the timeouts of the SMF methods on this host could not be changed; the change is retried"),
+        "the node",
+        "the timeouts of the SMF methods on this host could not be changed; the change is retried",
         msg("check the error from svccfg, and the free space in /var"),
     ),
     "DETACHED": JournalCode(
         274,
         WARNING,
         "leader",
-        msg("a coordinator was disabled during a suspension; its groups keep running without it"),
-        msg("when the work is done, run `svcadm enable -r sundog` on that host"),
+        "a coordinator was disabled during a suspension; its groups keep running without it",
+        msg("when the work is done, run 'svcadm enable -r sundog' on that host"),
     ),
     "DETACHED-OVER": JournalCode(
-        275, NOTICE, "leader", msg("a detached node has a lease again, or no longer runs its groups")
+        275, NOTICE, "leader", "a detached node has a lease again, or no longer runs its groups"
     ),
     "STILL-DETACHED": JournalCode(
         276,
         ERROR,
         "leader",
-        msg("a suspension has ended while a group still runs without its coordinator"),
-        msg("run `svcadm enable -r sundog` on that host; if it is powered off, run `sundog fence confirm NODE`"),
+        "a suspension has ended while a group still runs without its coordinator",
+        msg("run 'svcadm enable -r sundog' on that host; if it is powered off, run 'sundog fence confirm NODE'"),
     ),
 }

@@ -7,58 +7,52 @@ MESSAGES: dict[str, JournalCode] = {
     "LAST-WORDS": JournalCode(
         230,
         ERROR,
-        msg("the other nodes"),
-        msg("a node reported the reason for a reset of its own host (self-fencing)"),
-        msg("run `sundog log --host NODE` to see its final log lines"),
+        "the other nodes",
+        "a node reported the reason for a reset of its own host (self-fencing)",
+        msg("run 'sundog log --host NODE' to see its final log lines"),
     ),
-    "GROUP-BACK": JournalCode(231, NOTICE, "leader", msg("a group is available again; the entry gives its downtime")),
-    "SERVICE-DOWN": JournalCode(810, NOTICE, "owner", msg("a group has failed; only in the cluster history")),
+    "GROUP-BACK": JournalCode(231, NOTICE, "leader", "a group is available again; the entry gives its downtime"),
+    "SERVICE-DOWN": JournalCode(810, NOTICE, "owner", "a group has failed; only in the cluster history"),
     "SERVICE-STOPS": JournalCode(
-        811, NOTICE, "owner", msg("a group's resources begin to stop; only in the cluster history")
+        811, NOTICE, "owner", "a group's resources begin to stop; only in the cluster history"
     ),
     "SERVICE-WAITS": JournalCode(
-        814, NOTICE, "owner", msg("a group has started, but a health check still fails; only in the cluster history")
+        814, NOTICE, "owner", "a group has started, but a health check still fails; only in the cluster history"
     ),
-    "SERVICE-UP": JournalCode(812, NOTICE, "owner", msg("a group serves again; only in the cluster history")),
+    "SERVICE-UP": JournalCode(812, NOTICE, "owner", "a group serves again; only in the cluster history"),
     "LAST-HEARD": JournalCode(
-        813,
-        NOTICE,
-        msg("the node"),
-        msg("a node without a leader records when each owner last ran; only in the cluster history"),
+        813, NOTICE, "the node", "a node without a leader records when each owner last ran; only in the cluster history"
     ),
     "NODE-LEAVES": JournalCode(
-        580,
-        NOTICE,
-        msg("the node"),
-        msg("the node's coordinator is shutting down cleanly; only in the cluster history"),
+        580, NOTICE, "the node", "the node's coordinator is shutting down cleanly; only in the cluster history"
     ),
     "METHOD-OUTPUT": JournalCode(
-        800, NOTICE, "owner", msg("the last log lines of a resource that has failed; only in the cluster history")
+        800, NOTICE, "owner", "the last log lines of a resource that has failed; only in the cluster history"
     ),
     "NODE-REMOVED": JournalCode(
-        581, NOTICE, msg("every node"), msg("a node was removed from the cluster; only in the cluster history")
+        581, NOTICE, "every node", "a node was removed from the cluster; only in the cluster history"
     ),
-    "EVENT-SENT": JournalCode(232, NOTICE, msg("the sender"), msg("a remote cluster has carried out an event")),
+    "EVENT-SENT": JournalCode(232, NOTICE, "the sender", "a remote cluster has carried out an event"),
     "EVENT-WAITS": JournalCode(
         233,
         WARNING,
-        msg("the sender"),
-        msg("a remote cluster has not accepted an event; the event is retried for a day"),
-        msg("run `sundog event list` to see why"),
+        "the sender",
+        "a remote cluster has not accepted an event; the event is retried for a day",
+        msg("run 'sundog event list' to see why"),
     ),
-    "EVENT-DONE": JournalCode(234, NOTICE, "owner", msg("an event from a remote cluster was carried out for a group")),
+    "EVENT-DONE": JournalCode(234, NOTICE, "owner", "an event from a remote cluster was carried out for a group"),
     "EVENT-FAILED": JournalCode(
         235,
         ERROR,
-        msg("the sender, owner"),
-        msg("an event was not carried out, or its action failed; the event is not retried"),
-        msg("fix the cause, then run `sundog event send CLUSTER EVENT` on the sender"),
+        "the sender, owner",
+        "an event was not carried out, or its action failed; the event is not retried",
+        msg("fix the cause, then run 'sundog event send CLUSTER EVENT' on the sender"),
     ),
     "EVENT-REFUSED": JournalCode(
         236,
         WARNING,
-        msg("the node"),
-        msg("an event has a wrong signature or an unknown sender, or the port is in use"),
-        msg("compare `cluster_links` and the link's key on both clusters"),
+        "the node",
+        "an event has a wrong signature or an unknown sender, or the port is in use",
+        msg("compare 'cluster_links' and the link's key on both clusters"),
     ),
 }

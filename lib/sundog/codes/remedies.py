@@ -4,39 +4,38 @@ from sundog import platforms
 from sundog.codes import CODES
 from sundog.messages import msg
 
-_READ_LOG = msg('read the resource\'s log: `journalctl -u "sundog-resource-*:GROUP.*"`')
-_CHECK_SYSTEMD = msg("check that systemd responds: run `systemctl --failed`, and read `journalctl -b _PID=1`")
-_USE_SUNDOG = msg("start groups with `sundog group online`; do not start their units with systemctl")
+_READ_LOG = msg("read the resource's log: 'journalctl -u \"sundog-resource-*:GROUP.*\"'")
+_CHECK_SYSTEMD = msg("check that systemd responds: run 'systemctl --failed', and read 'journalctl -b _PID=1'")
+_USE_SUNDOG = msg("start groups with 'sundog group online'; do not start their units with systemctl")
 #: The remedies that differ, by platform and code. Codes that only a cluster of several nodes logs are left out.
 PLATFORM_REMEDIES = {
     "linux": {
-        "CLIENTS-FULL": msg("find the process that keeps connections open: `ss -xp`"),
-        "TAKEOVER": msg("find out why the host went down: `journalctl -b -1 -e`"),
+        "CLIENTS-FULL": msg("find the process that keeps connections open: 'ss -xp'"),
+        "TAKEOVER": msg("find out why the host went down: 'journalctl -b -1 -e'"),
         "DISABLED-HERE": _USE_SUNDOG,
-        "FAILFAST-OLD": msg("restart failfast while no group runs on this node: `systemctl restart sundog-failfast`"),
-        "FAILFAST-SILENT": msg("find out why failfast is not running: `systemctl status sundog-failfast`"),
+        "FAILFAST-OLD": msg("restart failfast while no group runs on this node: 'systemctl restart sundog-failfast'"),
+        "FAILFAST-SILENT": msg("find out why failfast is not running: 'systemctl status sundog-failfast'"),
         "GROUP-FAILED": _READ_LOG,
-        "LEAVING": msg("follow the advice in the message, then run `systemctl restart sundog-coordinator`"),
+        "LEAVING": msg("follow the advice in the message, then run 'systemctl restart sundog-coordinator'"),
         "METHOD-FAILED": _READ_LOG,
-        "MONITOR-MISSED": msg("run `systemctl start sundog-monitor`"),
+        "MONITOR-MISSED": msg("run 'systemctl start sundog-monitor'"),
         "PERMIT-REFUSED": _USE_SUNDOG,
         "RESOURCE-ILL": msg("unless RESOURCE-WELL follows, {read_log}", read_log=_READ_LOG),
-        "RESOURCE-NOT-ADDED": msg("remove the cause and restart the group, or run `sundog rollback`"),
+        "RESOURCE-NOT-ADDED": msg("remove the cause and restart the group, or run 'sundog rollback'"),
         "RESTART-FAILED": _READ_LOG,
         "STARTED-AGAIN": msg("find out why the resource stopped; {read_log}", read_log=_READ_LOG),
         "STOP-FAILED": msg("end the blocking processes; {read_log}", read_log=_READ_LOG),
         "STRETCH-FAILED": msg("check the error in the message, and the free space in /run"),
         "SVCADM-FAILED": _CHECK_SYSTEMD,
         "SVCS-FAILED": _CHECK_SYSTEMD,
-        "DETACHED": msg("when the work is done, run `systemctl enable --now sundog`"),
-        "STILL-DETACHED": msg("run `systemctl enable --now sundog`"),
+        "DETACHED": msg("when the work is done, run 'systemctl enable --now sundog'"),
+        "STILL-DETACHED": msg("run 'systemctl enable --now sundog'"),
     }
 }
 
 
 def find_remedy(code: str) -> str:
-    """Return the remedy as plain text. It is empty if no action is needed, or if the code is unknown."""
+    """Return the remedy. It is empty if no action is needed, or if the code is unknown."""
     if code not in CODES:
         return ""
-    remedy = PLATFORM_REMEDIES.get(platforms.current().name, {}).get(code, CODES[code].remedy)
-    return remedy.replace("`", "'")
+    return PLATFORM_REMEDIES.get(platforms.current().name, {}).get(code, CODES[code].remedy)

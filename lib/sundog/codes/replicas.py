@@ -8,47 +8,41 @@ REPLICAS: dict[str, JournalCode] = {
         570,
         NOTICE,
         "leader",
-        msg(
-            "a comparison of all copies has found the node with the newest data, before a group's first start "
-            "or after a forced quorum"
-        ),
+        "a comparison of all copies has found the node with the newest data, before a group's first start "
+        "or after a forced quorum",
     ),
     "REPLICA-IN-STEP": JournalCode(
-        571, NOTICE, "leader", msg("a standby is within `max_loss`, so the group can fail over to it")
+        571, NOTICE, "leader", "a standby is within `max_loss`, so the group can fail over to it"
     ),
     "REPLICA-BEHIND": JournalCode(
         572,
         WARNING,
         "leader",
-        msg("a standby is no longer known to be within `max_loss`, so the group does not fail over to it"),
-        msg("unless REPLICA-IN-STEP follows, run `sundog replica list` to see the lag and its cause"),
+        "a standby is no longer known to be within `max_loss`, so the group does not fail over to it",
+        msg("unless REPLICA-IN-STEP follows, run 'sundog replica list' to see the lag and its cause"),
     ),
     "REPLICA-FINAL-FAILED": JournalCode(
         573,
         WARNING,
         "leader",
-        msg(
-            "the last writes before a stop did not reach a standby; after a switchover, the group starts on "
-            "its previous node again"
-        ),
-        msg("run `sundog replica list` to see the cause, and repeat the switchover when the standby is in step"),
+        "the last writes before a stop did not reach a standby; after a switchover, the group starts on "
+        "its previous node again",
+        msg("run 'sundog replica list' to see the cause, and repeat the switchover when the standby is in step"),
     ),
     "REPLICA-TAKEOVER": JournalCode(
         574,
         WARNING,
         "leader",
-        msg(
-            "a group starts on a replica that may lack its last writes: at most `max_loss` of them, or more "
-            "with an operator's consent"
-        ),
-        msg("when the previous owner returns, `sundog replica list` names the dataset that keeps those writes"),
+        "a group starts on a replica that may lack its last writes: at most `max_loss` of them, or more "
+        "with an operator's consent",
+        msg("when the previous owner returns, 'sundog replica list' names the dataset that keeps those writes"),
     ),
     "REPLICA-PAUSED": JournalCode(
         575,
         WARNING,
         "leader",
-        msg("an operator has paused replication; the standbys fall out of step"),
-        msg("run `sundog replica resume GROUP`"),
+        "an operator has paused replication; the standbys fall out of step",
+        msg("run 'sundog replica resume GROUP'"),
     ),
-    "REPLICA-RESUMED": JournalCode(576, NOTICE, "leader", msg("an operator has resumed replication")),
+    "REPLICA-RESUMED": JournalCode(576, NOTICE, "leader", "an operator has resumed replication"),
 }

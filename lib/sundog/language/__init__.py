@@ -19,6 +19,8 @@ import sys
 from functools import lru_cache
 from typing import Any, Iterable, Mapping, Optional, Pattern
 
+from sundog.messages import Message
+
 ENGLISH = "en"
 #: A language for tests, which shows whether a text has an ID. ISO 639 reserves this code for local use.
 PSEUDO = "qps"
@@ -86,11 +88,17 @@ def localise(text: str) -> str:
     code = current_language()
     if code == ENGLISH:
         return text
+    if isinstance(text, Message):
+        return translate_line(text, code)
     return re.sub(r"\S.*", lambda line: translate_line(line.group(), code), text)
 
 
 def translate_line(text: str, code: str, preferred: Iterable[str] = ()) -> str:
-    """Translate one line, clause by clause. The `preferred` keys are tried before all others."""
+    """Translate a message by its ID, and any other line by matching. The `preferred` keys are tried first."""
+    if isinstance(text, Message):
+        from sundog.language.translation import translate
+
+        return translate(text, code)
     if text in load_catalogue(code):
         return load_catalogue(code)[text]
     first_keys = _rank_keys(preferred)

@@ -1,4 +1,4 @@
-"""Translates causes, journal entries and health problems by their codes.
+"""Translates causes, journal entries and health problems: by ID, or by code if they come from an older release.
 
 The catalogue lists the English clauses of each code with their translations. A cause is rendered from its fields. A
 journal entry or a problem takes its cause from its fields too, and the other values from the clauses of its own code. A
@@ -20,6 +20,9 @@ from sundog.language import (
     translate_line,
     translate_value,
 )
+from sundog.language.translation import translate
+from sundog.message_codec import restore
+from sundog.messages import Message
 
 Record = Mapping[str, Any]
 
@@ -52,8 +55,8 @@ def render_cause(cause: Record, language: str) -> Iterator[tuple[str, str]]:
 
 def translate_record(text: str, language: str, kind: str = "", code: str = "", cause: Optional[Record] = None) -> str:
     """Translate the text of a record that has this code, and perhaps a cause."""
-    if language == ENGLISH:
-        return text
+    if language == ENGLISH or isinstance(text, Message):
+        return translate(text, language)
     clauses = load_codes(language, kind).get(code, {}) if kind else {}
     for english, translated in render_cause(cause, language) if isinstance(cause, dict) else ():
         before, found, after = f": {text}; ".rpartition(f": {english}; ")
@@ -70,9 +73,9 @@ def localise_reason(text: str, cause: Optional[Record]) -> str:
 
 def localise_entry(entry: Record) -> str:
     """Translate the text of a journal entry. An operator's note stays as it was written."""
-    text = str(entry["text"])
+    text = str(restore(entry)["text"])
     if entry["code"] == "NOTE":
-        return text
+        return translate(text)
     fields = entry.get("fields")
     cause = fields.get("cause") if isinstance(fields, dict) else None
     return translate_record(text, current_language(), "events", str(entry["code"]), cause)

@@ -1,53 +1,103 @@
-"""Renders a message (sundog.messages) in a language: its ID selects the template, and then the values are inserted."""
+"""Renders a message (sundog.messages) in a language: its ID selects the template, and then the values are inserted.
 
-import gettext
+The catalogues and their readers are loaded only for a language other than English.
+"""
+
+from __future__ import annotations
+
 import re
 from functools import lru_cache
+from typing import TYPE_CHECKING, Iterator
 
-from sundog.language import ENGLISH, PSEUDO, current_language
-from sundog.messages import Message
+from sundog.language import ENGLISH, LANGUAGES, PSEUDO, current_language
+from sundog.messages import Message, plain
 
-_PLACEHOLDER = r"(\{[^{}]*\})"
-_ACCENTS = str.maketrans(
-    "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ", "áƀçďéƒĝĥíĵķĺḿńóṕɋŕśţúṽŵẋýźÁƁÇĎÉƑĜĤÍĴĶĹḾŃÓṔɊŔŚŢÚṼŴẊÝŹ"
-)
+if TYPE_CHECKING:
+    from gettext import NullTranslations
 
-
-class PseudoTranslations(gettext.NullTranslations):
-    """Puts an accent on every letter of a template, so that text without an ID stands out."""
-
-    def gettext(self, message: str) -> str:
-        parts = re.split(_PLACEHOLDER, message)
-        return "".join(part if index % 2 else part.translate(_ACCENTS) for index, part in enumerate(parts))
-
-    def ngettext(self, msgid1: str, msgid2: str, n: int) -> str:
-        return self.gettext(msgid1 if n == 1 else msgid2)
-
-    def pgettext(self, context: str, message: str) -> str:
-        return self.gettext(message)
+#: What the punctuation between two texts becomes after a Japanese character.
+_JAPANESE_MARKS = {";": "。", ".": "。", ",": "、"}
 
 
 @lru_cache(maxsize=None)
-def load_translations(language: str) -> gettext.NullTranslations:
-    return PseudoTranslations() if language == PSEUDO else gettext.NullTranslations()
+def load_translations(language: str, for_help: bool = False) -> NullTranslations:
+    from sundog.language.po_files import PoTranslations, find_po_files
+    from sundog.language.pseudo import PseudoTranslations
+
+    return PseudoTranslations() if language == PSEUDO else PoTranslations(find_po_files(language, for_help))
 
 
 def translate(text: str, language: str = "") -> str:
     """Return a message in the language, by default that of this process. Text without an ID stays as it is."""
-    language = language or current_language()
-    return text if language == ENGLISH else _render(text, load_translations(language))
-
-
-def _render(text: str, translations: gettext.NullTranslations) -> str:
     if not isinstance(text, Message):
         return text
-    if text.parts:
-        return "".join(_render(part, translations) for part in text.parts)
-    if text.plural:
-        template = translations.ngettext(text.template, text.plural, text.arguments["count"])
-    elif text.context:
-        template = translations.pgettext(text.context, text.template)
-    else:
-        template = translations.gettext(text.template)
-    values = {name: _render(value, translations) for name, value in text.arguments.items()}
-    return template.format_map(values) if values else template
+    language = language or current_language()
+    return text if language == ENGLISH else render(text, load_translations(language))
+
+
+def page_catalogue(language: str) -> dict[str, str | list[str]]:
+    """Return the templates for the console's page. Nothing is cached, so that the server can drop the result.
+
+    A key is an ID, or a context, U+0004 and an ID. A value is a list only if the language has several plural forms.
+    """
+    from sundog.language.po_files import CONTEXT_END, PoTranslations, find_po_files, read_entries
+
+    if language == PSEUDO:
+        keys = [key for code in LANGUAGES for key, _ in read_entries(find_po_files(code)) if key]
+        return {key: load_translations(PSEUDO).pgettext(*key.rpartition(CONTEXT_END)[::2]) for key in keys}
+    translations = PoTranslations(find_po_files(language))
+    return {key: forms if len(forms) > 1 else forms[0] for key, forms in translations.forms.items()}
+
+
+def render(message: Message, translations: NullTranslations) -> str:
+    """Return the translation of a message, or its English if the translation does not fit the arguments."""
+    text = ""
+    try:
+        for piece, is_own in _render_pieces(message, translations):
+            text += _adapt_punctuation(text[-1:], piece) if is_own else piece
+    except (ArithmeticError, LookupError, TypeError, ValueError):
+        return plain(message)
+    return text
+
+
+def _render_pieces(message: Message, translations: NullTranslations) -> Iterator[tuple[str, bool]]:
+    """Yield each piece of the translation, and whether it is Sundog's own text."""
+    from string import Formatter
+
+    if message.parts:
+        for part in message.parts:
+            if isinstance(part, Message):
+                yield render(part, translations), True
+            else:
+                yield part, part.rstrip() in _JAPANESE_MARKS
+        return
+    template = plain(_choose_template(message, translations))
+    if not message.arguments:
+        yield template, True
+        return
+    formatter = Formatter()
+    for literal, name, spec, conversion in formatter.parse(template):
+        yield literal, True
+        if name is not None:
+            argument = message.arguments[name]
+            is_own = isinstance(argument, Message)
+            value = render(argument, translations) if is_own else argument
+            yield format(formatter.convert_field(value, conversion), spec or ""), is_own
+
+
+def _choose_template(message: Message, translations: NullTranslations) -> str:
+    if message.plural:
+        count = message.arguments["count"]
+        # gettext's rules are for whole numbers. A fraction takes the form of 2.
+        return translations.ngettext(message.template, message.plural, int(count) if count % 1 == 0 else 2)
+    if message.context:
+        return translations.pgettext(message.context, message.template)
+    return translations.gettext(message.template)
+
+
+def _adapt_punctuation(previous: str, piece: str) -> str:
+    """Return the piece as it is written after the character `previous`."""
+    mark = re.match(r"([;.,])( |$)", piece, re.MULTILINE) if "、" <= previous <= "\u9fff" else None
+    if not mark:
+        return piece
+    return ("" if previous in "。、" else _JAPANESE_MARKS[mark[1]]) + piece[mark.end() :]

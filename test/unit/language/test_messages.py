@@ -1,7 +1,9 @@
 """A message is its English text, and keeps its ID and arguments until it is displayed."""
 
 import copy
+import errno
 import json
+import os
 import pickle
 
 import pytest
@@ -10,7 +12,7 @@ from sundog.errors import SundogError
 from sundog.language import PSEUDO
 from sundog.language.translation import translate
 from sundog.message_codec import KEY, attach, restore
-from sundog.messages import join, msg, msg_in, msg_plural, plain
+from sundog.messages import join, msg, msg_in, msg_plural, plain, strerror, text_of
 from sundog.text import clean
 
 FAILURE = msg("{node}: bad after {seconds:.1f} s: {why}", node="n1", seconds=1.25, why=msg("no disk"))
@@ -83,3 +85,30 @@ def test_infinite_argument_leaves_the_json_valid():
 def test_wrong_description_leaves_the_text_plain(description):
     document = restore({"text": "1", KEY: [description]})
     assert document == {"text": "1"} and type(document["text"]) is str
+
+
+def test_name_that_equals_a_message_stays_a_name():
+    document = send({"group": "never", "tested": [msg("never")]})
+    assert [translate(text, PSEUDO) for text in (document["group"], *document["tested"])] == ["never", "ńéṽéŕ"]
+
+
+def test_equal_words_keep_their_own_contexts():
+    document = send({"node": msg_in("node", "up"), "link": msg_in("link", "up"), "other": msg("up")})
+    assert [text.context for text in document.values()] == ["node", "link", ""]
+
+
+def test_message_can_be_added_to_a_document_that_is_passed_on():
+    received = json.loads(json.dumps(attach({"text": FAILURE})))
+    assert translate(send({**received, "note": msg("late")})["text"], PSEUDO) == TRANSLATED
+
+
+def test_system_error_is_translated_by_its_errno_and_its_file_name_is_not():
+    error = OSError(errno.ENOENT, os.strerror(errno.ENOENT), "/no disk")
+    assert (strerror(error), text_of(error)) == (error.strerror, str(error))
+    text = send({"text": msg("{error}", error=error)})["text"]
+    assert translate(text, "ja") == "[Errno 2] ファイルまたはディレクトリが存在しません: '/no disk'"
+
+
+@pytest.mark.parametrize("error", [OSError(errno.ENOENT, "bad handshake"), OSError("bad handshake")])
+def test_error_text_of_a_library_is_not_taken_for_the_errno(error):
+    assert translate(strerror(error), "ja") == "bad handshake"

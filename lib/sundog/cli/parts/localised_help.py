@@ -9,7 +9,9 @@ from typing import Iterable, Optional
 
 import click
 
-from sundog.language import ENGLISH, current_language, read_files, translate_line
+from sundog.cli.parts.click_messages import describe_click_error, mark_click_texts
+from sundog.language import ENGLISH, current_language
+from sundog.language.translation import load_translations, translate
 from sundog.messages import msg
 from sundog.terminal.wide_text import display_width, wrap_wide_text
 
@@ -26,17 +28,30 @@ def split_example(line: str) -> tuple[str, str]:
     return (explained[1], explained[2]) if explained else (line, "")
 
 
+def split_option_help(text: str) -> list[str]:
+    """Split an option's help into pieces that alternate: one to translate, and one that stays, such as a default."""
+    meaning, *notes = re.split(r"(?:^|  )(?=\[)", text)
+    pieces = [meaning, ""]
+    for note in notes:
+        for index, item in enumerate(note[1:-1].split("; ")):
+            pieces[-1] += "; " if index else " ["
+            if item.startswith("default: "):
+                pieces += ["default", ": "]
+                item = item.removeprefix("default: ")
+            pieces += [item, ""] if " " in item or item == "required" else ["", item]
+        pieces[-1] += "]"
+    return pieces
+
+
 class TranslatingFormatter(click.HelpFormatter):
     def __init__(self, language: str, width: Optional[int], max_width: Optional[int]) -> None:
         super().__init__(width=width, max_width=max_width)
         self._columns: int = self.width
         self.width = _UNLIMITED_WIDTH
-        self._language = language
-        self._texts: dict[str, str] = read_files(language, "help/*.json")
+        self._translations = load_translations(language, for_help=True)
 
     def _translate(self, text: str) -> str:
-        text = " ".join(text.split())
-        return self._texts.get(text, text)
+        return self._translations.gettext(" ".join(text.split()))
 
     def _write_wrapped(self, start: str, text: str) -> None:
         """Write the text after `start`, and continue it below its own first character."""
@@ -78,9 +93,8 @@ class TranslatingFormatter(click.HelpFormatter):
 
     def _translate_meaning(self, meaning: str) -> str:
         """Translate an option's help, and the notes in brackets after it, such as [default: 20; required]."""
-        text, *notes = re.split(r"(?:^|  )(?=\[)", meaning)
-        translated = [translate_line(note[1:-1], self._language) for note in notes]
-        return " ".join([self._translate(text), *(f"[{note}]" for note in translated)]).strip()
+        pieces = split_option_help(meaning)
+        return "".join(piece if index % 2 else self._translate(piece) for index, piece in enumerate(pieces)).strip()
 
 
 class LocalisedContext(click.Context):
@@ -93,6 +107,7 @@ class LocalisedContext(click.Context):
 
 def localise_help(command: click.Command) -> None:
     """Make the help of the command, and of its subcommands, follow the locale."""
+    mark_click_texts()
     command.context_class = LocalisedContext
     for subcommand in getattr(command, "commands", {}).values():
         localise_help(subcommand)
@@ -101,11 +116,11 @@ def localise_help(command: click.Command) -> None:
 def format_usage_error(error: click.ClickException, language: str) -> str:
     """Return what `error.show()` prints, in the language."""
     context = error.ctx if isinstance(error, click.UsageError) else None
-    message = error.format_message()
+    message = describe_click_error(error)
     if context is not None and message == context.get_help():  # a group without a subcommand, since click 8.2
         return message
-    lines = [translate_line(line, language) for line in f"Error: {message}".split("\n")]
+    lines = [translate(msg("Error: {message}", message=message), language)]
     if context is not None:
-        hint = translate_line(msg("Try '{command_path} --help' for help.", command_path=context.command_path), language)
+        hint = translate(msg("Try '{command_path} --help' for help.", command_path=context.command_path), language)
         lines = [context.get_usage(), hint, "", *lines]
     return "\n".join(lines)
