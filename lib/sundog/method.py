@@ -230,7 +230,9 @@ class MethodCall:
 
         A missing coordinator is no error: a stop must work without one, and svc.startd knows the outcome anyway.
         """
-        output = msg(" (output: {said})", said=error.said) if error is not None and error.said else ""
+        text = error.what if error else ""
+        if error is not None and error.said:
+            text = msg("{what} (output: {output})", what=text, output=error.said)
         known = {"known": self.identities} if self.identities else {}
         try:
             reply = self.coordinator.request(
@@ -239,7 +241,7 @@ class MethodCall:
                     **self.request_fields,
                     "method": method,
                     "ok": error is None,
-                    "error": error.what + output if error else "",
+                    "error": text,
                     "remedy": error.remedy if error else "",
                     "refused": isinstance(error, NotPermitted),
                     **known,
@@ -277,7 +279,7 @@ def make_default_host() -> Any:
 
 
 def log_line(text: str) -> None:
-    log(msg("sundog: {text}", text=text))
+    log(f"sundog: {text}")
 
 
 def exit_status_for(error: SundogError) -> int:

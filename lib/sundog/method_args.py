@@ -86,12 +86,15 @@ def build_params(params_class: type[P], raw_params: Mapping[str, str]) -> P:
         return params_class(**{name: parse_param(hints[name], text) for name, text in raw_params.items()})
     except (KeyError, TypeError):
         raise ConfigProblem(
-            msg("parameters {raw_params} do not fit the type, which takes ", raw_params=", ".join(raw_params) or "none")
-            + ", ".join(hints),
+            msg(
+                "parameters {given} do not fit the type, which takes {expected}",
+                given=", ".join(raw_params) or msg("none"),
+                expected=", ".join(hints),
+            ),
             REAPPLY_REMEDY,
         ) from None
     except ValueError as error:
         raise ConfigProblem(
-            msg("parameters {raw_params} do not fit the type: {error}", raw_params=", ".join(raw_params), error=error),
+            msg("parameters {given} do not fit the type: {error}", given=", ".join(raw_params), error=error),
             REAPPLY_REMEDY,
         ) from None

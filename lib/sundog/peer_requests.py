@@ -222,7 +222,7 @@ async def exchange(
         return await wait_for(send_and_receive(), min(within_s, MAX_TIMEOUT_S))
     except CONNECTION_ERRORS as error:
         raise Unreachable(
-            msg("{peer_name} does not answer: {error}", peer_name=peer_name, error=_describe_error(error)),
+            msg("{node} does not answer: {error}", node=peer_name, error=_describe_error(error)),
             msg("check its coordinator and the network"),
         ) from None
 
@@ -231,7 +231,7 @@ async def _connect_first(peer_name: str, addresses: list[tuple[str, int]], key: 
     waiting = list(addresses)
     tried = []
     chosen = None
-    error: BaseException = Unreachable(msg("{peer_name} has no address on a network of this host", peer_name=peer_name))
+    error: BaseException = Unreachable(msg("{node} has no address on a network of this host", node=peer_name))
     try:
         running: "set[asyncio.Future[Opened]]" = set()
         while waiting or running:
@@ -266,18 +266,18 @@ async def _open(peer_name: str, address: str, port: int, key: bytes) -> Opened:
         if not node_tls.is_tls_offered(key, challenge):
             raise PeerTooOld(
                 msg(
-                    "{peer_name} offers no encrypted connection: it has an earlier version, another key, or no openssl",
-                    peer_name=peer_name,
+                    "{node} offers no encrypted connection: it has an earlier version, another key, or no openssl",
+                    node=peer_name,
                 )
             )
         stream = await node_tls.request_tls(reader, writer, key, challenge, REQUEST)
         if stream is None:
-            raise Unreachable(msg("{peer_name} has another key", peer_name=peer_name))
+            raise Unreachable(msg("{node} has another key", node=peer_name))
         if not await read(stream):
             raise PeerTooOld(
                 msg(
-                    "{peer_name} runs an earlier version of Sundog, which accepts no requests from other nodes",
-                    peer_name=peer_name,
+                    "{node} runs an earlier version of Sundog, which accepts no requests from other nodes",
+                    node=peer_name,
                 ),
                 msg("upgrade it"),
             )

@@ -3,18 +3,15 @@
 import os
 import pwd
 
-from sundog.messages import msg
-
 
 def current_user_label() -> str:
-    """Return the login name and, if it differs, the effective user: "ann as root" or "root"."""
+    """Return the login name and, if it differs, the effective user: "ann as root" or "root".
+
+    The label is an identity that is stored and compared, so it is the same in every language.
+    """
     effective_user = _user_name(os.geteuid())
     login = os.environ.get("SUDO_USER") or _login_name() or effective_user
-    return (
-        effective_user
-        if login == effective_user
-        else msg("{login} as {effective_user}", login=login, effective_user=effective_user)
-    )
+    return effective_user if login == effective_user else f"{login} as {effective_user}"
 
 
 def _login_name() -> str:

@@ -93,22 +93,20 @@ OPERATIONS: dict[str, Operation] = {
         METHOD,
         ROOT,
         {"group": TEXT, "resource": OPTIONAL_TEXT},
-        msg(
-            "Requests a permit to start a resource or a group. After a refusal with `withheld`, the instance "
-            "must stay disabled"
-        ),
+        "Requests a permit to start a resource or a group. After a refusal with `withheld`, the instance "
+        "must stay disabled",
     ),
     "stop-variables": Operation(
         METHOD,
         ROOT,
         {"group": TEXT, "resource": TEXT},
-        msg("Returns the environment variables of a resource's stop command"),
+        "Returns the environment variables of a resource's stop command",
     ),
     "dependents": Operation(
         METHOD,
         ROOT,
         {"fmri": TEXT, "group": TEXT},
-        msg("Lists the running resources that need this storage and have to stop first"),
+        "Lists the running resources that need this storage and have to stop first",
     ),
     "outcome": Operation(
         METHOD,
@@ -123,16 +121,14 @@ OPERATIONS: dict[str, Operation] = {
             "refused": RequestField("flag", False),
             "known": TEXT_MAPPING,
         },
-        msg(
-            "Reports the result of an SMF method. `refused`: the start had no permit and changed nothing; "
-            '`known`: the identities of the started resources, such as `"pool tank"` and its GUID'
-        ),
+        "Reports the result of an SMF method. `refused`: the start had no permit and changed nothing; "
+        '`known`: the identities of the started resources, such as `"pool tank"` and its GUID',
     ),
     "rights": Operation(
         COMMAND,
         READ,
         {},
-        msg("Shows the caller's rights; open to every user"),
+        "Shows the caller's rights; open to every user",
     ),
     "allow": Operation(
         COMMAND,
@@ -145,19 +141,19 @@ OPERATIONS: dict[str, Operation] = {
             "here": RequestField("flag", False),
             "by": OPTIONAL_TEXT,
         },
-        msg("Grants or revokes a user's rights. `rights`: read, manage, configure"),
+        "Grants or revokes a user's rights. `rights`: read, manage, configure",
     ),
     "secrets": Operation(
         COMMAND,
         READ,
         {},
-        msg("Lists the secrets"),
+        "Lists the secrets",
     ),
     "secret-set": Operation(
         COMMAND,
         CONFIGURE,
         {"name": TEXT, "value": TEXT, "dry_run": RequestField("flag", False), "by": OPTIONAL_TEXT},
-        msg("Stores a secret on all nodes"),
+        "Stores a secret on all nodes",
     ),
     "secret-remove": Operation(
         COMMAND,
@@ -168,74 +164,72 @@ OPERATIONS: dict[str, Operation] = {
             "dry_run": RequestField("flag", False),
             "by": OPTIONAL_TEXT,
         },
-        msg("Removes a secret from all nodes"),
+        "Removes a secret from all nodes",
     ),
     "secret-offer": Operation(
         COMMAND,
         ROOT,
         {"versions": TEXT},
-        msg("Between nodes: offers the sender's versions of the secrets"),
+        "Between nodes: offers the sender's versions of the secrets",
     ),
     "secret-store": Operation(
-        COMMAND, ROOT, {"updates": TEXT, "node": TEXT}, msg("Between nodes: delivers the secrets that this node needs")
+        COMMAND, ROOT, {"updates": TEXT, "node": TEXT}, "Between nodes: delivers the secrets that this node needs"
     ),
-    "backup-written": Operation(
-        COMMAND, ROOT, {"file": TEXT, "by": OPTIONAL_TEXT}, msg("Records a backup in the journal")
-    ),
+    "backup-written": Operation(COMMAND, ROOT, {"file": TEXT, "by": OPTIONAL_TEXT}, "Records a backup in the journal"),
     "accept-restored": Operation(
-        COMMAND, ROOT, {"group": TEXT}, msg("Between nodes: forwards `accept` for the pools of a restored group")
+        COMMAND, ROOT, {"group": TEXT}, "Between nodes: forwards `accept` for the pools of a restored group"
     ),
     "availability": Operation(
         COMMAND,
         READ,
         {},
-        msg("Shows each group's downtime and failovers over 30 days, and the readiness of its standbys"),
+        "Shows each group's downtime and failovers over 30 days, and the readiness of its standbys",
     ),
     "standby-readiness": Operation(
         COMMAND,
         ROOT,
         {},
-        msg("Between nodes: asks the leader which standbys could take over each group"),
+        "Between nodes: asks the leader which standbys could take over each group",
     ),
     "outages": Operation(
         COMMAND,
         READ,
         {"here": RequestField("flag", False)},
-        msg("Totals failovers and downtime by group"),
+        "Totals failovers and downtime by group",
     ),
     "status": Operation(
         COMMAND,
         READ,
         {},
-        msg("Shows the cluster's status and [health](health.md#json)"),
+        "Shows the cluster's status and [health](health.md#json)",
     ),
-    "watch": Operation(COMMAND, READ, {}, msg("Sends the status now and at every change"), follows=True),
+    "watch": Operation(COMMAND, READ, {}, "Sends the status now and at every change", follows=True),
     "explain": Operation(
         COMMAND,
         READ,
         {"group": TEXT},
-        msg("Explains a group's placement, as the leader sees it"),
+        "Explains a group's placement, as the leader sees it",
         by_group=True,
     ),
     "instances": Operation(
         COMMAND,
         READ,
         {"group": TEXT, "here": RequestField("flag", False)},
-        msg("Shows a group's SMF instances on each node"),
+        "Shows a group's SMF instances on each node",
         by_group=True,
     ),
     "method-logs": Operation(
         COMMAND,
         READ,
         {"group": TEXT, "here": RequestField("flag", False)},
-        msg("Returns the last log lines of a group's failed methods, from its owner and the nodes where it has failed"),
+        "Returns the last log lines of a group's failed methods, from its owner and the nodes where it has failed",
         by_group=True,
     ),
     "resources": Operation(
         COMMAND,
         READ,
         {"group": OPTIONAL_TEXT},
-        msg("Lists the resources, as the owner of each group sees them"),
+        "Lists the resources, as the owner of each group sees them",
         by_group=True,
     ),
     "resource-restart": Operation(
@@ -248,7 +242,7 @@ OPERATIONS: dict[str, Operation] = {
             "here": RequestField("flag", False),
             "by": OPTIONAL_TEXT,
         },
-        msg("Restarts a resource and its dependents on the owner, and waits up to `wait_s` (a day at most)"),
+        "Restarts a resource and its dependents on the owner, and waits up to `wait_s` (a day at most)",
         by_group=True,
     ),
     "resource-switch": Operation(
@@ -262,12 +256,12 @@ OPERATIONS: dict[str, Operation] = {
             "here": RequestField("flag", False),
             "by": OPTIONAL_TEXT,
         },
-        msg("Stops a suspended resource with its dependents, or starts it again, while its group stays online"),
+        "Stops a suspended resource with its dependents, or starts it again, while its group stays online",
         by_group=True,
     ),
-    "clusterpro-names": Operation(COMMAND, READ, {}, msg("Lists the cluster's objects under their CLUSTERPRO names")),
+    "clusterpro-names": Operation(COMMAND, READ, {}, "Lists the cluster's objects under their CLUSTERPRO names"),
     "node-statuses": Operation(
-        COMMAND, READ, {"nodes": RequestField("list", ())}, msg("Shows the status as this node and these nodes know it")
+        COMMAND, READ, {"nodes": RequestField("list", ())}, "Shows the status as this node and these nodes know it"
     ),
     "host-shutdown": Operation(
         COMMAND,
@@ -278,68 +272,66 @@ OPERATIONS: dict[str, Operation] = {
             "step": RequestField(default="now", allowed=("now", "announce", "cancel", "last")),
             "by": OPTIONAL_TEXT,
         },
-        msg("Begins the shutdown of a host. Only coordinators use `step`, for `cluster-shutdown`"),
+        "Begins the shutdown of a host. Only coordinators use `step`, for `cluster-shutdown`",
     ),
     "cluster-shutdown": Operation(
         COMMAND,
         ROOT,
         {"reboot": RequestField("flag", False), "by": OPTIONAL_TEXT},
-        msg("Stops all groups, and then shuts all hosts down. The groups start again after the boot"),
+        "Stops all groups, and then shuts all hosts down. The groups start again after the boot",
     ),
     "quorum": Operation(
         COMMAND,
         READ,
         {},
-        msg("Shows the voters, and when each last replied to the leader"),
+        "Shows the voters, and when each last replied to the leader",
     ),
     "quorum-force": Operation(
         COMMAND,
         CONFIGURE,
         {"dry_run": RequestField("flag", False), "lost": RequestField("list", None), "by": OPTIONAL_TEXT},
-        msg("Forces quorum. If `lost` is given, the request is refused unless exactly these nodes are lost"),
+        "Forces quorum. If `lost` is given, the request is refused unless exactly these nodes are lost",
     ),
     "quorum-survivor": Operation(
-        COMMAND, ROOT, {}, msg("Between nodes: returns this node's state to the node that forces quorum")
+        COMMAND, ROOT, {}, "Between nodes: returns this node's state to the node that forces quorum"
     ),
     "links": Operation(
         COMMAND,
         READ,
         {},
-        msg("Shows the state of each heartbeat link between each pair of nodes"),
+        "Shows the state of each heartbeat link between each pair of nodes",
     ),
     "silent-nodes": Operation(
         COMMAND,
         READ,
         {"digest": OPTIONAL_TEXT, "wait_s": RequestField("number", 0), "here": RequestField("flag", False)},
-        msg(
-            "Lists the nodes whose heartbeats are missing, as the leader sees them. With the `digest` of the "
-            "last reply, it waits up to `wait_s` (a minute at most) for a change"
-        ),
+        "Lists the nodes whose heartbeats are missing, as the leader sees them. With the `digest` of the "
+        "last reply, it waits up to `wait_s` (a minute at most) for a change",
     ),
-    "node-addresses": Operation(COMMAND, READ, {}, msg("Lists the configured addresses of the nodes")),
+    "node-addresses": Operation(COMMAND, READ, {}, "Lists the configured addresses of the nodes"),
     "standbys": Operation(
         COMMAND,
         READ,
         {},
-        msg("Lists the running groups that none of their other nodes could take over"),
+        "Lists the running groups that none of their other nodes could take over",
     ),
     "simulate": Operation(
         COMMAND,
         READ,
         {"fail": OPTIONAL_TEXT},
-        msg("Forecasts where groups would go. `fail`: nodes, links, quorum devices or HOST:LINK, separated by commas"),
+        "Forecasts where groups would go. `fail`: nodes, links, quorum devices or HOST:LINK, separated by commas",
     ),
     "balance": Operation(
         COMMAND,
         READ,
         {},
-        msg("Proposes switchovers that would balance the load, without performing them"),
+        "Proposes switchovers that would balance the load, without performing them",
     ),
     "log": Operation(
         COMMAND,
         READ,
         {"lines": RequestField("number", 100), "follow": RequestField("flag", False)},
-        msg("Sends this node's journal, one [LogLine](replies.md#logline) for each entry, before the reply"),
+        "Sends this node's journal, one [LogLine](replies.md#logline) for each entry, before the reply",
     ),
     "journal": Operation(
         COMMAND,
@@ -361,11 +353,9 @@ OPERATIONS: dict[str, Operation] = {
             "advice": RequestField("flag", False),
             "here": RequestField("flag", False),
         },
-        msg(
-            "Searches the journals of all nodes. Names are separated by commas. To follow the journals, send "
-            "back the `cursors` of the last reply and receive the new entries; `after` is a `since` for each "
-            "node without a cursor. Only coordinators use `clock`"
-        ),
+        "Searches the journals of all nodes. Names are separated by commas. To follow the journals, send "
+        "back the `cursors` of the last reply and receive the new entries; `after` is a `since` for each "
+        "node without a cursor. Only coordinators use `clock`",
         by_group=True,
     ),
     "incidents": Operation(
@@ -377,60 +367,57 @@ OPERATIONS: dict[str, Operation] = {
             "group": OPTIONAL_TEXT,
             "planned": RequestField("flag", False),
         },
-        msg("Lists incidents; with `planned` also planned work"),
+        "Lists incidents; with `planned` also planned work",
     ),
     "history-records": Operation(
         COMMAND,
         ROOT,
         {"buckets": RequestField("list", ()), "start": RequestField("number", 0), "digest": OPTIONAL_TEXT},
-        msg("Between nodes: compares the sender's cluster history with this node's"),
+        "Between nodes: compares the sender's cluster history with this node's",
     ),
     "history-fetch": Operation(
         COMMAND,
         ROOT,
         {"node": OPTIONAL_TEXT},
-        msg("Replies when this node has fetched the history of `node`, or of the leader"),
+        "Replies when this node has fetched the history of `node`, or of the leader",
     ),
     "timeline": Operation(
         COMMAND,
         READ,
         {"group": TEXT, "moves": RequestField("number", 10), "here": RequestField("flag", False)},
-        msg("Shows the phases of a group's last failovers and switchovers"),
+        "Shows the phases of a group's last failovers and switchovers",
         by_group=True,
     ),
     "alerts": Operation(
         COMMAND,
         READ,
         {"here": RequestField("flag", False), "fresh": RequestField("flag", False)},
-        msg(
-            "Lists the alerts, with the queues of all nodes. `fresh` waits up to 15 s for the next report of "
-            "each alertd"
-        ),
+        "Lists the alerts, with the queues of all nodes. `fresh` waits up to 15 s for the next report of each alertd",
     ),
     "alert-test": Operation(
         COMMAND,
         MANAGE,
         {"alert": OPTIONAL_TEXT, "by": OPTIONAL_TEXT},
-        msg("Sends test alerts, and replies within two minutes"),
+        "Sends test alerts, and replies within two minutes",
     ),
     "alert-receipts": Operation(
         COMMAND,
         ROOT,
         {"nodes": RequestField("list", ()), "keys": RequestField("list", ())},
-        msg("Shows the alerts that the given nodes, or this node, have sent, and the state of their alertd"),
+        "Shows the alerts that the given nodes, or this node, have sent, and the state of their alertd",
     ),
-    "alert-report": Operation(MONITOR, ROOT, {"report": TEXT}, msg("alertd reports its state, as JSON")),
+    "alert-report": Operation(MONITOR, ROOT, {"report": TEXT}, "alertd reports its state, as JSON"),
     "events": Operation(
         COMMAND,
         READ,
         {"lines": RequestField("number", 20), "id": OPTIONAL_TEXT},
-        msg("Lists the events exchanged with remote clusters"),
+        "Lists the events exchanged with remote clusters",
     ),
     "event-send": Operation(
         COMMAND,
         MANAGE,
         {"link": TEXT, "event": TEXT, "id": OPTIONAL_TEXT, "by": OPTIONAL_TEXT},
-        msg("Queues an event for a remote cluster"),
+        "Queues an event for a remote cluster",
     ),
     "event-step": Operation(
         COMMAND,
@@ -444,7 +431,7 @@ OPERATIONS: dict[str, Operation] = {
             "state": RequestField(default="waiting"),
             "text": OPTIONAL_TEXT,
         },
-        msg("Between nodes: coordinates the handling of an event from a remote cluster"),
+        "Between nodes: coordinates the handling of an event from a remote cluster",
     ),
     "note": Operation(
         COMMAND,
@@ -455,7 +442,7 @@ OPERATIONS: dict[str, Operation] = {
             "group": OPTIONAL_TEXT,
             "by": OPTIONAL_TEXT,
         },
-        msg("Writes a note into this node's journal, and returns its text as written"),
+        "Writes a note into this node's journal, and returns its text as written",
         by_group=True,
     ),
     "request": Operation(
@@ -467,102 +454,90 @@ OPERATIONS: dict[str, Operation] = {
             "node": OPTIONAL_TEXT,
             "by": OPTIONAL_TEXT,
         },
-        msg(
-            "Sends a request for a group or the cluster to the leader. `explain` changes nothing and needs "
-            "only the right to read; its text has the leader's line `NODE ASSESSMENT` for each node of the "
-            "group"
-        ),
+        "Sends a request for a group or the cluster to the leader. `explain` changes nothing and needs "
+        "only the right to read; its text has the leader's line `NODE ASSESSMENT` for each node of the "
+        "group",
         by_group=True,
     ),
     "accept-loss": Operation(
         COMMAND,
         CONFIGURE,
         {"group": TEXT, "node": OPTIONAL_TEXT, "dry_run": RequestField("flag", False), "by": OPTIONAL_TEXT},
-        msg("Starts a group on stale devices or on a replica that is not in step, and accepts the loss of newer data"),
+        "Starts a group on stale devices or on a replica that is not in step, and accepts the loss of newer data",
     ),
     "site-plan": Operation(
         COMMAND,
         READ,
         {"site": TEXT, "request": _SITE_REQUEST},
-        msg("Shows what a switchover to a site, or a takeover by it, would do to each group"),
+        "Shows what a switchover to a site, or a takeover by it, would do to each group",
     ),
     "site-switchover": Operation(
         COMMAND,
         MANAGE,
         {"site": TEXT, "nodes": TEXT_MAPPING, "by": OPTIONAL_TEXT},
-        msg(
-            "Begins to move all groups to a site. `nodes` has the target of each group that `site-plan` moves "
-            "or starts; the request is refused if that plan has changed"
-        ),
+        "Begins to move all groups to a site. `nodes` has the target of each group that `site-plan` moves "
+        "or starts; the request is refused if that plan has changed",
     ),
     "site-report": Operation(
-        COMMAND, ROOT, {"request": _SITE_REQUEST}, msg("Between nodes: reports readiness and copies, for `site-plan`")
+        COMMAND, ROOT, {"request": _SITE_REQUEST}, "Between nodes: reports readiness and copies, for `site-plan`"
     ),
     "stale-devices": Operation(
-        COMMAND, ROOT, {"group": TEXT}, msg("Between nodes: lists a group's stale devices, for `accept-loss`")
+        COMMAND, ROOT, {"group": TEXT}, "Between nodes: lists a group's stale devices, for `accept-loss`"
     ),
     "replicas": Operation(
         COMMAND,
         READ,
         {"group": OPTIONAL_TEXT},
-        msg("Lists the replicated datasets, with a new report from each node"),
+        "Lists the replicated datasets, with a new report from each node",
         by_group=True,
     ),
     "replica-sync": Operation(
         COMMAND,
         MANAGE,
         _REPLICA_TASK,
-        msg(
-            "Sends a round now to `node`, or to all standbys, and waits up to `wait_s` (a day at most). A "
-            "request that repeats one still running waits for that one"
-        ),
+        "Sends a round now to `node`, or to all standbys, and waits up to `wait_s` (a day at most). A "
+        "request that repeats one still running waits for that one",
         by_group=True,
     ),
     "replica-verify": Operation(
         COMMAND,
         MANAGE,
         _REPLICA_TASK,
-        msg("Compares the copy on `node`, or on all standbys, with the source, and waits like `replica-sync`"),
+        "Compares the copy on `node`, or on all standbys, with the source, and waits like `replica-sync`",
         by_group=True,
     ),
     "replica-discard": Operation(
         COMMAND,
         CONFIGURE,
         {**_REPLICA_TASK, "name": TEXT},
-        msg(
-            "Destroys the kept dataset `name`, and waits like `replica-sync`. `node` is needed if several "
-            "nodes keep one of that name"
-        ),
+        "Destroys the kept dataset `name`, and waits like `replica-sync`. `node` is needed if several "
+        "nodes keep one of that name",
     ),
     "replica-rebuild": Operation(
         COMMAND,
         CONFIGURE,
         {**_REPLICA_TASK, "node": TEXT, "kept": OPTIONAL_TEXT},
-        msg(
-            "Destroys the copy on the standby `node`, and waits for that like `replica-sync`. The next round "
-            "is a full copy. `kept` must name all kept datasets of that node, separated by commas; they are "
-            "destroyed too"
-        ),
+        "Destroys the copy on the standby `node`, and waits for that like `replica-sync`. The next round "
+        "is a full copy. `kept` must name all kept datasets of that node, separated by commas; they are "
+        "destroyed too",
     ),
     "replica-pause": Operation(
         COMMAND,
         MANAGE,
         {"group": TEXT, "by": OPTIONAL_TEXT},
-        msg("Pauses the scheduled rounds of a group's replica"),
+        "Pauses the scheduled rounds of a group's replica",
         by_group=True,
     ),
     "replica-resume": Operation(
-        COMMAND, MANAGE, {"group": TEXT, "by": OPTIONAL_TEXT}, msg("Resumes the scheduled rounds"), by_group=True
+        COMMAND, MANAGE, {"group": TEXT, "by": OPTIONAL_TEXT}, "Resumes the scheduled rounds", by_group=True
     ),
     "replica-exchange": Operation(
-        COMMAND, ROOT, {"node": TEXT, "message": TEXT}, msg("Between nodes: exchanges reports on replicas")
+        COMMAND, ROOT, {"node": TEXT, "message": TEXT}, "Between nodes: exchanges reports on replicas"
     ),
     "replica-duties": Operation(
-        MONITOR, ROOT, {}, msg("Sends the replication service its duties, now and at every change"), follows=True
+        MONITOR, ROOT, {}, "Sends the replication service its duties, now and at every change", follows=True
     ),
-    "replica-report": Operation(
-        MONITOR, ROOT, {"report": TEXT}, msg("The replication service reports its state, as JSON")
-    ),
+    "replica-report": Operation(MONITOR, ROOT, {"report": TEXT}, "The replication service reports its state, as JSON"),
     "maintain": Operation(
         COMMAND,
         MANAGE,
@@ -575,10 +550,7 @@ OPERATIONS: dict[str, Operation] = {
             "for_s": RequestField("number", 0),
             "fail_over": RequestField("flag", False),
         },
-        msg(
-            "Begins or ends maintenance of the node (a drain), the group, or the cluster. `for_s` 0: until it "
-            "is resumed"
-        ),
+        "Begins or ends maintenance of the node (a drain), the group, or the cluster. `for_s` 0: until it is resumed",
         by_group=True,
     ),
     "stretch": Operation(
@@ -591,50 +563,46 @@ OPERATIONS: dict[str, Operation] = {
             "reason": OPTIONAL_TEXT,
             "by": OPTIONAL_TEXT,
         },
-        msg("Sets a timeout multiplier for the group or the whole cluster; factor 1 removes it"),
+        "Sets a timeout multiplier for the group or the whole cluster; factor 1 removes it",
     ),
     "apply": Operation(
         COMMAND,
         CONFIGURE,
         {"source": TEXT, "files": TEXT_MAPPING, **_APPLY_OPTIONS, "rollback": RequestField("flag", False)},
-        msg(
-            "Applies a configuration; refused unless `base_version` is active. `stop`: restart the groups that "
-            "need it; `check`: check on every node first; `rollback`: [undo a failed "
-            "change](../changes.md#automatic-rollback)"
-        ),
+        "Applies a configuration; refused unless `base_version` is active. `stop`: restart the groups that "
+        "need it; `check`: check on every node first; `rollback`: [undo a failed "
+        "change](../changes.md#automatic-rollback)",
     ),
     "node-replace": Operation(
         COMMAND,
         CONFIGURE,
         {"node": TEXT, "dry_run": RequestField("flag", False), "by": OPTIONAL_TEXT, "comment": OPTIONAL_TEXT},
-        msg("Revokes the vote of a node that is down, so that a reinstalled host can take its place"),
+        "Revokes the vote of a node that is down, so that a reinstalled host can take its place",
     ),
     "layout": Operation(
         COMMAND,
         CONFIGURE,
         {"version": RequestField("number")},
-        msg(
-            "Replies when this node has set up the SMF instances of that configuration version, or has failed "
-            "to. Sent by the node that applies it"
-        ),
+        "Replies when this node has set up the SMF instances of that configuration version, or has failed "
+        "to. Sent by the node that applies it",
     ),
     "layout-report": Operation(
         COMMAND,
         ROOT,
         {"node": TEXT, "run": TEXT, "causes": TEXT_MAPPING},
-        msg("Between nodes: reports the sender's `layout_failures`"),
+        "Between nodes: reports the sender's `layout_failures`",
     ),
     "health-exchange": Operation(
         COMMAND,
         ROOT,
         {"node": TEXT, "message": TEXT},
-        msg("Between nodes: exchanges health reports"),
+        "Between nodes: exchanges health reports",
     ),
     "rollback": Operation(
         COMMAND,
         CONFIGURE,
         {"version": RequestField("number", 0), **_APPLY_OPTIONS},
-        msg("Restores an earlier configuration, with the options of `apply`. `version` 0: the previous one"),
+        "Restores an earlier configuration, with the options of `apply`. `version` 0: the previous one",
     ),
     "diff": Operation(
         COMMAND,
@@ -646,43 +614,43 @@ OPERATIONS: dict[str, Operation] = {
             "base_version": RequestField("number", None),
             "check": RequestField("flag", True),
         },
-        msg("Shows the effects of the given configuration, or of a stored `version`"),
+        "Shows the effects of the given configuration, or of a stored `version`",
     ),
     "check": Operation(
         COMMAND,
         CONFIGURE,
         {"source": TEXT, "files": TEXT_MAPPING},
-        msg("Checks that this node has the prerequisites for the new parts of a configuration"),
+        "Checks that this node has the prerequisites for the new parts of a configuration",
     ),
     "check-host": Operation(
         COMMAND,
         CONFIGURE,
         {"node": OPTIONAL_TEXT},
-        msg("Runs `sundog check --here` on that node"),
+        "Runs `sundog check --here` on that node",
     ),
     "inventory": Operation(
         COMMAND,
         CONFIGURE,
         {"here": RequestField("flag", False)},
-        msg("Lists the pools, zones, networks and SMF services of every node. `here`: only of this node"),
+        "Lists the pools, zones, networks and SMF services of every node. `here`: only of this node",
     ),
     "collect": Operation(
         COMMAND,
         CONFIGURE,
         {"node": OPTIONAL_TEXT, "anonymous": RequestField("flag", False), "by": OPTIONAL_TEXT},
-        msg("Runs `sundog collect` on that node"),
+        "Runs `sundog collect` on that node",
     ),
     "export": Operation(
         COMMAND,
         CONFIGURE,
         {"version": RequestField("number", 0), "here": RequestField("flag", False)},
-        msg("Exports a configuration. `version` 0: the active one"),
+        "Exports a configuration. `version` 0: the active one",
     ),
     "versions": Operation(
         COMMAND,
         READ,
         {"here": RequestField("flag", False), "previous": RequestField("flag", False)},
-        msg("Lists the versions of the configuration"),
+        "Lists the versions of the configuration",
     ),
     "version-summary": Operation(
         COMMAND,
@@ -696,7 +664,7 @@ OPERATIONS: dict[str, Operation] = {
             "digest": TEXT,
             "undoes": RequestField("number", 0),
         },
-        msg("Between nodes: delivers the entry for `versions` from the node that applied the version"),
+        "Between nodes: delivers the entry for `versions` from the node that applied the version",
     ),
     "preview": Operation(
         COMMAND,
@@ -706,73 +674,71 @@ OPERATIONS: dict[str, Operation] = {
             "request": RequestField(default="move", allowed=("move", "online", "offline")),
             "node": OPTIONAL_TEXT,
         },
-        msg("Shows the resources that would stop and start, the expected durations, and possible blocking processes"),
+        "Shows the resources that would stop and start, the expected durations, and possible blocking processes",
         by_group=True,
     ),
-    "preview-drain": Operation(COMMAND, READ, {"node": TEXT}, msg("Previews the drain of a node, group by group")),
+    "preview-drain": Operation(COMMAND, READ, {"node": TEXT}, "Previews the drain of a node, group by group"),
     "drain-status": Operation(
-        COMMAND, READ, {"node": TEXT}, msg("Shows the progress of a drain, and whether the node is safe to switch off")
+        COMMAND, READ, {"node": TEXT}, "Shows the progress of a drain, and whether the node is safe to switch off"
     ),
     "check-strays": Operation(
         COMMAND,
         ROOT,
         {"group": OPTIONAL_TEXT},
-        msg(
-            "Searches now for resources that are active on this node without a permit. Sent by the node that "
-            "ends maintenance"
-        ),
+        "Searches now for resources that are active on this node without a permit. Sent by the node that "
+        "ends maintenance",
     ),
     "probe-facts": Operation(
         COMMAND,
         ROOT,
         {"group": TEXT, "probe": TEXT, "facts": RequestField("list", ()), "run": RequestField("flag", False)},
-        msg("Between nodes: a standby compares a probe command with the owner's"),
+        "Between nodes: a standby compares a probe command with the owner's",
     ),
     "obstacles": Operation(
         COMMAND,
         READ,
         {"group": TEXT, "resources": RequestField("list", ())},
-        msg("Lists the processes that would block the stop of the group on this node, or of these resources"),
+        "Lists the processes that would block the stop of the group on this node, or of these resources",
     ),
     "preflight": Operation(
         COMMAND,
         MANAGE,
         {"groups": RequestField("list", ()), "node": OPTIONAL_TEXT, "here": RequestField("flag", False)},
-        msg("Checks that the standbys could start their groups"),
+        "Checks that the standbys could start their groups",
     ),
     "drill": Operation(
         COMMAND,
         MANAGE,
         _DRILL_REQUEST,
-        msg("Begins a drill on `node` or on the first suitable standby, and replies at once"),
+        "Begins a drill on `node` or on the first suitable standby, and replies at once",
         by_group=True,
     ),
     "drill-progress": Operation(
         COMMAND,
         READ,
         {"group": TEXT, "node": TEXT, "id": OPTIONAL_TEXT},
-        msg("Shows the steps of the group's latest drill on `node`. With `id`, any other drill is an error"),
+        "Shows the steps of the group's latest drill on `node`. With `id`, any other drill is an error",
         by_group=True,
     ),
     "drill-abort": Operation(
         COMMAND,
         MANAGE,
         _DRILL_REQUEST,
-        msg("Aborts the group's drill on `node`, or on all nodes that are up"),
+        "Aborts the group's drill on `node`, or on all nodes that are up",
         by_group=True,
     ),
     "drill-clear": Operation(
         COMMAND,
         MANAGE,
         _DRILL_REQUEST,
-        msg("Forgets the group's last drill result on `node`, or on all nodes that are up"),
+        "Forgets the group's last drill result on `node`, or on all nodes that are up",
         by_group=True,
     ),
     "rehearse": Operation(
         COMMAND,
         MANAGE,
         {"faults": RequestField("number", 200)},
-        msg("Simulates faults with the active configuration; stops after 50 s"),
+        "Simulates faults with the active configuration; stops after 50 s",
     ),
     "fence": Operation(
         COMMAND,
@@ -782,28 +748,26 @@ OPERATIONS: dict[str, Operation] = {
             "node": TEXT,
             "by": OPTIONAL_TEXT,
         },
-        msg(
-            "Fences a node, or confirms that it is powered off. The request applies to the boot of that node "
-            "that this node's ledger records"
-        ),
+        "Fences a node, or confirms that it is powered off. The request applies to the boot of that node "
+        "that this node's ledger records",
     ),
     "fence-for-leader": Operation(
         COMMAND,
         ROOT,
         {"node": TEXT, "boot_id": TEXT, "reason": TEXT, "leader": TEXT, "is_member": RequestField("flag", False)},
-        msg("Between nodes: fences a node of this site for a leader at another site"),
+        "Between nodes: fences a node of this site for a leader at another site",
     ),
     "fence-test": Operation(
         COMMAND,
         CONFIGURE,
         {"node": OPTIONAL_TEXT, "by": OPTIONAL_TEXT},
-        msg("Tests the fence devices, and replies when all have responded or timed out"),
+        "Tests the fence devices, and replies when all have responded or timed out",
     ),
     "watched": Operation(
         MONITOR,
         ROOT,
         {},
-        msg("Sends the health checks of the groups that are online here, now and at every change"),
+        "Sends the health checks of the groups that are online here, now and at every change",
         follows=True,
     ),
     "found": Operation(
@@ -822,11 +786,9 @@ OPERATIONS: dict[str, Operation] = {
             "unverified": RequestField("flag", False),
             "failing_s": RequestField("real", 0),
         },
-        msg(
-            "Reports a confirmed health state; `resource` may be a monitor. `question`: the key of the health "
-            "check, from `watched`; `unverified`: the monitor is new and has had no good result; `failing_s`: "
-            "the seconds since its last good result"
-        ),
+        "Reports a confirmed health state; `resource` may be a monitor. `question`: the key of the health "
+        "check, from `watched`; `unverified`: the monitor is new and has had no good result; `failing_s`: "
+        "the seconds since its last good result",
     ),
     "check-evidence": Operation(
         MONITOR,
@@ -839,34 +801,32 @@ OPERATIONS: dict[str, Operation] = {
             "has_passed": RequestField("flag", False),
             "failing_s": RequestField("real", 0),
         },
-        msg(
-            "Reports each bad result of a health check, and the first other result after it, to date an "
-            "outage. `has_passed`: the check has been good since its start; `failing_s`: as in `found`"
-        ),
+        "Reports each bad result of a health check, and the first other result after it, to date an "
+        "outage. `has_passed`: the check has been good since its start; `failing_s`: as in `found`",
     ),
     "verified-monitors": Operation(
         COMMAND,
         ROOT,
         {"keys": RequestField("list", ())},
-        msg("Between nodes: exchanges the monitors that have had a good result"),
+        "Between nodes: exchanges the monitors that have had a good result",
     ),
     "monitor-alive": Operation(
         MONITOR,
         ROOT,
         {"checked": RequestField("list", ())},
-        msg("Keepalive of monitord, with GROUP.NAME of each health check completed since the last keepalive"),
+        "Keepalive of monitord, with GROUP.NAME of each health check completed since the last keepalive",
     ),
     "timings": Operation(
         MONITOR,
         ROOT,
         {"took": TEXT_MAPPING},
-        msg("Reports, by GROUP.MONITOR, the duration in seconds of the last check and of the day's slowest"),
+        "Reports, by GROUP.MONITOR, the duration in seconds of the last check and of the day's slowest",
     ),
     "monitors": Operation(
         COMMAND,
         READ,
         {"group": OPTIONAL_TEXT, "here": RequestField("flag", False)},
-        msg("Lists the monitors of groups and hosts"),
+        "Lists the monitors of groups and hosts",
         by_group=True,
     ),
     "monitor-answers": Operation(
@@ -879,7 +839,7 @@ OPERATIONS: dict[str, Operation] = {
             "points": RequestField("number", 360),
             "here": RequestField("flag", False),
         },
-        msg("Returns a monitor's stored results: the slowest and the worst of each time step"),
+        "Returns a monitor's stored results: the slowest and the worst of each time step",
         by_group=True,
     ),
     "monitor-replay": Operation(
@@ -893,14 +853,14 @@ OPERATIONS: dict[str, Operation] = {
             "since_s": RequestField("number", 28 * 86400),
             "here": RequestField("flag", False),
         },
-        msg("Replays a monitor's stored results with other settings"),
+        "Replays a monitor's stored results with other settings",
         by_group=True,
     ),
     "monitor-test": Operation(
         COMMAND,
         MANAGE,
         {"group": OPTIONAL_TEXT, "monitor": TEXT, "node": OPTIONAL_TEXT, "standby": RequestField("flag", False)},
-        msg("Runs a monitor once, on that node or the owner. `standby`: from the global zone of this node"),
+        "Runs a monitor once, on that node or the owner. `standby`: from the global zone of this node",
         by_group=True,
     ),
     "freeze": Operation(
@@ -914,17 +874,15 @@ OPERATIONS: dict[str, Operation] = {
             "for_s": RequestField("number", 0),
             "by": OPTIONAL_TEXT,
         },
-        msg("Suspends or resumes one resource or monitor"),
+        "Suspends or resumes one resource or monitor",
         by_group=True,
     ),
     "network": Operation(
         MONITOR,
         ROOT,
         {},
-        msg(
-            "Reports that an address was removed or a datalink has changed. The node checks at once which "
-            "groups could not get their addresses here, and informs the leader before it moves one"
-        ),
+        "Reports that an address was removed or a datalink has changed. The node checks at once which "
+        "groups could not get their addresses here, and informs the leader before it moves one",
     ),
 }
 
@@ -942,7 +900,7 @@ def parse_request(request: Any) -> tuple[str, dict[str, Any]]:
         name = shorten(name, 80)
         raise BadRequest(
             msg("unknown op {name!r}", name=name),
-            msg("one of ") + ", ".join(sorted(OPERATIONS)),
+            msg("one of {operations}", operations=", ".join(sorted(OPERATIONS))),
             code=UNKNOWN_OP,
             fields={"op": name},
         )

@@ -160,10 +160,10 @@ def check_permission(user: str, rights: Rights, name: str, fields: Mapping[str, 
         )
     raise Denied(
         msg(
-            "{user} may not ask for '{action}', which requires {name_right}",
+            "{user} may not ask for '{action}', which requires {required}",
             user=user,
             action=action,
-            name_right=name_right(AUTHORISATIONS[right]),
+            required=name_right(AUTHORISATIONS[right]),
         ),
         msg("to grant the right, run as root: sundog allow {user} --{right}", user=user, right=right),
     )
@@ -173,11 +173,14 @@ def check_affected_groups(user: str, rights: Rights, fields: Mapping[str, Any], 
     """Raise `Denied` if the request would also stop, move or hold back groups that the user may not manage."""
     request = fields["request"]
     if request in ("offline", "restart"):
-        effect, rules = "stops", ["before"]
+        refusal = msg("{user} may not ask for '{request} {group}', which also stops {others}")
+        rules = ["before"]
     elif request == "move" or request == "online" and fields["node"]:
-        effect, rules = "moves", ["together"]
+        refusal = msg("{user} may not ask for '{request} {group}', which also moves {others}")
+        rules = ["together"]
     elif request == "suspend":
-        effect, rules = msg("holds back"), ["before", "together"]
+        refusal = msg("{user} may not ask for '{request} {group}', which also holds back {others}")
+        rules = ["before", "together"]
     else:
         return
     affected = [fields["group"]] if fields["group"] in groups else []
@@ -189,14 +192,7 @@ def check_affected_groups(user: str, rights: Rights, fields: Mapping[str, Any], 
     others = sorted(set(affected) - rights.groups)
     if others:
         raise Denied(
-            msg(
-                "{user} may not ask for '{request} {group}', which also {effect} {others}",
-                user=user,
-                request=request,
-                group=fields["group"],
-                effect=effect,
-                others=", ".join(others),
-            ),
+            refusal.format(user=user, request=request, group=fields["group"], others=", ".join(others)),
             msg("to grant the right, run as root: sundog allow {user} {others}", user=user, others=" ".join(others)),
         )
 
@@ -211,10 +207,10 @@ def check_group_suspension(user: str, fields: Mapping[str, Any], author: Optiona
     if author is not None and author.partition(" from ")[0] != user:
         raise Denied(
             msg(
-                "{user} may not ask for '{action}', because another user has suspended the group: {author}",
+                "{user} may not ask for '{action}', because another user has suspended the group: {other_user}",
                 user=user,
                 action=action,
-                author=author,
+                other_user=author,
             ),
             msg("ask that user or an operator to resume the group"),
         )
@@ -281,7 +277,7 @@ def _filter_status_reply(reply: Answer, groups: frozenset[str]) -> Answer:
             "maintenance": [
                 entry
                 for entry in status.get("maintenance", ())
-                if (entry["group"] in ("", *groups) if "factor" in entry else _concerns_groups(entry["what"], groups))
+                if (entry["group"] in ("", *groups) if "factor" in entry else _concerns_groups(entry, groups))
             ],
             "layout_failures": [entry for entry in status.get("layout_failures", ()) if entry["group"] in groups],
             **_filter_health(status, groups),
@@ -308,8 +304,12 @@ def _filter_health(status: Answer, groups: frozenset[str]) -> Answer:
     }
 
 
-def _concerns_groups(subject: str, groups: frozenset[str]) -> bool:
-    """Return whether maintenance of `subject` concerns these groups. That of the cluster or of a node always does."""
+def _concerns_groups(entry: Answer, groups: frozenset[str]) -> bool:
+    """Return whether this maintenance concerns these groups. That of the cluster or of a node always does."""
+    if "scope" in entry:
+        scope = entry["scope"]
+        return scope["group"] in groups if scope["group"] else not scope["name"]
+    subject = entry["what"]  # An earlier release sends only this wording.
     kind, _, name = subject.rpartition(" ")
     return (
         subject == "the cluster"

@@ -11,7 +11,8 @@ from dataclasses import replace
 from typing import Optional
 
 from sundog import runtime
-from sundog.config.install import sync_directory, temp_path, write_atomically, write_synced
+from sundog.atomic_files import rename, write_atomically
+from sundog.config.install import temp_path, write_synced
 from sundog.core.ledger import incarnation
 from sundog.core.messages.effects import VoteState
 from sundog.core.vote.voters import AFTER_LOSS_SUFFIX
@@ -55,22 +56,21 @@ def set_aside_cloned_vote_file(var: str, file_system: str) -> str:
     if recorded and not file_system:
         raise SundogError(
             msg(
-                "{var}: zfs(8) does not report the creation time of this file system, so Sundog cannot "
+                "{directory}: zfs(8) does not report the creation time of this file system, so Sundog cannot "
                 "determine whether the vote file is a copy",
-                var=var,
+                directory=var,
             ),
             msg(
-                "run 'zfs list -o name,creation {var}' to see why; if the directory is no longer on ZFS, run "
+                "run 'zfs list -o name,creation {directory}' to see why; if the directory is no longer on ZFS, run "
                 "'rm {id_path} {ledger}'",
-                var=var,
+                directory=var,
                 id_path=id_path,
                 ledger=ledger,
             ),
         )
     if file_system and recorded not in (None, file_system) and os.path.exists(ledger):
         renamed = ledger + ".copied"
-        os.replace(ledger, renamed)
-        sync_directory(var)
+        rename(ledger, renamed)
     if file_system and recorded != file_system:
         write_atomically(id_path, file_system.encode())
     return renamed
@@ -92,13 +92,17 @@ def load_stored_state(store: VoteStore, persistent_path: str, volatile_path: str
     elif stored.incarnation < last_incarnation and not stored.distrust:
         stored = replace(
             stored,
-            distrust="its vote file is an older copy: it is from coordinator start "
-            f"{incarnation.total_starts(stored.incarnation)}, but the last start was "
-            f"{incarnation.total_starts(last_incarnation)}",
+            distrust=msg(
+                "its vote file is an older copy: it is from coordinator start {start}, "
+                "but the last start was {last_start}",
+                start=incarnation.total_starts(stored.incarnation),
+                last_start=incarnation.total_starts(last_incarnation),
+            ),
         )
     elif missing_records and not stored.distrust:
         stored = replace(
-            stored, distrust=f"its vote file is an older copy: the last {missing_records} records are missing"
+            stored,
+            distrust=msg("its vote file is an older copy: the last {count} records are missing", count=missing_records),
         )
     has_booted = not os.path.exists(volatile_path)
     stored = replace(

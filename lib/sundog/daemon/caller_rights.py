@@ -84,7 +84,7 @@ class CallerDirectory:
             user = caller.user
         else:
             caller = await self._look_up(user)
-        return caller._replace(by=msg("{user} from {origin}", user=user, origin=clean(origin, 200)) if origin else user)
+        return caller._replace(by=f"{user} from {clean(origin, 200)}" if origin else user)
 
     def clear_cache(self) -> None:
         """Drop the cached lookups after rights have changed."""
@@ -113,8 +113,8 @@ class CallerDirectory:
         if not lookup.done():
             raise SundogError(
                 msg(
-                    "the name service did not return the rights of user {user_id} within {lookup_timeout_s:g} s",
-                    user_id=user_id,
+                    "the name service did not return the rights of user {user} within {lookup_timeout_s:g} s",
+                    user=user_id,
                     lookup_timeout_s=_LOOKUP_TIMEOUT_S,
                 ),
                 msg("run the command as root"),
@@ -141,8 +141,6 @@ def _load_caller(user_id: Union[int, str], zones: Mapping[str, Sequence[str]]) -
     try:
         user, authorisations = look_up_account(user_id)
     except (SundogError, OSError) as error:
-        return SundogError(
-            msg("the rights of user {user_id} cannot be looked up: {error}", user_id=user_id, error=error)
-        )
+        return SundogError(msg("the rights of user {user} cannot be looked up: {error}", user=user_id, error=error))
     held = platforms.current().accounts.add_full_names(authorisations, zones)
     return Caller(user, derive_rights(held, zones), user)

@@ -308,10 +308,10 @@ class HistoryRecorder:
         if self._reported_leaderless or (self._is_leaderless and not speaks()):
             return
         text = msg(
-            "{node} has had no leader for {no_leader_delay_s:g} s: {waits}",
+            "{node} has had no leader for {no_leader_delay_s:g} s: {reason}",
             node=self._node,
             no_leader_delay_s=NO_LEADER_DELAY_S,
-            waits=waits(),
+            reason=waits(),
         )
         if not self._is_leaderless:
             self._is_leaderless = self._must_record_leader = True
@@ -378,17 +378,15 @@ def describe_changes(before: Ledger, after: Ledger, leaving: Collection[str] = (
                 or old_entry.cause.code == codes.WAITS_FOR_FENCE
             )
         ):
-            label = "" if entry.cause.code == codes.NODE_RETURNED else msg(", reason for the start")
+            template = (
+                msg("group {group} is online on {node}: {reason}")
+                if entry.cause.code == codes.NODE_RETURNED
+                else msg("group {group} is online on {node}, reason for the start: {reason}")
+            )
             yield Line(
                 "GROUP-ONLINE",
                 "notice",
-                msg(
-                    "group {name} is online on {owner}{label}: {reason}",
-                    name=name,
-                    owner=entry.owner,
-                    label=label,
-                    reason=entry.reason,
-                ),
+                template.format(group=name, node=entry.owner, reason=entry.reason),
                 name,
                 entry.owner or "",
                 entry.cause,

@@ -37,7 +37,8 @@ from sundog.daemon.tasks import TaskSet
 from sundog.daemon.user_request_rate_limits import RateLimited, RateLimiter
 from sundog.errors import SundogError
 from sundog.journal.writer import JournalWriter
-from sundog.messages import msg
+from sundog.json_lines import encode_line
+from sundog.messages import Message, msg
 from sundog.resource.parts.smf_instances import group_zones
 from sundog.solaris.rbac import peer_uid
 
@@ -70,7 +71,7 @@ class BaseControlServer(ABC):
         self.journal = journal
         self.callers = CallerDirectory(loop, self.zones_by_group)
         self._server: Optional[asyncio.AbstractServer] = None
-        self._clients = TaskSet(loop, msg("a client of the control socket"))
+        self._clients = TaskSet(loop, "a client of the control socket")
         self._watchers: "list[asyncio.Event]" = []
         self._wake_timer: Optional[asyncio.TimerHandle] = None
         self._status_built_at = float("-inf")
@@ -192,7 +193,7 @@ class BaseControlServer(ABC):
                     msg("end some of them; to list them, run 'ps -ef | grep sundog'"),
                 )
             )
-            writer.write(json.dumps(message_codec.attach(error_reply(error))).encode() + b"\n")
+            writer.write(encode_line(message_codec.attach(error_reply(error))))
             writer.close()
             return
         if self._connected >= max_connections():
@@ -304,13 +305,13 @@ class BaseControlServer(ABC):
             if isinstance(error, ConnectionError) or (call.caller.rights.root and not only_reads):
                 raise
             # Neither a user's request nor a read-only one may end the coordinator. A failed step of the core still
-            # does. support/anonymous/name_finder.py finds the user's name by the wording of this message.
+            # does.
             message = one_line(
                 msg(
-                    "'{call}' of {by} has failed: {error!r}",
-                    call=call.name,
-                    by=call.caller.by or call.caller.user,
-                    error=error,
+                    "'{operation}' of {user} has failed: {error}",
+                    operation=call.name,
+                    user=call.caller.by or call.caller.user,
+                    error=repr(error),
                 )
             )
             if self._take_log_quota(call):
@@ -340,7 +341,7 @@ class BaseControlServer(ABC):
 
     def _log_refusal(self, call: SharedCall, error: SundogError) -> None:
         if self._take_log_quota(call):
-            text = one_line(error.what.replace(call.caller.user, call.caller.by, 1))
+            text = one_line(_name_caller(error.what, call.caller.by))
             self.daemon.log(
                 "DENIED", "notice", text, fields={"user": call.caller.user, "op": call.name, "error": error.code}
             )
@@ -382,6 +383,13 @@ class ControlServer(BaseControlServer):
         return ClientCall(self, reader, writer, uid)
 
 
+def _name_caller(refusal: str, label: str) -> str:
+    """Return a refusal with the caller's full label, which may include an address, in place of the user's name."""
+    if not isinstance(refusal, Message) or "user" not in refusal.arguments:
+        return refusal
+    return msg(refusal.template, **{**refusal.arguments, "user": label})
+
+
 def max_connections() -> int:
     """Return the limit on connections: half of the descriptors that this process may open."""
     return resource.getrlimit(resource.RLIMIT_NOFILE)[0] // 2
@@ -389,8 +397,8 @@ def max_connections() -> int:
 
 def error_reply(error: SundogError) -> Answer:
     """Return the reply that reports an error on the control socket."""
-    output = msg(" (output: {said})", said=error.said) if error.said else ""
-    return {**error.answer(), "error": error.what + output, **({"denied": True} if isinstance(error, Denied) else {})}
+    text = msg("{what} (output: {output})", what=error.what, output=error.said) if error.said else error.what
+    return {**error.answer(), "error": text, **({"denied": True} if isinstance(error, Denied) else {})}
 
 
 def _decode_request(line: bytes, call: SharedCall) -> None:

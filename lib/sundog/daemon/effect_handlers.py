@@ -105,7 +105,7 @@ class EffectRunner:
         if self._daemon.loop.time() >= self._daemon.node.leads_until:
             # The daemon was delayed since the step. Another node may be the leader now, and may have readmitted the
             # node.
-            reason = msg("{daemon} is no longer the leader", daemon=self._daemon.name)
+            reason = msg("{node} is no longer the leader", node=self._daemon.name)
             self._daemon.submit(events.FenceDone(effect.node, effect.boot_id, False, reason))
             return
         self._daemon.fencer.fence(effect)

@@ -11,7 +11,7 @@ import os
 import threading
 from typing import Any, Iterable, Mapping, NamedTuple, Optional, Sequence
 
-from sundog.config.install import temp_path, write_atomically
+from sundog.atomic_files import rename, write_atomically
 from sundog.errors import SundogError
 from sundog.incident import entry_parser, history_files, history_merge
 from sundog.incident.entry_messages import encode_entry
@@ -72,7 +72,7 @@ class HistoryStore:
             ):
                 kept = []
                 with contextlib.suppress(OSError):
-                    os.replace(self._path, f"{self._path}.old")
+                    rename(self._path, f"{self._path}.old", sync=False)
             self._lines = len(kept)
             self._is_file_complete = bool(kept) and not skipped
             loaded = self._insert(kept)
@@ -172,8 +172,6 @@ class HistoryStore:
                     file.write(_encode_lines(self._records[history_merge.record_key(record)] for record in added))
         except (OSError, SundogError):
             self._is_file_complete = False
-            with contextlib.suppress(OSError):  # The ledger needs the space more.
-                os.unlink(temp_path(self._path))
 
 
 def _encode_lines(stored: Iterable[HistoryItem]) -> bytes:

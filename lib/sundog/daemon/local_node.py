@@ -14,7 +14,6 @@ from sundog.daemon.rpc.leader_requests import LeaderClient
 from sundog.daemon.tasks import TaskSet
 from sundog.journal.audit_journal import AuditedJournal
 from sundog.json_types import Answer
-from sundog.messages import msg
 
 
 class LocalNode:
@@ -37,7 +36,7 @@ class LocalNode:
         self.event_loop = EventLoop(loop, node, cluster, self.log)
         self.requests = LeaderClient(loop, name, boot, self.submit)
         self.durations = MethodDurations(loop.time)
-        self._tasks = TaskSet(loop, msg("a task of the daemon"))
+        self._tasks = TaskSet(loop, "a task of the daemon")
 
     @property
     def cluster(self) -> Cluster:

@@ -17,7 +17,8 @@ from typing import Any, Mapping, Optional
 
 from sundog import platforms, resource, runtime
 from sundog.alert.syslog import Syslog
-from sundog.config.install import restrict_permissions, write_atomically
+from sundog.atomic_files import write_atomically
+from sundog.config.install import restrict_permissions
 from sundog.config.model import Cluster
 from sundog.config.shared_pools import has_own_pool
 from sundog.core.ledger import formats, incarnation
@@ -122,7 +123,7 @@ class DaemonPaths:
 
 def log_line(text: str) -> None:
     """Write a line to the service's log."""
-    log(msg("sundogd: {text}", text=text))
+    log(f"sundogd: {text}")
 
 
 def reset_host(how: str) -> None:
@@ -591,11 +592,11 @@ class DaemonRun:
                 "ACCEPT-FAILED",
                 "error",
                 msg(
-                    "cannot accept connections: {error}; check open files with '{show_open_files}', and memory "
-                    "with '{show_memory}'",
+                    "cannot accept connections: {error}; check open files with '{command}', and memory "
+                    "with '{memory_command}'",
                     error=error.strerror,
-                    show_open_files=commands.show_open_files(os.getpid()),
-                    show_memory=commands.show_memory(),
+                    command=commands.show_open_files(os.getpid()),
+                    memory_command=commands.show_memory(),
                 ),
             )
 

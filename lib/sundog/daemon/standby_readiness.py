@@ -249,9 +249,9 @@ class Readiness:
         }
         refused = {
             name: msg(
-                "its {units_noun} cannot be set up: {shorten_message}",
+                "its {units_noun} cannot be set up: {reason}",
                 units_noun=platforms.current().units_noun,
-                shorten_message=shorten_message(cause, MAX_REASON),
+                reason=shorten_message(cause, MAX_REASON),
             )
             for name, cause in self.daemon.rollout.layout_errors.items()
             if name not in active

@@ -22,7 +22,7 @@ class RateLimit(NamedTuple):
     interval_s: float
 
 
-NOTE_LIMIT = RateLimit("notes", 60, 10.0)
+NOTE_LIMIT = RateLimit(msg("notes"), 60, 10.0)
 GROUP_CHANGE_LIMIT = RateLimit(msg("requests for changes"), 200, 5.0)
 #: A user who manages the whole cluster may loop over 500 groups.
 CLUSTER_CHANGE_LIMIT = RateLimit(msg("requests for changes"), 2000, 1.0)

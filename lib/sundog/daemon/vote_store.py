@@ -12,7 +12,8 @@ import struct
 from functools import partial
 from typing import Optional
 
-from sundog.config.install import sync_directory, write_failure_hint
+from sundog.atomic_files import rename, sync_directory
+from sundog.config.install import write_failure_hint
 from sundog.core.messages.effects import VoteState
 from sundog.daemon.disk_space_reserve import DiskReserve
 from sundog.errors import ConfigProblem, SundogError
@@ -39,7 +40,7 @@ class VoteStore:
 
     def __init__(self, path: str) -> None:
         self.path = path
-        self.reserve = DiskReserve(os.path.dirname(path), lambda text: log(msg("sundogd: {text}", text=text)))
+        self.reserve = DiskReserve(os.path.dirname(path), lambda text: log(f"sundogd: {text}"))
         self._remedy = write_failure_hint(os.path.dirname(path))
         try:
             is_new = not os.path.exists(path)
@@ -139,8 +140,7 @@ class VoteStore:
         """Rename the file, so that the next start does not find it. Return the new path. Raises StoreFailed."""
         new_path = f"{self.path}.forked"
         try:
-            os.replace(self.path, new_path)
-            sync_directory(os.path.dirname(self.path))
+            rename(self.path, new_path)
         except OSError as error:
             raise StoreFailed(msg("{path}: {error}", path=self.path, error=error.strerror), self._remedy) from None
         return new_path

@@ -14,7 +14,7 @@ from typing import Any, BinaryIO, Iterator, Optional
 
 from sundog.errors import SundogError
 from sundog.incident.entry_messages import unpack_entry
-from sundog.messages import join, msg
+from sundog.messages import join, msg, msg_plural
 
 LONGEST_LINE = 256 << 10
 MAX_DEPTH = 32
@@ -47,18 +47,18 @@ class SkippedData:
     def __str__(self) -> str:
         parts = []
         if self.lines:
-            which = (
-                msg("line {first_line} is", first_line=self.first_line)
-                if self.lines == 1
-                else msg("{lines} lines, from line {first_line} on, are", lines=self.lines, first_line=self.first_line)
+            reason = msg(
+                "no journal entry, longer than {size} KiB, or nested deeper than {max_depth} levels",
+                size=LONGEST_LINE >> 10,
+                max_depth=MAX_DEPTH,
             )
             parts.append(
-                msg(
-                    "{which} skipped: no journal entry, longer than {longest_line} KiB, or nested deeper than "
-                    "{max_depth} levels",
-                    which=which,
-                    longest_line=LONGEST_LINE >> 10,
-                    max_depth=MAX_DEPTH,
+                msg_plural(
+                    "line {first_line} is skipped: {reason}",
+                    "{count} lines, from line {first_line} on, are skipped: {reason}",
+                    self.lines,
+                    first_line=self.first_line,
+                    reason=reason,
                 )
             )
         if self.cut_off:
@@ -116,13 +116,13 @@ def last_lines(path: str, most_bytes: int) -> tuple[list[bytes], bool]:
 def _finite(number: str) -> float:
     value = float(number)
     if not math.isfinite(value):
-        raise ValueError(msg("{number} is not a finite number", number=number))
+        raise ValueError(f"{number} is not a finite number")
     return value
 
 
 def _integer(number: str) -> int:
     if len(number) > 20:
-        raise ValueError(msg("a number has more than 20 digits"))
+        raise ValueError("a number has more than 20 digits")
     return int(number)
 
 

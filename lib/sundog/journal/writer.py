@@ -8,6 +8,7 @@ from io import FileIO
 from typing import Any, Callable, Mapping, Optional
 
 from sundog import runtime
+from sundog.atomic_files import rename
 from sundog.incident import entry_parser
 from sundog.incident.entry_messages import as_message, encode_entry
 from sundog.text import masked, printable, shorten_message
@@ -107,7 +108,7 @@ class JournalWriter:
                 return
             self._close_file()
             try:
-                os.replace(self.path, self.path + ".1")
+                rename(self.path, self.path + ".1", sync=False)
                 self._on_rotated()
             finally:
                 self._open()

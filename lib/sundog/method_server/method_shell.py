@@ -10,6 +10,7 @@ import threading
 import time
 from typing import Mapping, Optional, Sequence
 
+from sundog.json_lines import LineBuffer
 from sundog.messages import msg
 from sundog.method_files import FAILED
 from sundog.system import process
@@ -47,7 +48,7 @@ class MethodShell:
         self._events = events
         self._send_lock = threading.Lock()
         self._receive_lock = threading.Lock()
-        self._partial_event = b""
+        self._event_lines = LineBuffer()
         self._last_number = 0
         self._fifo_paths: dict[int, str] = {}  # by the descriptor of the write end
         self._numbers: dict[int, int] = {}  # of the commands, by pid
@@ -102,8 +103,8 @@ class MethodShell:
         orders = [order for argument in arguments for order in encode_argument(argument)]
         self.send(
             *orders,
-            os.fsencode(msg("output {output}", output=output)),
-            os.fsencode(msg("error {error}", error=error)),
+            os.fsencode(f"output {output}"),
+            os.fsencode(f"error {error}"),
             b"run %d" % number,
         )
         sent_at = time.monotonic()
@@ -161,7 +162,7 @@ class MethodShell:
             data = os.read(self._events, 4096)
             if not data:
                 os._exit(1)  # the method has ended
-            *lines, self._partial_event = (self._partial_event + data).split(b"\n")
+            lines = self._event_lines.feed(data)
             for event, number, value in map(bytes.split, lines):
                 (self._pids if event == b"started" else self._statuses)[int(number)] = int(value)
         return True
@@ -170,6 +171,6 @@ class MethodShell:
 def encode_argument(argument: str) -> list[bytes]:
     """Return the orders that pass any text as one argument. Raises ValueError for NUL, as exec(2) cannot pass it."""
     if "\0" in argument:
-        raise ValueError(msg("embedded null byte"))
+        raise ValueError("embedded null byte")
     *lines, last = os.fsencode(argument).split(b"\n")
     return [*(b"line " + line for line in lines), b"argument " + last]

@@ -9,7 +9,7 @@ import sys
 import time
 from typing import NoReturn, Optional, Sequence
 
-from sundog.messages import msg
+from sundog.json_lines import LineBuffer
 from sundog.method_files import REQUESTS
 from sundog.system.log import log
 
@@ -33,7 +33,7 @@ class MethodServer:
         self._requests = requests
         self._poll = select.poll()
         self._poll.register(self._requests, select.POLLIN)
-        self._partial_request = b""
+        self._request_lines = LineBuffer()
         self._is_accepting = True
         self._until = time.monotonic() + stay_s
         self._versions: dict[str, Optional[FileVersion]] = {}
@@ -87,7 +87,7 @@ class MethodServer:
             self._until = max(self._until, time.monotonic() + seconds)
 
     def _read_requests(self) -> None:
-        *lines, self._partial_request = (self._partial_request + os.read(self._requests, 4096)).split(b"\n")
+        lines = self._request_lines.feed(os.read(self._requests, 4096))
         if any(read_version(path) != version for path, version in self._versions.items()):
             self.stop_accepting()
         for line in lines:
@@ -140,7 +140,7 @@ class MethodServer:
         except (EOFError, BrokenPipeError):
             pass  # the method has ended, or has started its own interpreter
         except Exception as error:  # noqa: BLE001  # a worker must never return to the server's loop
-            log(msg("sundog: a worker of the method server has failed: {error!r}", error=error))
+            log(f"sundog: a worker of the method server has failed: {error!r}")
         finally:
             os._exit(0)
 

@@ -7,7 +7,6 @@ import sys
 from typing import Callable, Optional, Sequence
 
 from sundog import version
-from sundog.messages import msg
 from sundog.system import process
 from sundog.system.log import log
 from sundog.system.run import spawn
@@ -85,13 +84,7 @@ class AlertdSupervisor:
         if status is not None:
             self._handle_exit(status)
         elif self._silence - interval_s < HANGS_AFTER <= self._silence:
-            log(
-                msg(
-                    "sundog-monitord: alertd (process {pid}) has hung for {hangs_after} s, and is killed",
-                    pid=pid,
-                    hangs_after=HANGS_AFTER,
-                )
-            )
+            log(f"sundog-monitord: alertd (process {pid}) has hung for {HANGS_AFTER} s, and is killed")
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGKILL)
 
@@ -102,10 +95,4 @@ class AlertdSupervisor:
             self._pause = FIRST_RESTART_DELAY if self._age > MAX_RESTART_DELAY else self._next_pause
             self._next_pause = min(2 * self._pause, MAX_RESTART_DELAY)
             self._started_with = None
-            log(
-                msg(
-                    "sundog-monitord: alertd ended with status {status}, and is started again in {pause} s",
-                    status=status,
-                    pause=self._pause,
-                )
-            )
+            log(f"sundog-monitord: alertd ended with status {status}, and is started again in {self._pause} s")

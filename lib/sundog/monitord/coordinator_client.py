@@ -9,7 +9,6 @@ from typing import Any, Callable, Optional
 
 from sundog import runtime
 from sundog.control.connection import Connection, ConnectionClosed
-from sundog.messages import msg
 
 REPLY_TIMEOUT_S = 30.0
 #: Pauses between connection attempts. A restarted coordinator is back within a second, and a disabled one needs no
@@ -38,7 +37,7 @@ def listen(path: str, on_checks: Callable[[bool, dict[str, Any]], None], log: Ca
                 while True:
                     message = connection.hear(None)
                     if not isinstance(message.get("watched"), dict):
-                        raise ConnectionClosed(str(message.get("error", msg("the reply has no list of checks"))))
+                        raise ConnectionClosed(str(message.get("error", "the reply has no list of checks")))
                     on_checks(first, message["watched"])
                     first = False
                     logged_error = ""
@@ -49,7 +48,7 @@ def listen(path: str, on_checks: Callable[[bool, dict[str, Any]], None], log: Ca
         except OSError as error:
             if str(error) != logged_error and failures:
                 logged_error = str(error)
-                log(msg("cannot get the list of health checks from the coordinator: {error}", error=error))
+                log(f"cannot get the list of health checks from the coordinator: {error}")
         runtime.current().sleep(PAUSES_S[min(failures, len(PAUSES_S) - 1)])
         failures += 1
         if runtime.current().monotonic() >= contact_at + GONE_S:

@@ -14,13 +14,12 @@ import select
 import sys
 import time
 
-from sundog.messages import msg
 from sundog.system.log import log
 
 OK = 0
 FAILED = 1
 USAGE = 2
-USAGE_TEXT = msg("usage: sundog-monitord [-h]\n")
+USAGE_TEXT = "usage: sundog-monitord [-h]\n"
 HELP = (
     USAGE_TEXT
     + """

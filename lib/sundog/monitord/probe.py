@@ -132,7 +132,7 @@ def run_check(answers: CommandCache, order: CheckOrder, reserve: Optional[Connec
             return ProbeOutcome(result, host.newest, resource_identity, lambda patient: kind.keep(patient, params))
     except SundogError as error:
         result = ProbeResult(
-            UNKNOWN, msg("{what} (output: {said})", what=error.what, said=error.said) if error.said else error.what
+            UNKNOWN, msg("{what} (output: {output})", what=error.what, output=error.said) if error.said else error.what
         )
     except OSError as error:
         result = ProbeResult(
@@ -145,7 +145,7 @@ def run_check(answers: CommandCache, order: CheckOrder, reserve: Optional[Connec
         )
     except Exception as error:  # noqa: BLE001  # a defect in one type must not stop the checks of all others
         result = ProbeResult(
-            UNKNOWN, msg("the probe of type {type} is defective: {error!r}", type=order.spec.type, error=error)
+            UNKNOWN, msg("the probe of type {type} is defective: {error}", type=order.spec.type, error=repr(error))
         )
     if host.timed_out and result.state != GOOD:
         result = result._replace(timed_out=True)
@@ -177,7 +177,9 @@ def _run_monitor(order: CheckOrder, reserve: Optional[ConnectionPool]) -> ProbeR
     except SundogError as error:
         return ProbeResult(UNKNOWN, str(error))
     except Exception as error:  # noqa: BLE001  # a defect in one type must not stop the checks of all others
-        return ProbeResult(UNKNOWN, msg("the monitor type {type} is defective: {error!r}", type=spec.type, error=error))
+        return ProbeResult(
+            UNKNOWN, msg("the monitor type {type} is defective: {error}", type=spec.type, error=repr(error))
+        )
     state = STATE_BY_CONDITION[result.condition]
     return ProbeResult(
         state,

@@ -11,6 +11,7 @@ import shlex
 import sys
 from typing import Mapping, Optional
 
+from sundog.atomic_files import write_atomically
 from sundog.config.script_files import script_of
 from sundog.directories import RUN, make_directory
 from sundog.errors import SundogError
@@ -31,11 +32,11 @@ def shell_line(
     """
     steps = []
     if variables:
-        steps.append(msg("export ") + " ".join(f"{name}={shlex.quote(value)}" for name, value in variables.items()))
+        steps.append("export " + " ".join(f"{name}={shlex.quote(value)}" for name, value in variables.items()))
     script = script_of(command)
     if script:
         path = _copy_for_user(script, user) if user and user != "root" else installed_path(script)
-        steps.append(msg("cd {dirname} || exit 127", dirname=shlex.quote(os.path.dirname(path))))
+        steps.append(f"cd {shlex.quote(os.path.dirname(path))} || exit 127")
         command = shlex.quote(path) + command[len(script) :]
     if replaces_shell and _SHELL_OPERATORS.isdisjoint(command.replace(">&", "")):
         command = f"exec {command}"
@@ -83,22 +84,11 @@ def _copy_for_user(script: str, user: str) -> str:
 
 
 def _update_copy(source: str, target: str, uid: int) -> None:
-    import tempfile
-
     with open(source, "rb") as original:
         wanted = os.fstat(original.fileno())
         with contextlib.suppress(FileNotFoundError):
             present = os.stat(target)
             if (present.st_mtime_ns, present.st_size, present.st_uid) == (wanted.st_mtime_ns, wanted.st_size, uid):
                 return
-        fd, temporary = tempfile.mkstemp(dir=os.path.dirname(target))
-        try:
-            with open(fd, "wb") as copy:
-                copy.write(original.read())
-            os.chmod(temporary, 0o500)
-            os.utime(temporary, ns=(wanted.st_atime_ns, wanted.st_mtime_ns))
-            os.chown(temporary, uid, -1)
-            os.replace(temporary, target)
-        except OSError:
-            os.unlink(temporary)
-            raise
+        times_ns = wanted.st_atime_ns, wanted.st_mtime_ns
+        write_atomically(target, original.read(), 0o500, sync=False, owner=(uid, -1), times_ns=times_ns)

@@ -17,7 +17,8 @@ from functools import cached_property
 from typing import Awaitable, Callable, Collection, Mapping, Optional, Union
 
 from sundog import platforms, runtime
-from sundog.config.install import file_mode, install, path_inside, write_atomically
+from sundog.atomic_files import write_atomically
+from sundog.config.install import file_mode, install, path_inside
 from sundog.config.model import Cluster
 from sundog.config.script_files import file_bytes
 from sundog.config.size_limits import MAX_MESSAGE_BYTES
@@ -55,10 +56,7 @@ def store_error(error: OSError, subject: str) -> ConfigStoreError:
     out_of_descriptors = error.errno in (errno.EMFILE, errno.ENFILE)
     return ConfigStoreError(
         msg("{filename}: {error}", filename=error.filename or subject, error=error.strerror or error),
-        msg(
-            "run '{show_open_files}' to list the open files",
-            show_open_files=platforms.current().commands.show_open_files(os.getpid()),
-        )
+        msg("run '{command}' to list the open files", command=platforms.current().commands.show_open_files(os.getpid()))
         if out_of_descriptors
         else msg("check with 'df -h' and 'mount' that the file system has space and is writable"),
     )

@@ -82,14 +82,14 @@ def _check_members(node: str, active: Cluster, new: Cluster, ledger: Ledger) -> 
         # votes.
         raise ConfigProblem(
             msg(
-                "{unknown} is a member of the cluster, but is in neither configuration: the one on this node "
+                "{node} is a member of the cluster, but is in neither configuration: the one on this node "
                 "is out of date, or was edited by hand",
-                unknown=unknown[0],
+                node=unknown[0],
             ),
             msg(
-                "apply it on a node that has the active configuration; to remove {unknown}, run 'sundog node "
-                "remove {unknown}' there",
-                unknown=unknown[0],
+                "apply it on a node that has the active configuration; to remove {node}, run 'sundog node "
+                "remove {node}' there",
+                node=unknown[0],
             ),
         )
 

@@ -12,8 +12,10 @@ import threading
 from typing import Any, Callable, Mapping, NamedTuple, Optional
 
 from sundog import runtime
-from sundog.config.install import PRIVATE_MODE, sync_directory, write_atomically
+from sundog.atomic_files import sync_directory, write_atomically
+from sundog.config.install import PRIVATE_MODE
 from sundog.config.model import Cluster
+from sundog.message_codec import attach, restore
 
 MAX_VERSIONS = 20
 _SUMMARY = ".summary"
@@ -55,9 +57,14 @@ def parse_summary(data: Any) -> Optional[VersionSummary]:
     if not isinstance(data, Mapping):
         return None
     fields = {**VersionSummary._field_defaults, **data}
-    if any(type(fields.get(name)) is not kind for name, kind in VersionSummary.__annotations__.items()):
+    if any(not _has_type(fields.get(name), kind) for name, kind in VersionSummary.__annotations__.items()):
         return None
     return VersionSummary(*(fields[name] for name in VersionSummary._fields))
+
+
+def _has_type(value: object, kind: type) -> bool:
+    """A message counts as a string, but a Boolean does not count as an integer."""
+    return isinstance(value, str) if kind is str else type(value) is kind
 
 
 class ConfigHistory:
@@ -82,7 +89,7 @@ class ConfigHistory:
             os.makedirs(self._directory, 0o700, exist_ok=True)
             now = int(runtime.current().time())
             record = {"version": version, "time": now, "change": change, **texts}
-            write_atomically(self._path(version), json.dumps(record).encode(), PRIVATE_MODE)
+            write_atomically(self._path(version), json.dumps(attach(record)).encode(), PRIVATE_MODE)
             summary = self._read_summary(version)
             if summary is None or not summary.matches_digest(cluster.digest):
                 self._write_summary(VersionSummary(version, now, change, digest=cluster.digest))
@@ -105,7 +112,7 @@ class ConfigHistory:
         with contextlib.suppress(OSError, ValueError, KeyError, TypeError):
             self._archive_superseded()
             with open(self._path(version), "rb") as file:
-                record = json.load(file)
+                record = restore(json.load(file))
             return {key: record[key] for key in ("version", "time", "change", "source", "files")}
         return None
 
@@ -157,11 +164,13 @@ class ConfigHistory:
 
     def _read_summary(self, version: int) -> Optional[VersionSummary]:
         with contextlib.suppress(OSError, ValueError), open(self._path(version) + _SUMMARY, "rb") as file:
-            return parse_summary(json.load(file))
+            return parse_summary(restore(json.load(file)))
         return None
 
     def _write_summary(self, summary: VersionSummary) -> None:
-        write_atomically(self._path(summary.version) + _SUMMARY, json.dumps(summary._asdict()).encode(), PRIVATE_MODE)
+        write_atomically(
+            self._path(summary.version) + _SUMMARY, json.dumps(attach(summary._asdict())).encode(), PRIVATE_MODE
+        )
 
     def _version_numbers(self) -> list[int]:
         with contextlib.suppress(OSError):

@@ -10,7 +10,7 @@ import os
 from typing import Callable, Optional, TypeVar
 
 from sundog import platforms, runtime
-from sundog.config.install import write_atomically
+from sundog.atomic_files import write_atomically
 from sundog.config.model import Cluster
 from sundog.errors import ConfigProblem
 from sundog.messages import msg
@@ -83,9 +83,9 @@ class NodeIdentity:
             ""
             if name == self.name
             else msg(
-                "this host is now called {name}, and continues as {name2} until the next boot: correct its name",
-                name=name,
-                name2=self.name,
+                "this host is now called {host}, and continues as {node} until the next boot: correct its name",
+                host=name,
+                node=self.name,
             )
         )
 

@@ -3,6 +3,7 @@
 import asyncio
 from typing import Any, Callable, Coroutine, TypeVar
 
+from sundog import polling
 from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.config.bundle_store_and_transfer import (
     store_error,
@@ -86,7 +87,9 @@ class RolloutRetrier:
 
     async def _back_off(self, seconds: float, version: int) -> None:
         """Wait before the next attempt. Return early if an operator asks, or if the ledger names another version."""
-        until = self._loop.time() + seconds
-        while self._loop.time() < until and not self.is_retry_requested and self._ledger().config_version == version:
-            await asyncio.sleep(host_speed.scale(_POLL_S))
+        await polling.wait_until_async(
+            lambda: self.is_retry_requested or self._ledger().config_version != version,
+            seconds,
+            host_speed.scale(_POLL_S),
+        )
         self.is_retry_requested = False

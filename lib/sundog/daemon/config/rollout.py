@@ -186,9 +186,9 @@ class ConfigRollout:
             await asyncio.sleep(host_speed.scale(_POLL_S))
         return {
             "": msg(
-                "its {units_noun} were not set up within {time:.0f} s",
+                "its {units_noun} were not set up within {seconds:.0f} s",
                 units_noun=platforms.current().units_noun,
-                time=self.loop.time() - began_at,
+                seconds=self.loop.time() - began_at,
             )
         }
 

@@ -128,16 +128,15 @@ class SecretReplicator:
         self._last_error = ""
         self._has_secrets.set()
         for name in names:
-            action = "removed" if updates[name].value is None else "stored"
+            template = (
+                msg("secret {name} was removed on this node, as sent by {sender}")
+                if updates[name].value is None
+                else msg("secret {name} was stored on this node, as sent by {sender}")
+            )
             self._log(
                 "SECRET-CHANGED",
                 "notice",
-                msg(
-                    "secret {name} was {action} on this node, as sent by {sender}",
-                    name=name,
-                    action=action,
-                    sender=sender,
-                ),
+                template.format(name=name, sender=sender),
             )
 
     def _log_error(self, error: SundogError) -> None:

@@ -75,9 +75,9 @@ class UnitSetup:
                     "CONFIGURED",
                     "notice",
                     msg(
-                        "the {units_noun} of {layout_errors} are set up now",
+                        "the {units_noun} of {groups} are set up now",
                         units_noun=platforms.current().units_noun,
-                        layout_errors=", ".join(self.layout_errors),
+                        groups=", ".join(self.layout_errors),
                     ),
                 )
             self.record_layout_errors(refused)

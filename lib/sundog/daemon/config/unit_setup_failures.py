@@ -7,7 +7,7 @@ to all other nodes, repeatedly. A report expires, and becomes invalid when the c
 import asyncio
 from typing import Any, Callable, Collection, Coroutine, Mapping, NamedTuple, Optional
 
-from sundog import platforms
+from sundog import platforms, polling
 from sundog.daemon.config.rollout import LAYOUT_TIMEOUT_S, ConfigRollout
 from sundog.messages import join, msg
 from sundog.peer_requests import PeerClient
@@ -81,9 +81,9 @@ class LayoutReports:
             await self._peers.ask_all(
                 {"op": "layout-report", "node": self._name, "run": self._incarnation, "causes": causes}, members
             )
-            until = self._loop.time() + REPORT_INTERVAL_S
-            while causes and not self._changed.is_set() and members == self._peers.up() and self._loop.time() < until:
-                await asyncio.sleep(0.2)
+            async for _ in polling.attempts_async(REPORT_INTERVAL_S, 0.2):
+                if not causes or self._changed.is_set() or members != self._peers.up():
+                    break
         self._sending = False
 
     async def wait_for_nodes(self, version: int, only: Optional[Collection[str]] = None) -> list[LayoutFailureRow]:

@@ -82,7 +82,7 @@ def _site_keys(cluster: Cluster) -> Iterator[str]:
         yield "site_failover"
     has_list = re.search(r"(?m)^[^#\n]*\bnetwork: *\[", cluster.source)
     if has_list or any(subnets[1:] for subnets in cluster.subnets.values()):
-        yield msg("network: [...]")
+        yield "network: [...]"
 
 
 def _check_keys(cluster: Cluster) -> Iterator[str]:
@@ -114,7 +114,7 @@ def _format_4_keys(cluster: Cluster) -> Iterator[str]:
     for node, levels in cluster.fence.items():
         for level in levels:
             if FENCES.trait(level.type, "HYPERVISOR"):
-                yield msg("fence.{node}.type: {type}", node=node, type=level.type)
+                yield f"fence.{node}.type: {level.type}"
     for group in cluster.groups.values():
         yield from _new_resource_keys(group, "format_4_keys")
         if group.manual_nodes:
@@ -122,6 +122,6 @@ def _format_4_keys(cluster: Cluster) -> Iterator[str]:
         if group.replica is not None and group.replica.standbys:
             yield f"groups.{group.name}.resources.{group.replica.resource}.standbys"
         if group.pool_group:
-            yield msg("groups.{group} (zfs-replica, zpool)", group=group.name)
+            yield f"groups.{group.name} (zfs-replica, zpool)"
         if group.drill is not None:
             yield f"groups.{group.name}.drill"

@@ -6,6 +6,7 @@ import asyncio
 from functools import partial
 from typing import Collection, Mapping, Optional, Protocol
 
+from sundog import polling
 from sundog.core.lead import config_change_probation, operator_requests
 from sundog.daemon.config import unit_setup_failures
 from sundog.daemon.config.unit_setup_failures import LayoutReports
@@ -116,9 +117,12 @@ class ConfigChange:
         except SundogError as error:
             await self.verification.end()
             failed = await restart.start()
-            error.what += "".join(
-                msg("; group {name} did not come back online: {reason}", name=name, reason=reason)
-                for name, reason in failed.items()
+            error.what += join(
+                "",
+                (
+                    msg("; group {name} did not come back online: {reason}", name=name, reason=reason)
+                    for name, reason in failed.items()
+                ),
             )
             raise
         if self.plan.new.digest != previous_digest and not reply.get("leaving"):
@@ -188,12 +192,14 @@ class ConfigChange:
     async def _wait_for_release(self) -> None:
         """Wait until the ledger no longer reserves the stopped resources, which another group may be about to take."""
         daemon = self.daemon
-        until = daemon.loop.time() + _RELEASE_TIMEOUTS * daemon.cluster.timing.timeout_s
-        while daemon.loop.time() < until and any(
-            daemon.node.ledger.groups[name].exclusive_resources != self.plan.new.groups[name].holds
-            for name in self.plan.resources_to_stop
-        ):
-            await asyncio.sleep(host_speed.scale(_POLL_S))
+        await polling.wait_until_async(
+            lambda: all(
+                daemon.node.ledger.groups[name].exclusive_resources == self.plan.new.groups[name].holds
+                for name in self.plan.resources_to_stop
+            ),
+            _RELEASE_TIMEOUTS * daemon.cluster.timing.timeout_s,
+            host_speed.scale(_POLL_S),
+        )
 
     async def _start_and_verify(self, version: int) -> Answer:
         daemon = self.daemon

@@ -73,7 +73,7 @@ def evaluate_group(
         msg("{name} is {state}", name=name, state=state) for name, state in states.items() if state != RUNNING.label
     ]
     pending += [result.pending for result in results if result.pending]
-    return GroupHealth(join("; ", (result.failure for result in results if result.failure)), ", ".join(pending))
+    return GroupHealth(join("; ", (result.failure for result in results if result.failure)), join(", ", pending))
 
 
 def _effective_checks(status: OwnerStatus) -> Iterator[tuple[str, OwnerStatus]]:
@@ -88,7 +88,9 @@ def _evaluate_check(group: Group, name: str, row: OwnerStatus, online_s: float, 
     if resource is None:
         return GroupHealth()  # the check belongs to a later configuration
     check = msg("monitor {name}", name=name) if monitor else msg("the health check of {name}", name=name)
-    failed = GroupHealth(failure=msg("{check} fails: {said}", check=check, said=row["said"] or msg("it has no result")))
+    failed = GroupHealth(
+        failure=msg("{check} fails: {result}", check=check, result=row["said"] or msg("it has no result"))
+    )
     if row["state"] == BAD:
         return failed
     if row["state"] == WAITING:

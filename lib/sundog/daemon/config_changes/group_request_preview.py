@@ -119,7 +119,7 @@ def simulate_drain(
     cluster: Cluster, nodes: NodeConditions, ledger: Ledger, node: str
 ) -> tuple[dict[str, Optional[str]], dict[str, str]]:
     """Return the target of each group that leaves the node, and the reason why each other group stays. Pure."""
-    nodes = replace(nodes, down={**nodes.down, node: "it is drained"}, load=LoadIndex(cluster))
+    nodes = replace(nodes, down={**nodes.down, node: msg("it is drained")}, load=LoadIndex(cluster))
     local_groups = [name for name in cluster.groups if owner(ledger, name) == node]
     targets: dict[str, Optional[str]] = {}
     for _ in range(len(local_groups) + 1):

@@ -93,12 +93,14 @@ class GroupRestart:
             )
         if failed:
             raise SundogError(
-                msg("nothing was applied: ")
-                + join(
-                    "; ",
-                    (
-                        msg("group {name} did not stop: {reason}", name=name, reason=reason)
-                        for name, reason in failed.items()
+                msg(
+                    "nothing was applied: {reason}",
+                    reason=join(
+                        "; ",
+                        (
+                            msg("group {name} did not stop: {reason}", name=name, reason=reason)
+                            for name, reason in failed.items()
+                        ),
                     ),
                 ),
                 msg("fix the cause, or first run 'sundog group offline {failed} --force'", failed=min(failed)),

@@ -108,7 +108,7 @@ def forecast_impacts(
             )
         if name in change.added:
             return ImpactForecast(
-                name, START if to else KEEP, None, to, msg("it is new") + ("" if to else msg(", and stays offline"))
+                name, START if to else KEEP, None, to, msg("it is new") if to else msg("it is new, and stays offline")
             )
         reason = join("; ", _describe_differences(old, new, old.groups[name], new.groups[name]))
         if name in displaced:
@@ -212,7 +212,10 @@ def _describe_differences(old: Cluster, new: Cluster, before: Group, after: Grou
         for name, resource in new_resources.items()
         if name not in changed and resource.site_params != old_resources[name].site_params
     ]
-    yield from (f"{name} {'changes' if name in old_resources else 'is added'}" for name in changed)
+    yield from (
+        msg("{name} changes", name=name) if name in old_resources else msg("{name} is added", name=name)
+        for name in changed
+    )
     yield from (msg("{name} is removed", name=name) for name in old_resources if name not in new_resources)
     # `before` and `depth` are derived from the ordering of other groups, so they are not a change of this one.
     rules = replace(before.rules, before=after.rules.before, depth=after.rules.depth)

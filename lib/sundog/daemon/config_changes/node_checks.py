@@ -36,7 +36,7 @@ from sundog.system.async_wait import wait_for
 CHECK_TIMEOUT_S = 60.0
 _NETWORK_MARGIN_S = 10.0
 #: The kinds of exclusive resources that other resources of the group may depend on implicitly.
-_BASE_RESOURCE_PREFIXES = (msg("pool "), msg("dataset "), msg("mountpoint "), msg("vnic "))
+_BASE_RESOURCE_PREFIXES = ("pool ", "dataset ", "mountpoint ", "vnic ")
 
 NodeCheckResult = dict[str, Any]
 
@@ -106,14 +106,13 @@ async def check_local_node(daemon: NodeCheckContext, source: str, files: Mapping
         *(PrecheckProblem(group, text, False) for group, problems in preflight_problems.items() for text in problems),
     ]
     is_error = {
-        msg("group {group}: {text}", group=finding.group, text=finding.text): finding.is_conflict
-        or finding.group in active
+        _describe_finding(finding): finding.is_conflict or finding.group in active
         for finding in reversed(findings)
         if not finding.is_adoptable
     }
     missing: dict[str, list[str]] = {}
     for finding in dict.fromkeys(findings):
-        if not finding.is_adoptable and not is_error[f"group {finding.group}: {finding.text}"]:
+        if not finding.is_adoptable and not is_error[_describe_finding(finding)]:
             missing.setdefault(finding.group, []).append(finding.text)
     warnings = [text for text in reversed(is_error) if not is_error[text]]
     alert_warnings = await in_thread(daemon.loop, partial(_alert_warnings, new))
@@ -140,8 +139,12 @@ def note_adoptions(findings: list[PrecheckProblem], warnings: list[str]) -> list
     ]
 
 
+def _describe_finding(finding: PrecheckProblem) -> str:
+    return msg("group {group}: {text}", group=finding.group, text=finding.text)
+
+
 def _advises_stop(warning: str, finding: PrecheckProblem) -> bool:
-    subject = msg("group {group}: {partition}: ", group=finding.group, partition=finding.text.partition(": ")[0])
+    subject = _describe_finding(finding).replace(finding.text, finding.text.partition(": ")[0] + ": ")
     return warning.startswith(subject) and finding.stop_command in warning.split("; ")
 
 
@@ -169,9 +172,9 @@ async def _run_with_timeout(daemon: NodeCheckContext, check: Callable[[], Any]) 
     except asyncio.TimeoutError:
         raise SundogError(
             msg(
-                "the checks on {daemon} did not finish within {scale:g} s",
-                daemon=daemon.name,
-                scale=host_speed.scale(CHECK_TIMEOUT_S),
+                "the checks on {node} did not finish within {seconds:g} s",
+                node=daemon.name,
+                seconds=host_speed.scale(CHECK_TIMEOUT_S),
             ),
             msg("check whether 'zpool import' hangs there"),
         ) from None

@@ -53,7 +53,7 @@ def check_fenced(going: Sequence[str], ledger: Ledger) -> None:
     """Raise NotPermitted if a node to be removed is down and may still run groups."""
     refused = node_removal.refuse_if_unfenced(going, ledger)
     if refused is not None:
-        raise NotPermitted(msg("nothing was applied: {text}", text=refused.text), refused.remedy)
+        raise NotPermitted(msg("nothing was applied: {reason}", reason=refused.text), refused.remedy)
 
 
 class RemovalDeadline:
@@ -114,7 +114,7 @@ class NodeRemoval:
             try:
                 remaining = await self._request_removal()
             except NotPermitted as refused:
-                raise NotPermitted(msg("nothing was applied: {what}", what=refused.what), refused.remedy) from None
+                raise NotPermitted(msg("nothing was applied: {reason}", reason=refused.what), refused.remedy) from None
             if not remaining:
                 self._renewal_task = asyncio.ensure_future(self._renew())
                 return {}

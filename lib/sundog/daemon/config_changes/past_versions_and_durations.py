@@ -79,7 +79,7 @@ async def rollback_target(daemon: PastVersionContext, version: int, base: int) -
                 version=version,
                 removed=", ".join(removed),
             ),
-            msg("roll back to {version} or {version2}", version=version - 1, version2=version + 1),
+            msg("roll back to {version} or {next_version}", version=version - 1, next_version=version + 1),
         )
     return target - 1 if removed else target
 

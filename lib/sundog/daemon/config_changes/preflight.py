@@ -138,8 +138,12 @@ def log_results(daemon: PreflightContext, rows: Sequence[ResultRow]) -> None:
             daemon.log(
                 "PREFLIGHT-FAILED",
                 "warning",
-                msg("group {group} could not fail over to {daemon}: ", group=result["group"], daemon=daemon.name)
-                + join("; ", result["problems"]),
+                msg(
+                    "group {group} could not fail over to {node}: {problems}",
+                    group=result["group"],
+                    node=daemon.name,
+                    problems=join("; ", result["problems"]),
+                ),
                 result["group"],
             )
     ready = sum(result["state"] == READY for result in rows)
@@ -149,8 +153,8 @@ def log_results(daemon: PreflightContext, rows: Sequence[ResultRow]) -> None:
             "PREFLIGHT-DONE",
             "notice",
             msg(
-                "{daemon} is ready for {ready} of {standing_by} groups",
-                daemon=daemon.name,
+                "{node} is ready for {ready} of {standing_by} groups",
+                node=daemon.name,
                 ready=ready,
                 standing_by=standing_by,
             ),

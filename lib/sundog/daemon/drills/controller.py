@@ -126,13 +126,13 @@ class DrillController:
         daemon = self._daemon
         entry = daemon.node.ledger.groups.get(drill.group, NEW_ENTRY)
         if daemon.is_shutting_down:
-            return msg("the coordinator of {daemon} is shutting down", daemon=daemon.name)
+            return msg("the coordinator of {node} is shutting down", node=daemon.name)
         if entry.target == daemon.name or (entry.state != OFFLINE and entry.owner == daemon.name):
-            return msg("group {group} is assigned to {daemon}", group=drill.group, daemon=daemon.name)
+            return msg("group {group} is assigned to {node}", group=drill.group, node=daemon.name)
         if not self._has_copy(drill.group) or entry.replica is None or drill.source in ("", daemon.name):
-            return msg("{daemon} is not a standby of group {group}", daemon=daemon.name, group=drill.group)
+            return msg("{node} is not a standby of group {group}", node=daemon.name, group=drill.group)
         if self._lacks_pool(daemon.cluster.groups[drill.group]):
-            return msg("{daemon} is not a standby of group {group}", daemon=daemon.name, group=drill.group)
+            return msg("{node} is not a standby of group {group}", node=daemon.name, group=drill.group)
         if entry.replica.source != drill.source:
             # The new source may lack the round that the clones pin.
             return msg("the source of group {group} has just changed", group=drill.group)

@@ -2,13 +2,14 @@
 
 import asyncio
 import contextlib
-import json
 from typing import Any, Mapping, Optional
 
 from sundog import runtime
 from sundog.control.replies.drills import DrillReply, DrillStepInfo
 from sundog.health.evidence import DrillResult
 from sundog.health.evidence_codec import MALFORMED
+from sundog.json_lines import decode_line
+from sundog.message_codec import restore
 from sundog.messages import msg
 from sundog.text import clean
 
@@ -51,7 +52,7 @@ class DrillProgress:
     def take_line(self, line: bytes) -> None:
         """Record an event. Other lines are ignored, because the program may be of a later release."""
         with contextlib.suppress(*MALFORMED, RecursionError):
-            event = json.loads(line)
+            event = restore(decode_line(line))
             if event["event"] == "begin":
                 self._current = _read_step({**event, "outcome": RUNNING})
             elif event["event"] == "step":

@@ -5,11 +5,12 @@ import contextlib
 import json
 from functools import partial
 
-from sundog.config.install import write_atomically
+from sundog.atomic_files import write_atomically
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.health.evidence import DrillResult
 from sundog.health.evidence_codec import MALFORMED, read_drill_results
+from sundog.message_codec import attach, restore
 
 
 class DrillResultsFile:
@@ -21,13 +22,13 @@ class DrillResultsFile:
         self.began: dict[str, float] = {}
         self.results: dict[str, DrillResult] = {}
         with contextlib.suppress(OSError, *MALFORMED), open(path, encoding="ascii") as file:
-            stored = json.load(file)
+            stored = restore(json.load(file))
             self.results = read_drill_results(stored["results"])
             self.began = {group: float(at) for group, at in stored["began"].items()}
         self._saved = self._encode()
 
     def _encode(self) -> bytes:
-        return json.dumps({"began": self.began, "results": self.results}).encode()
+        return json.dumps(attach({"began": self.began, "results": self.results})).encode()
 
     async def save(self) -> None:
         """Write any changes. If that fails, as on a full disk, the next call tries again."""

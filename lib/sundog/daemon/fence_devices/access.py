@@ -68,9 +68,7 @@ class DeviceAccess:
         peers = sorted(peer for peer, accounts in refused.items() if account in accounts)
         if len(peers) < CONFIRMATIONS:
             return ""
-        return msg(
-            "logins pause to avoid an account lockout, after failures on {join_names}", join_names=join_names(peers)
-        )
+        return msg("logins pause to avoid an account lockout, after failures on {nodes}", nodes=join_names(peers))
 
     async def call(
         self,
@@ -153,25 +151,21 @@ class DeviceAccess:
             raise
         except asyncio.TimeoutError:
             raise NoAnswer(
-                msg(
-                    "{level_label} did not respond within {timeout_s:g} s",
-                    level_label=level_label(level),
-                    timeout_s=timeout_s,
-                ),
+                msg("{device} did not respond within {timeout_s:g} s", device=level_label(level), timeout_s=timeout_s),
                 remedy,
             ) from None
         except SundogError as error:
             raise FenceFailed(
-                msg("{level_label}: {what}", level_label=level_label(level), what=error.what),
+                msg("{device}: {what}", device=level_label(level), what=error.what),
                 error.remedy or remedy,
                 error.said,
             ) from error
         except (OSError, MemoryError) as error:
             raise FenceFailed(
                 msg(
-                    "{level_label} cannot be used: {getattr}",
-                    level_label=level_label(level),
-                    getattr=getattr(error, "strerror", None) or repr(error),
+                    "{device} cannot be used: {error}",
+                    device=level_label(level),
+                    error=getattr(error, "strerror", None) or repr(error),
                 ),
                 remedy,
             ) from error
@@ -179,9 +173,9 @@ class DeviceAccess:
             frame = traceback.extract_tb(error.__traceback__)[-1]
             raise FenceFailed(
                 msg(
-                    "{level_label} cannot be used: {error!r} in {filename}, line {lineno}",
-                    level_label=level_label(level),
-                    error=error,
+                    "{device} cannot be used: {error} in {filename}, line {lineno}",
+                    device=level_label(level),
+                    error=repr(error),
                     filename=frame.filename,
                     lineno=frame.lineno,
                 ),

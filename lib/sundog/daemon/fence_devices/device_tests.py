@@ -124,7 +124,7 @@ class DeviceTester:
         if node and node not in configured:
             raise UnknownNode(
                 msg("there is no fence device for {node}", node=node),
-                msg("nodes with fence devices: {configured}", configured=", ".join(configured) or "none"),
+                msg("nodes with fence devices: {configured}", configured=", ".join(configured) or msg("none")),
             )
         await self._test_nodes([node] if node else self._other_nodes(), by_operator)
 
@@ -165,8 +165,8 @@ class DeviceTester:
                 self._trust.distrusted.add((node, level))
                 raise FenceFailed(
                     msg(
-                        "{level_label} reports {node} as 'off', but {node} still sends heartbeats",
-                        level_label=level_label(level),
+                        "{device} reports {node} as 'off', but {node} still sends heartbeats",
+                        device=level_label(level),
                         node=node,
                     ),
                     msg("check that this device controls {node}", node=node),
@@ -193,9 +193,7 @@ class DeviceTester:
             self.log(
                 "FENCE-REACHABLE",
                 "notice",
-                msg(
-                    "fence device {level_label} of {node} is reachable again", level_label=level_label(level), node=node
-                ),
+                msg("fence device {device} of {node} is reachable again", device=level_label(level), node=node),
                 node=node,
             )
 

@@ -56,9 +56,7 @@ class GuestChecks:
         comparison = self.compare(node, level)
         if comparison is None or not comparison.forbids_fencing:
             return ""
-        return msg(
-            "{level_label} may control the wrong guest: {text}", level_label=level_label(level), text=comparison.text
-        )
+        return msg("{device} may control the wrong guest: {text}", device=level_label(level), text=comparison.text)
 
     async def read_guest(self, node: str, level: FenceLevel, purpose: LoginPurpose, by_operator: bool = False) -> None:
         """Ask a hypervisor for its guest's UUID. Raises FenceFailed if it cannot be asked.

@@ -79,9 +79,12 @@ class PowerReader:
                 self._trust.believed_until[key] = math.inf
                 self._schedule_recheck()
             elif resumes:
-                reason += msg(", which it also does for a suspended host")
+                reason = msg("{name} reports that the power is off, which it also does for a suspended host", name=name)
             elif key in self._trust.distrusted:
-                reason += msg(", which it also did while the node was sending heartbeats")
+                reason = msg(
+                    "{name} reports that the power is off, which it also did while the node was sending heartbeats",
+                    name=name,
+                )
             elif self.loop.time() < self._trust.believed_until.get(key, math.inf):
                 is_on = False
         return PowerRead(order.request, order.node, is_on, reason)

@@ -44,7 +44,7 @@ from sundog.daemon.groups.stop_checks import StopChecker, StopObstacles, StopQue
 from sundog.daemon.groups.unit_requests import RequestQueue
 from sundog.daemon.tasks import TaskSet
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.platforms.service_manager import ServiceManager
 from sundog.resource import trait
 from sundog.resource.parts import config_change_checks
@@ -282,7 +282,7 @@ class GroupExecutor:
         if obstacles.lost:
             self._handle_findings(track, track.fail_stop_early(order.epoch, obstacles.lost))
         elif obstacles.holders:
-            self._handle_findings(track, track.abort_stop(order.epoch, ", ".join(obstacles.holders)))
+            self._handle_findings(track, track.abort_stop(order.epoch, join(", ", obstacles.holders)))
         else:
             self._stop(track, order)
 

@@ -270,7 +270,7 @@ class LocalHostOperations(HostOperations):
 
     def _run_cancellable(self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> CommandResult:
         if self._cancelled.is_set():
-            raise CommandNotRun(msg("{argv} was not run: the coordinator is shutting down", argv=argv[0]))
+            raise CommandNotRun(msg("{program} was not run: the coordinator is shutting down", program=argv[0]))
         return run(argv, timeout_s=timeout_s, input=input, over=self._cancelled.is_set)
 
 

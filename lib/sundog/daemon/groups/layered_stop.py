@@ -172,9 +172,9 @@ class LayeredStop:
             return StopResult(
                 False,
                 msg(
-                    "{manager_name} does not stop the group: {not_in_state}",
+                    "{manager_name} does not stop the group: {states}",
                     manager_name=units.wording.manager_name,
-                    not_in_state=units.describe_not_in_state(STOPPED),
+                    states=units.describe_not_in_state(STOPPED),
                 ),
                 final=True,
             )

@@ -38,7 +38,7 @@ class WatchedPool:
         self.group = group
         self.name = name
         self.epoch = entry.epoch
-        self.exclusive_name = msg("pool {name}", name=name)
+        self.exclusive_name = f"pool {name}"
         recorded = entry.devices.get(self.exclusive_name, PoolDevices(()))
         self.surveyor = PoolSurveyor(run, recorded.current)
         self.stale_since = recorded.stale_since

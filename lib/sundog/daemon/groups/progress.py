@@ -14,11 +14,11 @@ def describe_resource(resource: Resource) -> str:
 
 
 def describe_stop(resource: Resource) -> str:
-    return msg("{resource} {trait}", resource=describe_resource(resource), trait=trait(resource.type, "STOPPING"))
+    return msg("{resource} {activity}", resource=describe_resource(resource), activity=trait(resource.type, "STOPPING"))
 
 
 def describe_start(resource: Resource) -> str:
-    return msg("{resource} {trait}", resource=describe_resource(resource), trait=trait(resource.type, "STARTING"))
+    return msg("{resource} {activity}", resource=describe_resource(resource), activity=trait(resource.type, "STARTING"))
 
 
 def kill_timeout_s(resource: Resource) -> float:

@@ -106,7 +106,7 @@ async def run_script(
 def _describe_failure(result: CommandResult) -> str:
     if result.ok:
         return ""
-    output = msg(" (output: {last_line})", last_line=result.last_line) if result.last_line else ""
+    output = msg(" (output: {output})", output=result.last_line) if result.last_line else ""
     return (
         msg("timed out after {script_timeout_s:g} s{output}", script_timeout_s=SCRIPT_TIMEOUT_S, output=output)
         if result.timed_out

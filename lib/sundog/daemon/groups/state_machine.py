@@ -362,9 +362,9 @@ class GroupStateMachine(PartialGroup):
             return self._finish_start(
                 False,
                 msg(
-                    "stuck for {scale:g} s: {not_in_state}",
-                    scale=host_speed.scale(STUCK_S),
-                    not_in_state=self.describe_not_in_state(RUNNING),
+                    "stuck for {seconds:g} s: {states}",
+                    seconds=host_speed.scale(STUCK_S),
+                    states=self.describe_not_in_state(RUNNING),
                 ),
             )
         return []

@@ -9,7 +9,7 @@ from sundog import platforms
 from sundog.config.model import Group, Resource
 from sundog.errors import SundogError
 from sundog.kinds import defect
-from sundog.messages import msg
+from sundog.messages import msg, msg_plural
 from sundog.platforms.service_manager import ServiceManager
 from sundog.resource import hook, trait
 from sundog.solaris.host import Host
@@ -93,5 +93,7 @@ def describe_processes(commands: Mapping[int, str], pids: Sequence[int]) -> str:
     only its ID.
     """
     names = [f"{pid} ({commands[pid]})" if pid in commands else str(pid) for pid in pids[:_MAX_LISTED]]
-    more = msg(" and {count} more", count=len(pids) - _MAX_LISTED) if len(pids) > _MAX_LISTED else ""
-    return f"process{'es' if len(pids) > 1 else ''} {', '.join(names)}{more}"
+    listed = ", ".join(names)
+    if len(pids) > _MAX_LISTED:
+        listed = msg("{names} and {count} more", names=listed, count=len(pids) - _MAX_LISTED)
+    return msg_plural("process {processes}", "processes {processes}", len(pids), processes=listed)

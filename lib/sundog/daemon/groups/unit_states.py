@@ -5,7 +5,7 @@ from typing import Mapping, Optional
 from sundog.config.model import Group
 from sundog.daemon.groups import progress
 from sundog.daemon.groups.state_machine_types import Wording
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.system import host_speed
 from sundog.units import FAILED, RUNNING, STOPPED, WAITING, Unit, UnitState, UnitStates, UnitStatus
 
@@ -66,10 +66,13 @@ class GroupUnits:
 
     def describe_not_in_state(self, state: UnitState) -> str:
         """Describe the units that are not in `state`."""
-        return ", ".join(
-            f"{self.names.get(unit, 'the group')} {status.state.label}"
-            for unit, status in self.states.items()
-            if status.state != state
+        return join(
+            ", ",
+            (
+                msg("{name} {state}", name=self.names.get(unit, msg("the group")), state=status.state.label)
+                for unit, status in self.states.items()
+                if status.state != state
+            ),
         )
 
     def describe_overdue_stop(self, now: float) -> str:
@@ -105,8 +108,11 @@ class GroupUnits:
     def describe_progress(self) -> str:
         """Describe the starts and stops that are running for the group, or return ""."""
         resources = {one.unit(self.group.name): one for one in self.group.resources}
-        return ", ".join(
-            (progress.describe_start if status.state == WAITING else progress.describe_stop)(resources[unit])
-            for unit, status in self.states.items()
-            if status.in_transition and unit in resources
+        return join(
+            ", ",
+            (
+                (progress.describe_start if status.state == WAITING else progress.describe_stop)(resources[unit])
+                for unit, status in self.states.items()
+                if status.in_transition and unit in resources
+            ),
         )

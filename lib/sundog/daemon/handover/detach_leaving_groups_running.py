@@ -2,10 +2,10 @@
 (core/lead/coordinator_detach.py).
 """
 
-import asyncio
 from contextlib import suppress
 from typing import Protocol, Union
 
+from sundog import polling
 from sundog.core.lead import coordinator_detach
 from sundog.core.messages.requests import AttachNode, DetachNode
 from sundog.daemon.coordinator_interface import Coordinator
@@ -44,9 +44,9 @@ async def detach(daemon: DetachContext) -> None:
     ):
         return
     await _send_request(daemon, DetachNode)
-    until = daemon.loop.time() + daemon.cluster.timing.timeout_s
-    while not daemon.node.detached and daemon.loop.time() < until:
-        await asyncio.sleep(daemon.cluster.timing.beat_s / 4)
+    await polling.wait_until_async(
+        lambda: daemon.node.detached, daemon.cluster.timing.timeout_s, daemon.cluster.timing.beat_s / 4
+    )
 
 
 async def _send_request(daemon: DetachContext, kind: type[Union[DetachNode, AttachNode]]) -> None:

@@ -12,8 +12,9 @@ import os
 from functools import partial
 from typing import Callable
 
+from sundog import polling
+from sundog.atomic_files import write_atomically
 from sundog.config import start_stop_timeouts
-from sundog.config.install import write_atomically
 from sundog.core.lead.cluster_stop import is_stopped
 from sundog.core.ledger.ledger import OFFLINE, STOP_FAILED
 from sundog.core.member.join import is_member
@@ -130,12 +131,14 @@ class HostShutdown:
     async def _wait_for_stops(self) -> None:
         """Wait until no group is active or due to be. The hosts' own shutdown deals with a stop that hangs."""
         daemon = self._daemon
-        deadline = daemon.loop.time() + start_stop_timeouts.shutdown_s(daemon.cluster)
-        while daemon.loop.time() < deadline and any(
-            entry.state not in (OFFLINE, STOP_FAILED) or entry.wanted == "online"
-            for entry in daemon.node.ledger.groups.values()
-        ):
-            await asyncio.sleep(host_speed.scale(_POLL_S))
+        await polling.wait_until_async(
+            lambda: all(
+                entry.state in (OFFLINE, STOP_FAILED) and entry.wanted != "online"
+                for entry in daemon.node.ledger.groups.values()
+            ),
+            start_stop_timeouts.shutdown_s(daemon.cluster),
+            host_speed.scale(_POLL_S),
+        )
 
     def _epochs(self) -> dict[str, int]:
         return {name: entry.epoch for name, entry in self._daemon.node.ledger.groups.items()}

@@ -11,6 +11,7 @@ node of a later round sees that the earlier ones are silent.
 import asyncio
 from typing import AbstractSet, Callable, NamedTuple, Optional, Sequence
 
+from sundog import polling
 from sundog.core.lead.vote_handover import pending_distant_rounds, pending_final_rounds
 from sundog.core.ledger.ledger import OFFLINE
 from sundog.core.messages.requests import QueryShutdown
@@ -85,7 +86,7 @@ async def keep_voting_while_needed(daemon: HandoverContext) -> None:
             daemon.log(
                 "VOTE-NEEDED",
                 "warning",
-                msg("{daemon} delays its shutdown to keep voting: {reason}", daemon=daemon.name, reason=reason),
+                msg("{node} delays its shutdown to keep voting: {reason}", node=daemon.name, reason=reason),
             )
         await asyncio.sleep(daemon.cluster.timing.beat_s)
 
@@ -118,9 +119,9 @@ async def _wait_by_local_view(daemon: HandoverContext, until: float) -> None:
             "VOTE-NEEDED",
             "warning",
             msg(
-                "{daemon} delays its shutdown to keep voting: the nodes that still have groups would lose "
+                "{node} delays its shutdown to keep voting: the nodes that still have groups would lose "
                 "quorum and reset themselves",
-                daemon=daemon.name,
+                node=daemon.name,
             ),
         )
         await _poll_until(daemon, lambda: not is_vote_needed(_shutdown_view(daemon)), until - daemon.loop.time())
@@ -139,6 +140,4 @@ def _shutdown_view(daemon: HandoverContext) -> ShutdownView:
 
 async def _poll_until(daemon: HandoverContext, condition: Callable[[], bool], timeout_s: float) -> None:
     """Poll `condition` several times per heartbeat interval. Incoming frames change it without any notification."""
-    until = daemon.loop.time() + timeout_s
-    while not condition() and daemon.loop.time() < until:
-        await asyncio.sleep(daemon.cluster.timing.beat_s / 4)
+    await polling.wait_until_async(condition, timeout_s, daemon.cluster.timing.beat_s / 4)

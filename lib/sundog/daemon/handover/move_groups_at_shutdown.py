@@ -73,11 +73,7 @@ async def hand_over_groups(daemon: HandoverContext) -> None:
             break
         held = daemon.node.ledger.groups_assigned_to(daemon.name, daemon.boot.boot_id)
         blocked = [
-            msg(
-                "{name}: {suspension_reason}",
-                name=name,
-                suspension_reason=_suspension_reason(daemon, name) or entry.reason,
-            )
+            msg("{name}: {reason}", name=name, reason=_suspension_reason(daemon, name) or entry.reason)
             for name, entry in sorted(held.items())
             if name in groups
         ]
@@ -94,8 +90,8 @@ async def hand_over_groups(daemon: HandoverContext) -> None:
                     "END-WAITS",
                     "warning",
                     msg(
-                        "{last_logged}; to force a group to stop, run 'sundog group offline {groups} --force'",
-                        last_logged=last_logged,
+                        "{reason}; to force a group to stop, run 'sundog group offline {groups} --force'",
+                        reason=last_logged,
                         groups=groups[0],
                     ),
                 )

@@ -17,6 +17,10 @@ HISTORY = "history"
 #: A problem lasts this long after the last exception: longer than the pause before its part is tried again.
 _PROBLEM_LIFETIME_S = {HEALTH: 15.0, HISTORY: 90.0}
 _LOG_INTERVAL_S = 60.0
+_REQUEST_ERRORS = {
+    HEALTH: msg("internal error in the health report of {node}: {exception}"),
+    HISTORY: msg("internal error in the history report of {node}: {exception}"),
+}
 
 
 class InternalError(SundogError):
@@ -56,12 +60,7 @@ class InternalErrors:
         except Exception as error:
             self._record(part, error)
             raise InternalError(
-                msg(
-                    "internal error in the {part} report of {node}: {name}",
-                    part=part,
-                    node=self._node,
-                    name=type(error).__name__,
-                ),
+                _REQUEST_ERRORS[part].format(node=self._node, exception=type(error).__name__),
                 self._remedy(),
             ) from error
 
@@ -70,9 +69,7 @@ class InternalErrors:
         self._latest[part] = RecordedException(now, type(error).__name__)
         if now >= self._logged_at.get(part, float("-inf")) + _LOG_INTERVAL_S:
             self._logged_at[part] = now
-            self._log(
-                msg("internal error ({part}); the coordinator goes on\n{exc}", part=part, exc=traceback.format_exc())
-            )
+            self._log(f"internal error ({part}); the coordinator goes on\n{traceback.format_exc()}")
 
     def problems(self) -> list[Problem]:
         """Return a problem for each part that has recently raised an exception."""
@@ -91,9 +88,9 @@ class InternalErrors:
                     "sundogd",
                     node,
                     msg(
-                        "{node} cannot assess or exchange the cluster's health: internal error {recent}",
+                        "{node} cannot assess or exchange the cluster's health: internal error {exception}",
                         node=node,
-                        recent=recent[HEALTH],
+                        exception=recent[HEALTH],
                     ),
                     self._remedy(),
                 )
@@ -105,9 +102,9 @@ class InternalErrors:
                     "sundogd",
                     node,
                     msg(
-                        "{node} cannot keep its incident history up to date: internal error {recent}",
+                        "{node} cannot keep its incident history up to date: internal error {exception}",
                         node=node,
-                        recent=recent[HISTORY],
+                        exception=recent[HISTORY],
                     ),
                     self._remedy(),
                 )

@@ -144,11 +144,11 @@ class LocalReportBuilder:
                     self._name,
                     self._name,
                     msg(
-                        "{name} has {count} more problems than its report can hold",
-                        name=self._name,
+                        "{node} has {count} more problems than its report can hold",
+                        node=self._name,
                         count=len(kept) - share,
                     ),
-                    msg("see 'sundog status --all' on {name}", name=self._name),
+                    msg("see 'sundog status --all' on {node}", node=self._name),
                 )
             ]
         return tuple(problem._replace(message=clean(problem.message, _MAX_MESSAGE_CHARS)) for problem in kept)
@@ -172,7 +172,7 @@ class LocalReportBuilder:
             if not_online:
                 resources[name] = not_online
             if entry.boot_id != daemon.boot.boot_id:
-                message = msg("group {name} is down on {name2}, which has rebooted", name=name, name2=self._name)
+                message = msg("group {name} is down on {node}, which has rebooted", name=name, node=self._name)
                 yield Problem(
                     "group-down", name, self._name, message, msg("see 'sundog explain {name}'", name=name), name
                 )
@@ -204,7 +204,7 @@ class LocalReportBuilder:
                 group,
                 name,
                 msg(
-                    "group {group} is unhealthy on {name}: a failed resource is being restarted", group=group, name=name
+                    "group {group} is unhealthy on {node}: a failed resource is being restarted", group=group, node=name
                 ),
                 remedy,
                 group,
@@ -213,7 +213,7 @@ class LocalReportBuilder:
             "group-in-transition",
             group,
             name,
-            msg("resources of group {group} stop or start on {name}", group=group, name=name),
+            msg("resources of group {group} stop or start on {node}", group=group, node=name),
             remedy,
             group,
             planned=True,
@@ -247,8 +247,8 @@ class LocalReportBuilder:
                 "host-unhealthy",
                 name,
                 name,
-                msg("{name} is unhealthy: {filter}", name=name, filter=join("; ", filter(None, reasons))),
-                msg("see 'sundog log --local' on {name}", name=name),
+                msg("{node} is unhealthy: {reasons}", node=name, reasons=join("; ", filter(None, reasons))),
+                msg("see 'sundog log --local' on {node}", node=name),
             )
         directory = self._space.directory
         if self._space.state == disk_space.FULL:
@@ -257,9 +257,9 @@ class LocalReportBuilder:
                 name,
                 name,
                 msg(
-                    "{directory} is full on {name}: the node cannot store its vote, its journal or alerts",
+                    "{directory} is full on {node}: the node cannot store its vote, its journal or alerts",
                     directory=directory,
-                    name=name,
+                    node=name,
                 ),
                 msg("free space there before its coordinator restarts: 'df -h {directory}'", directory=directory),
             )
@@ -268,7 +268,7 @@ class LocalReportBuilder:
                 "state-disk-low",
                 name,
                 name,
-                msg("{directory} is nearly full on {name}", directory=directory, name=name),
+                msg("{directory} is nearly full on {node}", directory=directory, node=name),
                 msg("free space there: 'df -h {directory}'", directory=directory),
             )
 
@@ -282,7 +282,7 @@ class LocalReportBuilder:
                 "monitord-down",
                 "monitord",
                 name,
-                msg("health checks are not running on {name}", name=name),
+                msg("health checks are not running on {node}", node=name),
                 self._enable_monitor_remedy(),
             )
         elif liveness.is_hung:
@@ -290,11 +290,11 @@ class LocalReportBuilder:
                 "monitord-hung",
                 "monitord",
                 name,
-                msg("monitord on {name} does not respond, so the health of its resources is unknown", name=name),
+                msg("monitord on {node} does not respond, so the health of its resources is unknown", node=name),
                 msg(
-                    "run '{restart}' on {name}",
+                    "run '{restart}' on {node}",
                     restart=commands.restart(commands.short_daemon_name("monitor")),
-                    name=name,
+                    node=name,
                 ),
             )
         if daemon.loop.time() - (daemon.failfast_settings.replied_at or self._started_at) > FAILFAST_TIMEOUT_S:
@@ -302,12 +302,12 @@ class LocalReportBuilder:
                 "failfast-down",
                 "failfast",
                 name,
-                msg("failfast on {name} does not answer, so no group can start there", name=name),
+                msg("failfast on {node} does not answer, so no group can start there", node=name),
                 msg(
-                    "see '{show_processes}' on {name}; if it is online, it hangs, and 'kill -9' of those "
+                    "see '{command}' on {node}; if it is online, it hangs, and 'kill -9' of those "
                     "processes makes {manager_name} restart it",
-                    show_processes=commands.show_processes(commands.short_daemon_name("failfast")),
-                    name=name,
+                    command=commands.show_processes(commands.short_daemon_name("failfast")),
+                    node=name,
                     manager_name=platforms.current().manager_name,
                 ),
             )
@@ -316,25 +316,25 @@ class LocalReportBuilder:
         commands = platforms.current().commands
         monitor = commands.short_daemon_name("monitor")
         return msg(
-            "run '{enable}' on {name}; see '{explain}'",
-            enable=commands.enable(monitor),
-            name=self._name,
-            explain=commands.explain(monitor),
+            "run '{enable_command}' on {node}; see '{explain_command}'",
+            enable_command=commands.enable(monitor),
+            node=self._name,
+            explain_command=commands.explain(monitor),
         )
 
     def _alert_problems(self) -> Iterator[Problem]:
         name = self._name
         summary = self._daemon.alerting.summary()
         if summary["state"] in (status_report.SILENT, status_report.FAILING):
-            condition = (
-                msg("cannot work: {error}", error=summary["error"])
+            message = (
+                msg("alertd on {node} cannot work: {error}", node=name, error=summary["error"])
                 if summary["state"] == status_report.FAILING
-                else msg("is absent or hangs")
+                else msg("alertd on {node} is absent or hangs", node=name)
             )
             # alertd is a process of monitord's service, and a restart does nothing while that is disabled.
             service = platforms.current().commands.short_daemon_name("monitor")
             remedy = (
-                msg("see the log of {service} on {name}, and restart that service", service=service, name=name)
+                msg("see the log of {service} on {node}, and restart that service", service=service, node=name)
                 if self._daemon.health_tracker.liveness.is_connected
                 else self._enable_monitor_remedy()
             )
@@ -342,7 +342,7 @@ class LocalReportBuilder:
                 "alertd-down",
                 "alertd",
                 name,
-                msg("alertd on {name} {condition}", name=name, condition=condition),
+                message,
                 remedy,
             )
             return
@@ -352,15 +352,15 @@ class LocalReportBuilder:
                 channel["alert"],
                 name,
                 msg(
-                    "{name} cannot deliver to alert {alert}: {error}",
-                    name=name,
+                    "{node} cannot deliver to alert {alert}: {error}",
+                    node=name,
                     alert=channel["alert"],
                     error=channel["error"],
                 ),
                 msg(
-                    "check the receiver, then run 'sundog alert test {alert}' on {name}",
+                    "check the receiver, then run 'sundog alert test {alert}' on {node}",
                     alert=channel["alert"],
-                    name=name,
+                    node=name,
                 ),
             )
 

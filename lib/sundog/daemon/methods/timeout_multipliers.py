@@ -6,7 +6,7 @@ from concurrent.futures import Executor
 from typing import Optional, Protocol
 
 from sundog import platforms
-from sundog.config.install import write_atomically
+from sundog.atomic_files import write_atomically
 from sundog.config.model import Cluster
 from sundog.control.connection import TIMEOUT_MULTIPLIER_FILE
 from sundog.core.ledger.timeouts import effective_factor

@@ -10,7 +10,7 @@ import contextlib
 from functools import partial
 from typing import Any, Callable, Coroutine, Iterable
 
-from sundog.config.install import write_atomically
+from sundog.atomic_files import write_atomically
 from sundog.config.model import Cluster
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError

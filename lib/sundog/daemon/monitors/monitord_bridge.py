@@ -674,7 +674,7 @@ class HealthTracker:
             self._log(
                 "RESOURCE-WARNING",
                 "warning",
-                msg("{key}: {warning}", key=key[1], warning=result.warning),
+                msg("{name}: {warning}", name=key[1], warning=result.warning),
                 group=key[0],
                 fields=check_result_fields(result.warning, resource=key[1]),
             )
@@ -744,7 +744,7 @@ async def enable_monitord(loop: asyncio.AbstractEventLoop, enable: Callable[[], 
 def _describe_missing_monitord() -> str:
     commands = platforms.current().commands
     return msg(
-        "{monitord_missing}; run '{enable}'",
+        "{monitord_missing}; run '{enable_command}'",
         monitord_missing=MONITORD_MISSING,
-        enable=commands.enable(commands.short_daemon_name("monitor")),
+        enable_command=commands.enable(commands.short_daemon_name("monitor")),
     )

@@ -11,6 +11,7 @@ from typing import Awaitable, Callable, Mapping, Sequence
 from sundog.config.model import Monitor
 from sundog.core.messages.check_result import BAD, GOOD, UNKNOWN, CheckResult
 from sundog.json_types import Plain
+from sundog.messages import msg
 
 #: Tests a monitor once on some nodes. Takes the group, monitor and nodes, and returns the results of those that
 #: replied.
@@ -60,7 +61,10 @@ async def compare_with_peers(
                 return
         else:
             interim = replace(
-                interim, warning=f"{failure.message}; no other node has a better result, so there is no failover"
+                interim,
+                warning=msg(
+                    "{failure}; no other node has a better result, so there is no failover", failure=failure.message
+                ),
             )
             report(interim)
         is_confirmed = False

@@ -46,10 +46,12 @@ class SmfRestartLog:
             self._logged[key] = logged_at, skipped + 1
             return
         self._logged[key] = now, 0
-        repeats = msg(", {skipped} times since the last report", skipped=skipped + 1) if skipped else ""
-        text = msg(
-            "{manager_name} is restarting it{repeats}", manager_name=platforms.current().manager_name, repeats=repeats
+        template = (
+            msg("{manager_name} is restarting it, {count} times since the last report")
+            if skipped
+            else msg("{manager_name} is restarting it")
         )
+        text = template.format(manager_name=platforms.current().manager_name, count=skipped + 1)
         self._log(
             "STARTED-AGAIN",
             "warning",

@@ -71,14 +71,11 @@ class SharedCall:
         self.wants_ids = False  # the request has asked for the message IDs of its replies
 
     def log_request(self, by: str, action: str, group: str = "") -> None:
-        """Write an audit entry that says who requested what.
-
-        support/anonymous/name_finder.py finds user names by the wording of this entry.
-        """
+        """Write an audit entry that says who requested what."""
         self.daemon.log(
             "ASKED",
             "notice",
-            msg("{one_line} asks: {one_line2}", one_line=one_line(by) or msg("a program"), one_line2=one_line(action)),
+            msg("{user} asks: {action}", user=one_line(by) or msg("a program"), action=one_line(action)),
             one_line(group),
         )
 

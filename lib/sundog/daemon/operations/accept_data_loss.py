@@ -1,9 +1,9 @@
 """Operations behind `sundog group online --accept-loss`: find the stale data, and record the operator's consent."""
 
-import asyncio
 from functools import partial
 from typing import Any, Callable, Mapping
 
+from sundog import polling
 from sundog.config.model import Group
 from sundog.core.group import pool_device_records, stale_pool_devices
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry
@@ -84,20 +84,19 @@ async def accept_loss(call: ClientCall, group: str, node: str, dry_run: bool, by
         chosen, stale = _choose_least_loss(await _ask_nodes(call, group, (node,) if node else automatic))
     node = chosen if replica_loss is None else node
     if (stale or replica_loss) and not dry_run:
-        tags = {msg("pool {pool}", pool=pool["pool"]): tuple(pool["tags"]) for pool in stale}
+        tags = {f"pool {pool['pool']}": tuple(pool["tags"]) for pool in stale}
         await daemon.request(AcceptDataLoss(group, node, entry.epoch, tags, replica=replica_loss is not None))
-        # support/anonymous/name_finder.py finds the user's name by the wording of these entries.
         if replica_loss is not None:
             daemon.log(
                 "LOSS-ACCEPTED",
                 "warning",
                 msg(
-                    "{one_line} accepts the loss of data: group {group} starts on {node} ",
-                    one_line=one_line(by) or msg("a program"),
+                    "{user} accepts the loss of data: group {group} starts on {node} {with_copy}",
+                    user=one_line(by) or msg("a program"),
                     group=group,
                     node=node,
-                )
-                + accept_replica_loss.describe_loss(replica_loss),
+                    with_copy=accept_replica_loss.describe_loss(replica_loss),
+                ),
                 group,
             )
         for pool in stale:
@@ -105,9 +104,9 @@ async def accept_loss(call: ClientCall, group: str, node: str, dry_run: bool, by
                 "LOSS-ACCEPTED",
                 "warning",
                 msg(
-                    "{one_line} accepts the loss of data: group {group} starts on {node} with pool {pool} on "
+                    "{user} accepts the loss of data: group {group} starts on {node} with pool {pool} on "
                     "stale {devices}, last written {last_written}",
-                    one_line=one_line(by) or msg("a program"),
+                    user=one_line(by) or msg("a program"),
                     group=group,
                     node=node,
                     pool=pool["pool"],
@@ -164,7 +163,7 @@ def _choose_least_loss(replies: Mapping[str, Answer]) -> tuple[str, list[StalePo
 
 def _require_group(daemon: Daemon, name: str) -> Group:
     if name not in daemon.rollout.cluster.groups:
-        raise UnknownGroup(msg("there is no group {name}", name=name), msg("see 'sundog group list'"))
+        raise UnknownGroup(msg("there is no group {group}", group=name), msg("see 'sundog group list'"))
     return daemon.rollout.cluster.groups[name]
 
 
@@ -174,9 +173,7 @@ def _ledger_entry(daemon: Daemon, group: str) -> GroupEntry:
 
 async def _wait_until(daemon: Daemon, condition: Callable[[], bool]) -> None:
     """Wait until the condition holds, or until a short timeout expires."""
-    deadline = daemon.loop.time() + _SETTLE_TIMEOUT_S
-    while not condition() and daemon.loop.time() < deadline:
-        await asyncio.sleep(_POLL_S)
+    await polling.wait_until_async(condition, _SETTLE_TIMEOUT_S, _POLL_S)
 
 
 HANDLERS = {"stale-devices": find_stale_devices, "accept-loss": accept_loss}

@@ -11,6 +11,7 @@ from sundog.alertd.status_report import SILENT, UNUSED
 from sundog.control.operation_table import BadRequest
 from sundog.daemon.operations import Answer, ClientCall, SharedCall
 from sundog.daemon.tasks import in_thread
+from sundog.message_codec import restore
 from sundog.messages import msg
 
 _TEST_TIMEOUT_S = 120.0
@@ -73,7 +74,7 @@ def _merge_row(row: Answer, other: Answer, node: str) -> None:
     row["keys"] = list(dict.fromkeys([*row["keys"], *other.get("keys", ())]))
     row["waiting"] = max(len(row["keys"]), row["waiting"], other["waiting"])
     row["held"] = max(row["held"], other.get("held", 0))
-    row["trouble"] = row["trouble"] or other["trouble"] and f"{node}: {other['trouble']}"
+    row["trouble"] = row["trouble"] or other["trouble"] and msg("{node}: {error}", node=node, error=other["trouble"])
 
 
 async def send_test_alerts(call: ClientCall, alert: str, by: str) -> Answer:
@@ -114,7 +115,7 @@ async def get_receipts(call: SharedCall, nodes: list[str], keys: list[str]) -> A
 
 async def receive_report(call: SharedCall, report: str) -> Answer:
     try:
-        parsed = json.loads(report)
+        parsed = restore(json.loads(report))
         channels = [*parsed["channels"].values(), *parsed.get("deliveries", {}).values()]
     except (ValueError, RecursionError, TypeError, KeyError, AttributeError):
         raise BadRequest(msg("report is not a JSON object with channels")) from None

@@ -16,7 +16,7 @@ async def log_backup(call: ClientCall, file: str, by: str) -> Answer:
     call.daemon.log(
         "BACKUP-WRITTEN",
         "notice",
-        one_line(msg("{by} has written a backup to {file}", by=by or msg("a program"), file=file)),
+        one_line(msg("{user} has written a backup to {file}", user=by or msg("a program"), file=file)),
     )
     return {"ok": True}
 

@@ -35,20 +35,24 @@ async def shut_down_host(call: ClientCall, node: str, reboot: bool, step: str, b
     elif step == "cancel":
         daemon.host_shutdown.cancel()
     else:
-        call.log_request(by, f"{'reboot' if reboot else 'power off'} {daemon.name}")
+        action = msg("reboot {node}") if reboot else msg("power off {node}")
+        call.log_request(by, action.format(node=daemon.name))
         daemon.start_task(daemon.host_shutdown.shut_down_host(reboot, starts_cluster=step == "last"))
     return {"ok": True}
 
 
 async def shut_down_cluster(call: ClientCall, reboot: bool, by: str) -> Answer:
-    call.log_request(by, msg("stop the cluster, and {value} all nodes", value="reboot" if reboot else msg("power off")))
+    call.log_request(
+        by,
+        msg("stop the cluster, and reboot all nodes") if reboot else msg("stop the cluster, and power off all nodes"),
+    )
     await call.daemon.host_shutdown.shut_down_cluster(reboot, by)
     return {"ok": True}
 
 
 def _require_node(call: ClientCall, node: str) -> None:
     if node not in call.daemon.rollout.cluster.nodes:
-        raise BadRequest(msg("there is no node {quoted}", quoted=quoted(node)), msg("see 'sundog node list'"))
+        raise BadRequest(msg("there is no node {node}", node=quoted(node)), msg("see 'sundog node list'"))
 
 
 HANDLERS = {

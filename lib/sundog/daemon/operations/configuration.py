@@ -141,7 +141,7 @@ async def _apply(
     new = await rollout.parse_config(source, files)
     refusal = node_checks.format_errors(await node_checks.check_all_nodes(daemon, new)) if check else ""
     if refusal:
-        raise ConfigProblem(msg("nothing was applied: {refusal}", refusal=refusal))
+        raise ConfigProblem(msg("nothing was applied: {reason}", reason=refusal))
     plan = make_plan(rollout, rollout.cluster, new, base)
     deadline = RemovalDeadline(daemon, plan.diff.going)
     while True:

@@ -18,7 +18,7 @@ async def begin_drill(call: ClientCall, group: str, node: str, by: str) -> Answe
     if node != call.daemon.name:
         return await _forward(call, node)
     drill = call.daemon.drills.begin(configured)
-    call.log_request(by, msg("drill {group}", group=group), group)
+    call.log_request(by, f"drill {group}", group)
     return dict(drill.as_reply())
 
 
@@ -29,7 +29,7 @@ async def show_progress(call: ClientCall, group: str, node: str, id: str) -> Ans
     if drill is None or id not in ("", drill.id):
         raise SundogError(
             msg("the drill is not known: the coordinator has restarted, or a later drill has begun"),
-            msg("see 'sundog status {one_line}'", one_line=one_line(group)),
+            msg("see 'sundog status {group}'", group=one_line(group)),
         )
     return dict(drill.as_reply())
 
@@ -39,7 +39,7 @@ async def abort_drill(call: ClientCall, group: str, node: str, by: str) -> Answe
     changed = False
     if node in ("", call.daemon.name) and call.daemon.drills.abort(group, msg("an operator has ended it")):
         changed = True
-        call.log_request(by, msg("drill {group} --abort", group=group), group)
+        call.log_request(by, f"drill {group} --abort", group)
     return {"ok": True, "changed": await _change_others(call, configured, node) or changed}
 
 
@@ -50,7 +50,7 @@ async def clear_result(call: ClientCall, group: str, node: str, by: str) -> Answ
     if node in ("", call.daemon.name) and group in stored.results:
         del stored.results[group]
         changed = True
-        call.log_request(by, msg("drill {group} --clear", group=group), group)
+        call.log_request(by, f"drill {group} --clear", group)
         await stored.save()
     return {"ok": True, "changed": await _change_others(call, configured, node) or changed}
 
@@ -59,7 +59,7 @@ def _require_group(call: ClientCall, name: str, node: str) -> Group:
     group, _ = require_replica(call.daemon, name)
     if node and node not in group.nodes:
         raise BadRequest(
-            msg("{quoted} is not among the nodes of group {name}", quoted=quoted(node), name=name),
+            msg("{node} is not among the nodes of group {name}", node=quoted(node), name=name),
             msg("choose one of {nodes}", nodes=", ".join(group.nodes)),
         )
     require_drill_support(call.daemon.node.ledger)
@@ -90,7 +90,7 @@ async def _change_others(call: ClientCall, group: Group, node: str) -> bool:
 async def _forward(call: ClientCall, node: str) -> Answer:
     if node not in call.daemon.peers.up():
         raise NotPermitted(
-            msg("{one_line}, which has to carry out the request, is down", one_line=one_line(node)),
+            msg("{node}, which has to carry out the request, is down", node=one_line(node)),
             msg("see 'sundog status'"),
         )
     return await call.daemon.peers.ask(node, {**call.params, "op": call.name, "node": node}, _FORWARDING_TIMEOUT_S)

@@ -45,17 +45,18 @@ async def force_quorum(call: ClientCall, dry_run: bool, lost: Optional[list[str]
     if not dry_run:
         call.log_request(
             by,
-            msg("quorum force")
-            + (msg(" without {lost_now}", lost_now=", ".join(lost_now)) if lost_now and objection is None else ""),
+            msg("quorum force without {nodes}", nodes=", ".join(lost_now))
+            if lost_now and objection is None
+            else "quorum force",
         )
     if objection is not None:
         raise _refusal_error(objection, lost_now)
     if lost is not None and sorted(lost) != list(lost_now):
         raise NotPermitted(
             msg(
-                "the lost nodes are now {join_names}, but you confirmed {join_names2}",
-                join_names=_join_names(lost_now),
-                join_names2=_join_names(lost),
+                "the lost nodes are now {nodes}, but you confirmed {confirmed}",
+                nodes=_join_names(lost_now),
+                confirmed=_join_names(lost),
             ),
             msg("run 'sundog quorum force' again"),
         )
@@ -68,7 +69,7 @@ async def force_quorum(call: ClientCall, dry_run: bool, lost: Optional[list[str]
         daemon.submit(events.QuorumForced(ledger))
         if daemon.node.ledger.generation != ledger.generation:
             raise NotPermitted(
-                msg("the coordinator of {daemon} is shutting down", daemon=daemon.name),
+                msg("the coordinator of {node} is shutting down", node=daemon.name),
                 msg("run the command again when it is back"),
             )
     return {"ok": True, "force": plan, "changed": not dry_run}
@@ -128,14 +129,14 @@ def _refusal_error(objection: ForceRefusal, lost: Sequence[str]) -> NotPermitted
         )
     if objection.cause == forced_quorum.HOLDS_LEASE:
         return NotPermitted(
-            msg("{node} still holds a lease, for {ceil} s", node=node, ceil=math.ceil(objection.seconds)),
+            msg("{node} still holds a lease, for {seconds} s", node=node, seconds=math.ceil(objection.seconds)),
             msg("run the command again when the lease has ended"),
         )
     return NotPermitted(
         msg(
-            "not every node is known to run a Sundog version that supports forced quorum: {join_names} could "
+            "not every node is known to run a Sundog version that supports forced quorum: {nodes} could "
             "return and start groups that also run on the survivors",
-            join_names=_join_names(lost, msg(" or ")),
+            nodes=_join_names(lost, msg(" or ")),
         ),
         msg(
             "bring back enough votes for a majority, or begin a new cluster with a new key: "

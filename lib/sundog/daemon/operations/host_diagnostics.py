@@ -16,7 +16,7 @@ async def check_host(call: ClientCall, node: str) -> Answer:
 async def collect_bundle(call: ClientCall, node: str, anonymous: bool, by: str) -> Answer:
     if node not in ("", call.daemon.name):
         return await _forward(call, node)
-    call.log_request(by, msg("collect the logs of {daemon}", daemon=call.daemon.name))
+    call.log_request(by, msg("collect the logs of {node}", node=call.daemon.name))
     return {
         "ok": True,
         **await call.daemon.child_runner.call(

@@ -35,7 +35,7 @@ LIST_TIMEOUT_S = 5.0
 def _configured_monitors(call: ClientCall, group: str) -> Sequence[Monitor]:
     cluster = call.daemon.rollout.cluster
     if group and group not in cluster.groups:
-        raise UnknownGroup(msg("there is no group {quoted}", quoted=quoted(group)), msg("see 'sundog group list'"))
+        raise UnknownGroup(msg("there is no group {group}", group=quoted(group)), msg("see 'sundog group list'"))
     return cluster.groups[group].monitors if group else cluster.monitors
 
 
@@ -43,11 +43,9 @@ def _require_monitor(call: ClientCall, group: str, name: str) -> Monitor:
     configured = next((monitor for monitor in _configured_monitors(call, group) if monitor.name == name), None)
     if configured is None:
         raise BadRequest(
-            msg(
-                "{value} has no monitor {quoted}",
-                value=msg("group {group}", group=group) if group else msg("the host"),
-                quoted=quoted(name),
-            ),
+            msg("group {group} has no monitor {name}", group=group, name=quoted(name))
+            if group
+            else msg("the host has no monitor {name}", name=quoted(name)),
             msg("see 'sundog monitor list'"),
         )
     return configured
@@ -257,8 +255,8 @@ async def run_monitor_test(call: ClientCall, group: str, monitor: str, node: str
     members = [_require_monitor(call, group, name) for name in configured.members] or [configured]
     if node and node not in _monitor_nodes(call, group):
         raise BadRequest(
-            msg("{monitor} does not run on {quoted}", monitor=monitor, quoted=quoted(node)),
-            msg("name one of {monitor_nodes}", monitor_nodes=", ".join(_monitor_nodes(call, group))),
+            msg("{monitor} does not run on {node}", monitor=monitor, node=quoted(node)),
+            msg("name one of {nodes}", nodes=", ".join(_monitor_nodes(call, group))),
         )
     entry = daemon.node.ledger.groups.get(group)
     node = node or (entry and entry.owner) or daemon.name
@@ -291,11 +289,9 @@ async def change_suspension(
     _configured_monitors(call, group)
     if f"{group}.{name}" not in call.daemon.rollout.cluster.parts:
         raise BadRequest(
-            msg(
-                "{value} has no resource or monitor {quoted}",
-                value=msg("group {group}", group=group) if group else msg("the host"),
-                quoted=quoted(name),
-            )
+            msg("group {group} has no resource or monitor {name}", group=group, name=quoted(name))
+            if group
+            else msg("the host has no resource or monitor {name}", name=quoted(name))
         )
     _check_range("for_s", for_s, request == "suspend", YEAR_S)
     if request == "suspend" and not one_line(reason):

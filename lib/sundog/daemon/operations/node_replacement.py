@@ -1,7 +1,6 @@
 """The operation that replaces a node with a reinstalled host."""
 
-import asyncio
-
+from sundog import polling
 from sundog.core.messages.requests import ReplaceNode
 from sundog.daemon.config_changes import version_list_sync
 from sundog.daemon.config_changes.node_removal import has_current_leader
@@ -41,9 +40,7 @@ async def replace_node(call: ClientCall, node: str, dry_run: bool, by: str, comm
         raise
     if dry_run:
         return {**reply, "version": version}
-    deadline = daemon.loop.time() + _LEDGER_TIMEOUT_S
-    while daemon.node.ledger.config_version == version and daemon.loop.time() < deadline:
-        await asyncio.sleep(_POLL_S)
+    await polling.wait_until_async(lambda: daemon.node.ledger.config_version != version, _LEDGER_TIMEOUT_S, _POLL_S)
     await version_list_sync.record_version(
         daemon, version + 1, daemon.rollout.cluster.digest, msg("node replaced: {node}", node=node), origin
     )

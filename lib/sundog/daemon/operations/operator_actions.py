@@ -17,7 +17,7 @@ from sundog.messages import msg
 async def write_note(call: SharedCall, text: str, severity: str, group: str, by: str) -> Answer:
     if not one_line(text):
         raise BadRequest(msg("there is no text to write"))
-    message = msg("{one_line}: {one_line2}", one_line=one_line(by) or msg("a program"), one_line2=one_line(text))
+    message = msg("{user}: {comment}", user=one_line(by) or msg("a program"), comment=one_line(text))
     call.daemon.log("NOTE", severity, message, one_line(group))
     return {"ok": True, "text": message}
 
@@ -41,7 +41,8 @@ async def change_maintenance(
     call: ClientCall, request: str, group: str, node: str, reason: str, by: str, for_s: int, fail_over: bool
 ) -> Answer:
     verb = "drain" if node and request == "suspend" else request
-    call.log_request(by, f"{verb} {f'node {node}' if node else group or 'the cluster'}", group)
+    subject = msg("node {node}", node=node) if node else group or msg("the cluster")
+    call.log_request(by, msg("{request} {subject}", request=verb, subject=subject), group)
     now = int(runtime.current().time())
     entry = MaintenanceRecord(
         one_line(reason), one_line(by) or msg("a program"), now, now + for_s if for_s else 0, fail_over

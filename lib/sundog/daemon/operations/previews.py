@@ -83,7 +83,7 @@ async def run_rehearsal(call: ClientCall, faults: int) -> Answer:
 def _require_group(call: ClientCall, name: str) -> Group:
     groups = call.daemon.rollout.cluster.groups
     if name not in groups:
-        raise UnknownGroup(msg("there is no group {name}", name=name), msg("see 'sundog group list'"))
+        raise UnknownGroup(msg("there is no group {group}", group=name), msg("see 'sundog group list'"))
     return groups[name]
 
 

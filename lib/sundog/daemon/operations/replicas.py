@@ -32,7 +32,7 @@ class NotReplicated(SundogError):
 def require_replica(daemon: Daemon, name: str) -> tuple[Group, ReplicaSpec]:
     group = daemon.rollout.cluster.groups.get(name)
     if group is None:
-        raise UnknownGroup(msg("there is no group {quoted}", quoted=quoted(name)), msg("see 'sundog group list'"))
+        raise UnknownGroup(msg("there is no group {group}", group=quoted(name)), msg("see 'sundog group list'"))
     if group.replica is None:
         raise NotReplicated(
             msg("group {name} has no resource of type zfs-replica", name=name), msg("see 'sundog replica list'")
@@ -109,15 +109,14 @@ async def discard_kept(call: ClientCall, group: str, name: str, node: str, wait_
         if any(kept.name == name for kept in daemon.replication.knowledge(group, keeper).copy.kept)
     ]
     if not keepers:
-        silent = "".join(msg("; {other} did not reply", other=other) for other in unreached)
+        refusal = (
+            msg("{dataset} is not a kept dataset of group {group} on {node}")
+            if node
+            else msg("{dataset} is not a kept dataset of group {group}")
+        )
+        silent = [msg("{node} did not reply", node=other) for other in unreached]
         raise BadRequest(
-            msg(
-                "{quoted} is not a kept dataset of group {group}{value}{silent}",
-                quoted=quoted(name),
-                group=group,
-                value=msg(" on {node}", node=node) if node else "",
-                silent=silent,
-            ),
+            join("; ", [refusal.format(dataset=quoted(name), group=group, node=node), *silent]),
             msg("'sundog replica list {group}' shows them", group=group),
         )
     if len(keepers) > 1:
@@ -128,7 +127,7 @@ async def discard_kept(call: ClientCall, group: str, name: str, node: str, wait_
     if keepers != [daemon.name]:
         return await _forward(call, keepers[0], node=keepers[0])
     task = ReplicaTask("", TaskKind.DISCARD, group, spec.dataset, name=name)
-    return await _run_task(call, task, msg("replica discard {group} {name}", group=group, name=name))
+    return await _run_task(call, task, f"replica discard {group} {name}")
 
 
 def _check_request(group: Group, node: str, wait_s: int) -> None:
@@ -136,7 +135,7 @@ def _check_request(group: Group, node: str, wait_s: int) -> None:
         raise BadRequest(msg("wait_s must be from 0 to {max_restart_wait_s}", max_restart_wait_s=MAX_RESTART_WAIT_S))
     if node and node not in group.nodes:
         raise BadRequest(
-            msg("{quoted} is not among the nodes of group {group}", quoted=quoted(node), group=group.name),
+            msg("{node} is not among the nodes of group {group}", node=quoted(node), group=group.name),
             msg("choose one of {nodes}", nodes=", ".join(group.nodes)),
         )
 
@@ -198,7 +197,7 @@ def _log_discard(daemon: Daemon, task: ReplicaTask, by: str, result: "asyncio.Fu
         daemon.log(
             "KEPT-DATA-DISCARDED",
             "notice",
-            msg("{task} was destroyed on {daemon}", task=task.name, daemon=daemon.name),
+            msg("{dataset} was destroyed on {node}", dataset=task.name, node=daemon.name),
             task.group,
         )
 
@@ -206,7 +205,7 @@ def _log_discard(daemon: Daemon, task: ReplicaTask, by: str, result: "asyncio.Fu
 async def set_paused(paused: bool, call: ClientCall, group: str, by: str) -> Answer:
     daemon = call.daemon
     require_replica(daemon, group)
-    call.log_request(by, msg("replica {value} {group}", value="pause" if paused else "resume", group=group), group)
+    call.log_request(by, f"replica {'pause' if paused else 'resume'} {group}", group)
     record = daemon.node.ledger.groups.get(group, NEW_ENTRY).replica
     await daemon.request(PauseReplica(group, paused))
     return {"ok": True, "changed": paused != (record is not None and record.paused)}

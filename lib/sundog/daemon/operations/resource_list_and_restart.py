@@ -6,6 +6,7 @@ import asyncio
 from dataclasses import replace
 from typing import Any, Mapping, Optional
 
+from sundog import polling
 from sundog.config.fields import quoted
 from sundog.config.model import Group
 from sundog.control.client import Refused
@@ -122,7 +123,7 @@ def _refuse_pool_in_use(daemon: Daemon, affected: Group) -> None:
     users = [name for name in _require_group(daemon, affected.name).pool_users if name in daemon.execution.active()]
     if users and affected.pools:
         raise NotPermitted(
-            msg("group {users} runs on the pool of group {affected}", users=users[0], affected=affected.name),
+            msg("group {user_group} runs on the pool of group {affected}", user_group=users[0], affected=affected.name),
             f"sundog group offline {users[0]}",
         )
 
@@ -183,11 +184,11 @@ async def switch_resource(
 async def _await_suspension(daemon: Daemon, part: Group) -> None:
     """Give this node's ledger the time to learn of suspensions that were just requested on another node."""
     names = {member.name for member in part.resources}
-    deadline = daemon.loop.time() + daemon.cluster.timing.timeout_s
-    while daemon.loop.time() < deadline and not names.issubset(
-        maintenance.suspended_parts(daemon.node.ledger.maintenance, part.name)
-    ):
-        await asyncio.sleep(host_speed.scale(_POLL_S))
+    await polling.wait_until_async(
+        lambda: names.issubset(maintenance.suspended_parts(daemon.node.ledger.maintenance, part.name)),
+        daemon.cluster.timing.timeout_s,
+        host_speed.scale(_POLL_S),
+    )
 
 
 async def _await_result(daemon: Daemon, ended: "asyncio.Future[str]", affected: Group, wait_s: int) -> Answer:
@@ -212,7 +213,7 @@ async def _await_result(daemon: Daemon, ended: "asyncio.Future[str]", affected: 
 def _require_group(daemon: Daemon, name: str) -> Group:
     group = daemon.rollout.cluster.groups.get(name)
     if group is None:
-        raise UnknownGroup(msg("there is no group {quoted}", quoted=quoted(name)), msg("see 'sundog group list'"))
+        raise UnknownGroup(msg("there is no group {group}", group=quoted(name)), msg("see 'sundog group list'"))
     return group
 
 
@@ -228,12 +229,12 @@ def _owner_of_online_group(daemon: Daemon, group: str, resource: str) -> str:
     ledger = daemon.node.ledger
     if all(member.name != resource for member in configured.resources):
         raise BadRequest(
-            msg("group {group} has no resource {quoted}", group=group, quoted=quoted(resource)),
+            msg("group {group} has no resource {resource}", group=group, resource=quoted(resource)),
             msg("see 'sundog resource list {group}'", group=group),
         )
     if not daemon.node.leader:
         raise NotPermitted(
-            msg("{daemon} has no quorum, so the resource could not start again", daemon=daemon.name),
+            msg("{node} has no quorum, so the resource could not start again", node=daemon.name),
             msg("see 'sundog quorum status'"),
         )
     entry = ledger.groups.get(group, GroupEntry())
@@ -274,7 +275,7 @@ def _require_idle_here(daemon: Daemon, group: str, resource: str) -> None:
 def _require_settled_here(daemon: Daemon, group: str, owner: str) -> None:
     remedy = msg("see 'sundog status {group}', then repeat the command", group=group)
     if owner != daemon.name or daemon.is_shutting_down:
-        raise NotPermitted(msg("group {group} is leaving {daemon}", group=group, daemon=daemon.name), remedy)
+        raise NotPermitted(msg("group {group} is leaving {node}", group=group, node=daemon.name), remedy)
     track = daemon.execution.tracks.get(group)
     if track is None or track.phase != ACTIVE or daemon.requested_restarts.is_restarting(group):
         raise NotPermitted(msg("a resource of group {group} is starting or stopping", group=group), remedy)

@@ -38,7 +38,9 @@ async def _change_secret(
     errors = {node: unreached.get(node, "") for node in daemon.peers.others()}
     changed = False
     if not dry_run:
-        call.log_request(by, msg("{value} secret {name}", value="remove" if value is None else "set", name=name))
+        call.log_request(
+            by, msg("remove secret {name}", name=name) if value is None else msg("set secret {name}", name=name)
+        )
         newest = max((node_states[name][0] for node_states in states.values() if name in node_states), default=None)
         changed = await secrets.call(secrets.store.change, name, value, one_line(by) or msg("a program"), newest)
         errors = await secrets.send_to_all()

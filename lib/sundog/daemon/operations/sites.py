@@ -6,7 +6,7 @@ import math
 from dataclasses import replace
 from typing import Collection, Mapping, Optional, Sequence
 
-from sundog import runtime
+from sundog import polling, runtime
 from sundog.config.fields import quoted
 from sundog.config.site_loss import forecast_site_losses
 from sundog.control.replies.sites import SiteGroupPlan, SiteLoss, SitePlan
@@ -42,7 +42,7 @@ async def switch_site_over(call: ClientCall, site: str, nodes: Mapping[str, str]
     """All moves are one change of the ledger. The leader therefore orders them, and needs no client to finish them."""
     daemon = call.daemon
     _require_site(daemon, site)
-    call.log_request(by, msg("site switchover {site}", site=site))
+    call.log_request(by, f"site switchover {site}")
     rows = (await call.await_while_connected(_plan_switchover(daemon, site)))["groups"]
     targets = {row["group"]: row["target"] for row in rows if row["action"] in (MOVE, START)}
     if targets != nodes or any(row["action"] == BLOCKED for row in rows):
@@ -65,7 +65,7 @@ def _require_site(daemon: Daemon, site: str) -> None:
             if daemon.cluster.sites
             else msg("no sites are configured")
         )
-        raise SundogError(msg("there is no site {quoted}", quoted=quoted(site)), remedy, code="unknown-site")
+        raise SundogError(msg("there is no site {site}", site=quoted(site)), remedy, code="unknown-site")
 
 
 # ---- the nodes' reports
@@ -140,7 +140,7 @@ async def _plan_switchover(daemon: Daemon, site: str) -> SitePlan:
     nodes = await _gather_conditions(daemon, replies, asks_leader=True)
     _require_site(daemon, site)
     steps = [
-        replace(step, action=BLOCKED, target=None, reason="; ".join(blockers[step.group]))
+        replace(step, action=BLOCKED, target=None, reason=join("; ", blockers[step.group]))
         if step.action == MOVE and blockers.get(step.group)
         else step
         for step in await asyncio.to_thread(site_plan.plan_switchover, daemon.cluster, site, nodes, daemon.node.ledger)
@@ -190,9 +190,11 @@ async def _find_answering_nodes(daemon: Daemon) -> set[str]:
     asked = daemon.peers.others() if daemon.node.leader is None else daemon.peers.up()
     replies = await daemon.peers.ask_all({"op": "quorum-survivor"}, asked)
     silent = {node for node, reply in replies.items() if reply.get("unreachable") and not reply.get("older")}
-    until = daemon.loop.time() + 3 * daemon.node.ledger.wait_s(daemon.cluster.timing)
-    while daemon.node.leader is not None and silent.intersection(daemon.members()) and daemon.loop.time() < until:
-        await asyncio.sleep(_POLL_S)
+    await polling.wait_until_async(
+        lambda: daemon.node.leader is None or silent.isdisjoint(daemon.members()),
+        3 * daemon.node.ledger.wait_s(daemon.cluster.timing),
+        _POLL_S,
+    )
     heard = () if daemon.node.leader is None else daemon.members()
     return {daemon.name, *heard, *(replies.keys() - silent)}
 

@@ -2,8 +2,10 @@
 
 import asyncio
 
+from sundog import polling
 from sundog.core.ledger import maintenance
 from sundog.daemon.components import Daemon
+from sundog.json_types import Answer
 
 #: An owner receives a new ledger at the latest with the reply to its next heartbeat.
 _MAX_HEARTBEATS = 3
@@ -19,8 +21,9 @@ async def await_owners(daemon: Daemon, group: str) -> None:
     key = maintenance.record_key(group)
     name = group.partition(".")[0]
     deadline = daemon.loop.time() + _MAX_HEARTBEATS * daemon.cluster.timing.beat_s
-    while key not in daemon.node.ledger.maintenance and daemon.loop.time() < deadline:
-        await asyncio.sleep(_POLL_S)
+    await polling.wait_until_async(
+        lambda: key in daemon.node.ledger.maintenance, deadline - daemon.loop.time(), _POLL_S
+    )
     owners = {entry.owner for item, entry in daemon.node.ledger.groups.items() if not group or item == name}
     waiting = [node for node in daemon.peers.up() if node in owners]
     while waiting and daemon.loop.time() < deadline:
@@ -28,10 +31,14 @@ async def await_owners(daemon: Daemon, group: str) -> None:
         waiting = [
             node
             for node, reply in replies.items()
-            if reply.get("ok")
-            and all(
-                item["what"] != maintenance.describe_subject(key) for item in reply["status"].get("maintenance", ())
-            )
+            if reply.get("ok") and all(not _is_row_of(item, key) for item in reply["status"].get("maintenance", ()))
         ]
         if waiting:
             await asyncio.sleep(_POLL_S)
+
+
+def _is_row_of(row: Answer, key: str) -> bool:
+    """Return whether a row of a node's `maintenance` is this suspension. Earlier releases send no scope."""
+    if "scope" not in row:
+        return bool(row["what"] == maintenance.describe_subject(key))
+    return "factor" not in row and row["scope"] == maintenance.parse_key(key)

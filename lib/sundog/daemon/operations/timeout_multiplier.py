@@ -22,12 +22,10 @@ async def set_timeout_multiplier(
     if factor > 1 and not 1 <= for_s <= _MAX_DURATION_S:
         raise BadRequest(msg("for_s must be from one second to one year"))
     if group and group not in call.daemon.cluster.groups:
-        raise UnknownGroup(
-            msg("there is no group {one_line}", one_line=one_line(group)), msg("see 'sundog group list'")
-        )
+        raise UnknownGroup(msg("there is no group {group}", group=one_line(group)), msg("see 'sundog group list'"))
     if call.daemon.node.ledger.format < formats.SECOND:
         raise NotPermitted(*VERSION_REFUSAL)
-    subject = msg("timeouts of {group}", group=group) if group else "timeouts"
+    subject = msg("timeouts of {group}", group=group) if group else msg("timeouts")
     call.log_request(
         by,
         msg("reset {subject}", subject=subject)

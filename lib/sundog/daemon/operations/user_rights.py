@@ -32,13 +32,13 @@ async def change_rights(
     unknown = [name for name in groups if name not in call.control.group_names()]
     if unknown and not remove:
         raise UnknownGroup(
-            msg("there is no group {unknown}", unknown=clean(unknown[0], 80)), msg("see 'sundog group list'")
+            msg("there is no group {group}", group=clean(unknown[0], 80)), msg("see 'sundog group list'")
         )
     names = [*(AUTHORISATIONS[item] for item in rights), *(f"{AUTHORISATIONS[MANAGE]}/{item}" for item in groups)]
     if names:
-        # support/anonymous/name_finder.py finds the user's name by this wording.
         listed = ", ".join(map(platforms.current().accounts.name_right, names))
-        call.log_request(by, f"{'take from' if remove else 'give'} {user} {listed}")
+        action = msg("take from {user} {rights}") if remove else msg("give {user} {rights}")
+        call.log_request(by, action.format(user=user, rights=listed))
     local, changed = await _change_local_rights(call, user, names, remove)
     hosts = {daemon.name: local}
     if not here:
@@ -64,7 +64,7 @@ async def _change_local_rights(call: SharedCall, user: str, names: list[str], re
         try:
             pwd.getpwnam(user)
         except KeyError:
-            raise SundogError(msg("there is no user {user}", user=user), msg("useradd {user}", user=user)) from None
+            raise SundogError(msg("there is no user {user}", user=user), f"useradd {user}") from None
         return bool(names) and platforms.current().accounts.assign_authorisations(run, user, names, remove)
 
     callers = call.control.callers

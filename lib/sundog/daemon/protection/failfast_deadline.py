@@ -144,11 +144,7 @@ class DeadlineKeeper:
         # The message is repeated if its reply is lost or late.
         if self._retry is None:
             self._retry = self.loop.call_later(_RETRY_S, self._retry_if_unacknowledged)
-        message = (
-            msg("disarm {id}", id=self._id)
-            if self.at in (None, float("inf"))
-            else msg("arm {id} {at:.6f}", id=self._id, at=self.at)
-        )
+        message = f"disarm {self._id}" if self.at in (None, float("inf")) else f"arm {self._id} {self.at:.6f}"
         try:
             self._sock.sendto(message.encode(), self.peer)
         except OSError as error:
@@ -172,9 +168,10 @@ class DeadlineKeeper:
                 "FAILFAST-SILENT",
                 "error",
                 msg(
-                    "failfast does not answer ({reason}): no resource can start on this node until it does; {explain}",
+                    "failfast does not answer ({reason}): no resource can start on this node "
+                    "until it does; {explain_command}",
                     reason=reason,
-                    explain=commands.explain(commands.daemon_name("failfast")),
+                    explain_command=commands.explain(commands.daemon_name("failfast")),
                 ),
             )
 

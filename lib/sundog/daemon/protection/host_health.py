@@ -158,14 +158,13 @@ class HostHealth:
     def _reset_host(self, problem: HostProblem) -> None:
         if not self._condemned and problem.name != ROOT_DISK:
             self.arm_reset()
+            reason = msg(
+                "{problem}, for {seconds:.0f} s", problem=problem.text, seconds=self.loop.time() - problem.since
+            )
             self.log(
                 "HOST-RESET",
                 "error",
-                msg(
-                    "{text}, for {time:.0f} s: this host resets itself",
-                    text=problem.text,
-                    time=self.loop.time() - problem.since,
-                ),
+                msg("{reason}: this host resets itself", reason=reason),
             )
         self.condemn()
         self._condemned = True

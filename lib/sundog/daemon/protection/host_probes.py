@@ -52,9 +52,9 @@ def check_memory(size: int) -> str:
                 memory[at] = 1
     except (OSError, MemoryError) as error:
         return msg(
-            "{size} MiB of memory cannot be allocated: {getattr}",
+            "{size} MiB of memory cannot be allocated: {error}",
             size=size >> 20,
-            getattr=getattr(error, "strerror", None) or msg("no memory"),
+            error=getattr(error, "strerror", None) or msg("no memory"),
         )
     return ""
 

@@ -57,7 +57,7 @@ class FinalLog:
 
         def announced() -> None:
             try:
-                self._announce(msg("{lan} resets itself: {reason}", lan=self._lan.name, reason=reason()))
+                self._announce(msg("{node} resets itself: {reason}", node=self._lan.name, reason=reason()))
             finally:
                 condemn()
 
@@ -76,8 +76,8 @@ class FinalLog:
                     continue
                 self._announce(
                     msg(
-                        "{lan} resets itself in {left_s:.2f} s unless a leader renews its lease",
-                        lan=self._lan.name,
+                        "{node} resets itself in {left_s:.2f} s unless a leader renews its lease",
+                        node=self._lan.name,
                         left_s=max(left_s, 0),
                     ),
                     final=False,

@@ -16,7 +16,7 @@ from contextlib import suppress
 from functools import partial
 from typing import Callable, Optional
 
-from sundog.config.install import write_atomically
+from sundog.atomic_files import write_atomically
 from sundog.config.model import Cluster
 from sundog.daemon.protection.failfast_deadline import DeadlineKeeper
 from sundog.daemon.tasks import in_thread, sleep_aligned
@@ -25,7 +25,7 @@ from sundog.incident import history_files
 from sundog.incident.entry_messages import encode_entry
 from sundog.journal.writer import Entry, JournalWriter, make_entry
 from sundog.message_codec import restore
-from sundog.messages import msg
+from sundog.messages import Message, msg
 from sundog.system import host_speed
 
 FILE = "reset-reason"
@@ -104,7 +104,7 @@ class ResetReasonRecorder:
         can_wait = entry["code"] == "SELF-FENCING" and (entry["group"] or self._cluster().single)
         if entry["code"] == "HOST-RESET" or can_wait:
             self.arm()
-            self._save(entry["text"].removesuffix(": this host resets itself"))
+            self._save(_extract_reason(entry["text"]) if entry["code"] == "HOST-RESET" else entry["text"])
 
     def _save(self, reason: str) -> None:
         record = {**make_entry("HOST-RESET", "error", reason, "", ""), "boot_id": self._boot_id}
@@ -125,3 +125,12 @@ class ResetReasonRecorder:
     async def _run_in_thread(self, write: Callable[[], None]) -> None:
         with suppress(NoThread):
             await in_thread(self._loop, write)
+
+
+def _extract_reason(text: str) -> str:
+    """Return the text of HOST-RESET without the announcement of the reset. A monitor's entry has that in `detail`."""
+    if not isinstance(text, Message):
+        return text
+    if "detail" in text.arguments:
+        return msg(text.template, **{**text.arguments, "detail": _extract_reason(text.arguments["detail"])})
+    return str(text.arguments.get("reason", text))

@@ -9,9 +9,10 @@ import json
 from dataclasses import replace
 from typing import Any, Iterable, Mapping
 
-from sundog.config.install import write_atomically
+from sundog.atomic_files import write_atomically
 from sundog.config.model import Cluster, DiskHolder, PassiveHolder, WitnessHolder, ZooKeeperHolder
 from sundog.errors import ConfigProblem
+from sundog.json_lines import encode_line
 from sundog.messages import msg
 
 _DEVICE_CLASSES: Mapping[str, Any] = {known.kind: known for known in (DiskHolder, WitnessHolder, ZooKeeperHolder)}
@@ -60,7 +61,7 @@ class QuorumDeviceRegistry:
         if new != self.devices:
             self.devices = new
             specs = {name: {"kind": device.kind, **_serialize_device(device)} for name, device in sorted(new.items())}
-            write_atomically(self._path, json.dumps(specs).encode() + b"\n")
+            write_atomically(self._path, encode_line(specs))
 
 
 def _serialize_device(device: PassiveHolder) -> dict[str, Any]:

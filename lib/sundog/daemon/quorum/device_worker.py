@@ -27,7 +27,7 @@ ResultCallback = Callable[[DiskReplied], None]
 LogFunction = Callable[[str, str, str], None]  # code, severity, text
 ExchangeOutcome = tuple[Optional[tuple[Block, ...]], Optional[SundogError]]
 
-_TITLES = {"disk": msg("quorum disk"), "witness": "witness", "zookeeper": msg("ZooKeeper ensemble")}
+_TITLES = {"disk": msg("quorum disk"), "witness": msg("witness"), "zookeeper": msg("ZooKeeper ensemble")}
 
 
 class QuorumDeviceWorker:
@@ -197,12 +197,12 @@ class QuorumDeviceWorker:
                 "HOLDER-FORGOT",
                 "warning",
                 msg(
-                    "{title} {device} has a new store ID ({store_id}, was {store_id2}): its files were lost or "
+                    "{title} {device} has a new store ID ({store_id}, was {old_store_id}): its files were lost or "
                     "replaced, and with them the writes that it had acknowledged",
                     title=self._title,
                     device=self.device,
                     store_id=store_id,
-                    store_id2=self._store_id,
+                    old_store_id=self._store_id,
                 ),
             )
         self._store_id = store_id or self._store_id

@@ -17,7 +17,7 @@ from sundog.config.fields import Cidr
 from sundog.config.model import Cluster
 from sundog.control.replies.status import ArbiterStatus
 from sundog.core.messages.events import PingTargetsReached
-from sundog.messages import msg
+from sundog.messages import join, msg
 
 _ROUNDS = 8  # rounds whose replies still count
 _ANSWERED_BEATS = 5  # an address counts as responding for this many heartbeat intervals after its last reply
@@ -236,9 +236,12 @@ class Pinger:
         }
 
     def describe_targets(self) -> str:
-        return ", ".join(
-            f"{target} {'answers' if state['answers'] else 'is silent'}"
-            for target, state in self.state()["targets"].items()
+        return join(
+            ", ",
+            (
+                msg("{host} answers", host=target) if state["answers"] else msg("{host} is silent", host=target)
+                for target, state in self.state()["targets"].items()
+            ),
         )
 
     def state(self) -> ArbiterStatus:

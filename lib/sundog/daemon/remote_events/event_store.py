@@ -12,7 +12,7 @@ from functools import partial
 from typing import NamedTuple, Optional
 
 from sundog import runtime
-from sundog.config.install import write_atomically
+from sundog.atomic_files import write_atomically
 from sundog.daemon.remote_events.protocol import WAITING
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError

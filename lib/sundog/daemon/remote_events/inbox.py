@@ -91,7 +91,7 @@ class EventInbox:
                     return EventResult(existing.state, existing.text, repeated=True)
                 reaction = self._check_ready(record)
                 begun = record._replace(
-                    state=BEGUN, text=msg("begun for {group} on {daemon}", group=record.group, daemon=self._daemon.name)
+                    state=BEGUN, text=msg("begun for {group} on {node}", group=record.group, node=self._daemon.name)
                 )
                 await self.records.put(begun)
             except SundogError as error:
@@ -130,9 +130,9 @@ class EventInbox:
         track = daemon.execution.tracks.get(group)
         reaction = self._reaction(record.link, record.event)
         if reaction is None or group not in reaction.groups:
-            raise SundogError(msg("{daemon} has a different configuration", daemon=daemon.name))
+            raise SundogError(msg("{node} has a different configuration", node=daemon.name))
         if daemon.is_shutting_down or not daemon.node.leader or self._responsible_node(group) != daemon.name:
-            raise SundogError(msg("{daemon} cannot act for group {group} now", daemon=daemon.name, group=group))
+            raise SundogError(msg("{node} cannot act for group {group} now", node=daemon.name, group=group))
         if entry.state != OFFLINE and find_suspension(daemon.node.ledger.maintenance, group):
             raise SundogError(msg("group {group} is suspended", group=group))
         if entry.state != OFFLINE and reaction.restart in suspended_parts(daemon.node.ledger.maintenance, group):
@@ -181,10 +181,10 @@ class EventInbox:
         return (
             EventResult(
                 FAILED,
-                msg("{action} failed on {daemon}: {failure}", action=action, daemon=self._daemon.name, failure=failure),
+                msg("{action} failed on {node}: {failure}", action=action, node=self._daemon.name, failure=failure),
             )
             if failure
-            else EventResult(DONE, msg("{action} is done on {daemon}", action=action, daemon=self._daemon.name))
+            else EventResult(DONE, msg("{action} is done on {node}", action=action, node=self._daemon.name))
         )
 
     async def _run_command(self, record: EventRecord, command: str) -> str:
@@ -201,11 +201,7 @@ class EventInbox:
         )
         if result.timed_out:
             return msg("it did not finish within {action_timeout_s:g} s", action_timeout_s=ACTION_TIMEOUT_S)
-        return (
-            ""
-            if result.ok
-            else clean(msg("status {rc} {last_line}", rc=result.rc, last_line=result.last_line or ""), 300)
-        )
+        return "" if result.ok else clean(msg("status {rc} {output}", rc=result.rc, output=result.last_line or ""), 300)
 
     async def _restart_resource(self, record: EventRecord, resource: str) -> str:
         ended = self._daemon.requested_restarts.begin(

@@ -71,11 +71,7 @@ class EventListener:
             # An address that is missing here belongs to another node, or is configured later.
             if error.errno in (errno.EADDRINUSE, errno.EACCES):
                 self._warn_once(
-                    msg(
-                        "cannot listen for events on port {endpoint}: {error}",
-                        endpoint=endpoint[1],
-                        error=error.strerror,
-                    )
+                    msg("cannot listen for events on port {port}: {error}", port=endpoint[1], error=error.strerror)
                 )
 
     async def _serve_client(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:

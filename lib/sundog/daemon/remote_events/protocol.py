@@ -7,13 +7,13 @@ clocks need to be compared.
 
 import asyncio
 import hmac
-import json
 import os
 import re
 from typing import Any, Mapping, NamedTuple
 
 from sundog import runtime
 from sundog.errors import SundogError
+from sundog.json_lines import MalformedLine, decode_line, encode_line
 from sundog.messages import msg
 from sundog.net.key_files import accepted_keys
 from sundog.system.async_wait import wait_for
@@ -49,7 +49,7 @@ def make_greeting() -> bytes:
 
 def sign_message(key: bytes, before: bytes, body: Mapping[str, Any]) -> bytes:
     """Return the line that carries `body`, with a signature that also covers the previous line, `before`."""
-    text = json.dumps(body).encode() + b"\n"
+    text = encode_line(body)
     return _signature(key, before, text) + b" " + text
 
 
@@ -72,8 +72,8 @@ def parse_event(line: bytes) -> RemoteEvent:
 
 def _parse_body(line: bytes) -> dict[str, Any]:
     try:
-        return dict(json.loads(line.partition(b" ")[2]))
-    except (TypeError, RecursionError):
+        return decode_line(line.partition(b" ")[2])
+    except MalformedLine:
         raise ValueError(msg("the message is not a JSON object")) from None
 
 

@@ -127,14 +127,15 @@ def _describe_use(node: str, copy: CopyReport) -> str:
     if not seconds:
         return msg("the copy on {node} is of unknown age", node=node)
     if copy.was_source:
-        return msg("the copy on {node} was in use until {utc} or later", node=node, utc=format_utc(seconds))
-    return msg("the copy on {node} has the round of {utc}", node=node, utc=format_utc(seconds))
+        return msg("the copy on {node} was in use until {time} or later", node=node, time=format_utc(seconds))
+    return msg("the copy on {node} has the round of {time}", node=node, time=format_utc(seconds))
 
 
 def describe_loss(loss: ReplicaLoss) -> str:
-    bound = (
-        ""
-        if loss["at_most_s"] is None
-        else msg(", which lacks at most the last {at_most_s:.0f} s of writes", at_most_s=loss["at_most_s"])
+    if loss["at_most_s"] is None:
+        return msg("with its copy of {dataset}", dataset=loss["dataset"])
+    return msg(
+        "with its copy of {dataset}, which lacks at most the last {seconds:.0f} s of writes",
+        dataset=loss["dataset"],
+        seconds=loss["at_most_s"],
     )
-    return msg("with its copy of {dataset}{bound}", dataset=loss["dataset"], bound=bound)

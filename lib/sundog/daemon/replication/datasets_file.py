@@ -3,7 +3,7 @@
 import contextlib
 from typing import Iterable
 
-from sundog.config.install import write_atomically
+from sundog.atomic_files import write_atomically
 
 
 class ReplicatedDatasetsFile:

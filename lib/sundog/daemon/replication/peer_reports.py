@@ -169,7 +169,10 @@ class ReplicaReportExchange:
 
     def _store(self, peer: str, text: object) -> bool:
         try:
-            self._received[peer] = (decode_message(NodeReplicas, json.loads(str(text))), self._daemon.loop.time())
+            self._received[peer] = (
+                decode_message(NodeReplicas, json.loads(str(text))),
+                self._daemon.loop.time(),
+            )
         except (ValueError, RecursionError):
             return False
         return True

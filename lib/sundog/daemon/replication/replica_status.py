@@ -12,7 +12,7 @@ from sundog.core.placement.manual_standbys import is_manual_standby
 from sundog.daemon.replication.copy_histories import compare_copies
 from sundog.daemon.replication.peer_reports import NodeReplicas
 from sundog.daemon.replication.service_bridge import SILENT_AFTER_S
-from sundog.messages import msg
+from sundog.messages import Message, msg
 from sundog.replication.damage import rebuild_command
 from sundog.replication.duties import (
     SERVICE_FMRI,
@@ -167,7 +167,14 @@ def describe_fault(fault: Optional[ReplicationFault]) -> Optional[ReplicaFaultIn
 
 def describe_fault_on(node: str, fault: Optional[ReplicationFault]) -> Optional[ReplicaFaultInfo]:
     """Describe a fault that is shown beside the name of `node`. Its detail then names only another host."""
-    return None if fault is None else describe_fault(replace(fault, detail=fault.detail.removeprefix(f"{node}: ")))
+    return None if fault is None else describe_fault(replace(fault, detail=_without_node(fault.detail, node)))
+
+
+def _without_node(detail: str, node: str) -> str:
+    """Remove the node's name from the start of a detail. The rest keeps its ID if it is a message of its own."""
+    rest = detail.removeprefix(f"{node}: ")
+    inner = (*detail.parts, *detail.arguments.values()) if isinstance(detail, Message) else ()
+    return next((text for text in (detail, *inner) if text == rest), rest)
 
 
 def silent_service_fault(node: str) -> ReplicaFaultInfo:

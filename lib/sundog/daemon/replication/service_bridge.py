@@ -291,9 +291,9 @@ class ReplicationBridge:
                 "notice",
                 msg(
                     "dataset {dataset} is no longer replicated: Sundog's snapshots and holds are removed on "
-                    "{daemon}, and the data stays",
+                    "{node}, and the data stays",
                     dataset=dataset,
-                    daemon=self._daemon.name,
+                    node=self._daemon.name,
                 ),
             )
         self._datasets.names.discard(dataset)
@@ -305,9 +305,9 @@ class ReplicationBridge:
             "warning",
             msg(
                 "dataset {dataset} is no longer replicated, but Sundog's snapshots could not be removed from "
-                "it on {daemon}: {detail}",
+                "it on {node}: {detail}",
                 dataset=dataset,
-                daemon=self._daemon.name,
+                node=self._daemon.name,
                 detail=fault.detail,
             ),
         )

@@ -2,11 +2,11 @@
 
 import asyncio
 import contextlib
-import json
 
 from sundog import message_codec, peer_requests
 from sundog.control.operation_table import METHOD, MONITOR, OPERATIONS
 from sundog.errors import SundogError
+from sundog.json_lines import decode_line, encode_line
 from sundog.json_types import Answer
 from sundog.messages import msg
 from sundog.net.tcp.node_tls import TlsStream
@@ -63,9 +63,9 @@ class PeerRelay:
     async def _forward(self, request: Answer) -> Answer:
         reader, writer = await asyncio.open_unix_connection(self._path, limit=peer_requests.MAX_BYTES)
         try:
-            writer.write(json.dumps(request).encode() + b"\n")
+            writer.write(encode_line(request))
             while True:
-                reply: Answer = json.loads(await reader.readline())
+                reply = decode_line(await reader.readline())
                 if "ok" in reply:  # Earlier lines report progress.
                     return reply
         finally:

@@ -9,25 +9,24 @@ from typing import Collection, Iterator, Mapping, Sequence, Union
 from sundog.config.fields import Cidr
 from sundog.config.model import Cluster, DiskLink, FormerName, LanLink, Monitor, Resource
 from sundog.json_types import Plain
-from sundog.messages import msg
 
 _HEARTBEAT_COMMENTS = {
-    "lanhb": msg("LAN Heartbeat"),
-    "lankhb": msg("LAN Heartbeat"),
-    "diskhb": msg("DISK Heartbeat"),
-    "comhb": msg("COM Heartbeat"),
-    "pingnp": msg("ping resolution"),
+    "lanhb": "LAN Heartbeat",
+    "lankhb": "LAN Heartbeat",
+    "diskhb": "DISK Heartbeat",
+    "comhb": "COM Heartbeat",
+    "pingnp": "ping resolution",
 }
 #: The parameters that any reader of the status may see. Commands are not among them.
 _PARAMETER_LABELS = {
-    "pool": msg("Target Name"),
+    "pool": "Target Name",
     "dataset": "Dataset",
-    "device": msg("Device Name"),
-    "mountpoint": msg("Mount Point"),
-    "fstype": msg("File System"),
+    "device": "Device Name",
+    "mountpoint": "Mount Point",
+    "fstype": "File System",
     "zone": "Zone",
 }
-_FINAL_ACTIONS = {"nothing": msg("No Operation"), "stop-group": msg("Stop Group"), "reset-host": msg("Reset Host")}
+_FINAL_ACTIONS = {"nothing": "No Operation", "stop-group": "Stop Group", "reset-host": "Reset Host"}
 
 
 def describe_objects(cluster: Cluster, node: str) -> Plain:
@@ -110,8 +109,8 @@ def _describe_heartbeats(cluster: Cluster) -> Iterator[Plain]:
 def _describe_group(entry: FormerName, cluster: Cluster, server_names: Mapping[str, str]) -> Plain:
     group = cluster.groups[entry.targets[0]]
     settings = {
-        "Startup Attribute": msg("Manual Startup") if group.rules.start == "manual" else msg("Auto Startup"),
-        "Failback Attribute": msg("Manual Failback") if group.failback == "manual" else msg("Auto Failback"),
+        "Startup Attribute": "Manual Startup" if group.rules.start == "manual" else "Auto Startup",
+        "Failback Attribute": "Manual Failback" if group.failback == "manual" else "Auto Failback",
         "Servers that can run the Group": ", ".join(server_names[node] for node in group.nodes),
     }
     return {**_describe(entry, settings), "group": group.name, "nodes": list(group.nodes)}

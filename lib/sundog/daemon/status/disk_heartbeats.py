@@ -99,10 +99,10 @@ class DiskHeartbeatWatch:
                 "LINK-BACK",
                 "notice",
                 msg(
-                    "{node} sees the disk heartbeat of {peer_link} on link {peer_link2} again",
+                    "{node} sees the disk heartbeat of {peer} on link {link} again",
                     node=self.node.name,
-                    peer_link=peer_link[0],
-                    peer_link2=peer_link[1],
+                    peer=peer_link[0],
+                    link=peer_link[1],
                 ),
                 "",
                 peer_link[0],
@@ -114,7 +114,7 @@ class DiskHeartbeatWatch:
         if peer_link in self._lost or now - since <= patience_s:
             return
         self._lost.add(peer_link)
-        silent = msg("for {now:.1f} s", now=now - at) if at > NEVER else msg("since this daemon started")
+        silent = msg("for {seconds:.1f} s", seconds=now - at) if at > NEVER else msg("since this daemon started")
         self.log(
             "LINK-LOST",
             "warning",

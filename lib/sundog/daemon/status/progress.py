@@ -10,9 +10,9 @@ from sundog.daemon.groups.state_machine import ACTIVATING, DEACTIVATING, RESTART
 from sundog.messages import join, msg
 
 _PHASE_LABELS: Mapping[str, str] = {
-    ACTIVATING: "starting",
-    DEACTIVATING: "stopping",
-    RESTARTING: "restarting",
+    ACTIVATING: msg("starting"),
+    DEACTIVATING: msg("stopping"),
+    RESTARTING: msg("restarting"),
     RETURNING: msg("starting again"),
 }
 
@@ -29,10 +29,10 @@ def describe_progress(execution: GroupExecutor, group: str) -> GroupProgress:
             clock = time.localtime(runtime.current().time() + killed_at - execution.loop.time())
             waits.append(
                 msg(
-                    "{processes} of {name} still running, to be killed at {strftime}",
+                    "{processes} of {name} still running, to be killed at {time}",
                     processes=processes,
                     name=name,
-                    strftime=time.strftime("%H:%M:%S", clock),
+                    time=time.strftime("%H:%M:%S", clock),
                 )
             )
     return {"doing": _PHASE_LABELS[track.phase], "waits_for": join("; ", filter(None, waits))}

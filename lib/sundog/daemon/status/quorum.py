@@ -242,13 +242,13 @@ def _voter_state(
     if name not in ledger.voters and name not in ledger.next_voters:
         return False, msg("is to be added")
     if leader is None and name in daemon.cluster.nodes and ledger_store_id != voters.NO_STORE:
-        return (True, "answers") if _is_heard(daemon, name) else (False, "silent")
+        return (True, msg("answers")) if _is_heard(daemon, name) else (False, msg("silent"))
     if leader is None:
         return False, msg("unknown: no leader")
     if ledger_store_id == voters.NO_STORE or heard is None:
         return False, msg("has not answered yet")
     is_responding = heard[0] <= daemon.cluster.timing.timeout_s
-    state = "answers" if is_responding else "silent"
+    state = msg("answers") if is_responding else msg("silent")
     return is_responding, state if name in voters.configured_names(daemon.cluster) else msg(
         "{state}; is to be removed", state=state
     )

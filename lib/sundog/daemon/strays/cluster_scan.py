@@ -3,12 +3,13 @@
 import asyncio
 from typing import Any, Mapping, Protocol
 
+from sundog import polling
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.strays.local_scan import StrayScanner
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.peer_requests import PeerClient
 
 #: Including the leader's reply, this stays within the 30 s that a client waits.
@@ -59,10 +60,8 @@ class StraySurvey:
             self._peers.ask_all({"op": "check-strays", "group": group}, self._peers.up(), _REPLY_TIMEOUT_S),
         )
         replies = {daemon.name: own, **others}
-        until = daemon.loop.time() + _RECORD_TIMEOUT_S
-        while not self._is_recorded(replies) and daemon.loop.time() < until:
-            await asyncio.sleep(_POLL_S)
-        return "".join(msg("; {note}", note=note) for note in self._notes(replies))
+        await polling.wait_until_async(lambda: self._is_recorded(replies), _RECORD_TIMEOUT_S, _POLL_S)
+        return join("", (msg("; {note}", note=note) for note in self._notes(replies)))
 
     def _is_recorded(self, replies: Mapping[str, Mapping[str, Any]]) -> bool:
         """Return whether, for each stray found, the ledger names its node or at least two nodes."""

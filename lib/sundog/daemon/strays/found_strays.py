@@ -6,9 +6,9 @@ forgets that a pool was imported on two hosts. Times are seconds on the monotoni
 
 import contextlib
 import json
-import os
 from typing import Callable, Mapping, NamedTuple, Optional
 
+from sundog.atomic_files import write_atomically
 from sundog.config.model import Group
 from sundog.core.ledger.ledger import truncate_reason
 from sundog.core.messages.frames import StrayReport
@@ -109,13 +109,13 @@ class StrayRegister:
                     "STRAY-EXPIRED",
                     "warning",
                     msg(
-                        "{node} has been unable to check {name} for {scale:g} s, so it no longer blocks group "
-                        "{group}; last seen: {one}",
+                        "{node} has been unable to check {name} for {seconds:g} s, so it no longer blocks group "
+                        "{group}; last seen: {sighting}",
                         node=self._node,
                         name=name,
-                        scale=host_speed.scale(UNCONFIRMED_S),
+                        seconds=host_speed.scale(UNCONFIRMED_S),
                         group=group,
-                        one=one,
+                        sighting=one,
                     ),
                     group,
                 )
@@ -128,10 +128,10 @@ class StrayRegister:
                 "STRAY-ADOPTED",
                 "notice",
                 msg(
-                    "group {key} starts on {node} and adopts {key2}: {what}",
-                    key=key[0],
+                    "group {group} starts on {node} and adopts {resource}: {what}",
+                    group=key[0],
                     node=self._node,
-                    key2=key[1],
+                    resource=key[1],
                     what=one.activity.what,
                 ),
                 key[0],
@@ -141,7 +141,11 @@ class StrayRegister:
         return {group for group, _ in self.sightings}
 
     def problems(self, group: str) -> list[str]:
-        return [f"{name}: {one}" for (of_group, name), one in self.sightings.items() if of_group == group]
+        return [
+            msg("{name}: {sighting}", name=name, sighting=one)
+            for (of_group, name), one in self.sightings.items()
+            if of_group == group
+        ]
 
     def adoptable(self) -> set[Key]:
         return {key for key, one in self.sightings.items() if one.adoptable}
@@ -168,6 +172,5 @@ class StrayRegister:
             return
         self._saved = dict(self.sightings)
         with contextlib.suppress(OSError):
-            with open(f"{self._path}.new", "w", encoding="utf-8") as file:
-                json.dump([(*key, *one) for key, one in self.sightings.items()], file)
-            os.replace(f"{self._path}.new", self._path)
+            rows = [(*key, *one) for key, one in self.sightings.items()]
+            write_atomically(self._path, json.dumps(rows).encode(), sync=False)

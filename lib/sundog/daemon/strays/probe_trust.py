@@ -25,8 +25,8 @@ import json
 import re
 from typing import Iterable
 
+from sundog.atomic_files import write_atomically
 from sundog.config.fields import Cidr
-from sundog.config.install import write_atomically
 from sundog.config.model import Cluster, Resource
 from sundog.resource.parts.activity_checks import probe_command
 

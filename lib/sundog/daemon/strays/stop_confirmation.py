@@ -6,6 +6,7 @@ The service manager knows only its own processes. A server that an operator has 
 import asyncio
 from typing import Any, Coroutine, Optional, Protocol
 
+from sundog import polling
 from sundog.config.model import Group, Resource
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
 from sundog.core.placement import state_transitions
@@ -140,12 +141,11 @@ class StopConfirmer:
 
     async def _stays_positive(self, one: Resource) -> Optional[bool]:
         """Return whether the probe stays positive for the grace period, or None if its result is unknown."""
-        until = self._daemon.loop.time() + GRACE_S
-        while is_positive := await self._probes.run(one):
-            if self._daemon.loop.time() >= until:
-                return True
-            await asyncio.sleep(_RETRY_S)
-        return is_positive
+        async for _ in polling.attempts_async(GRACE_S, _RETRY_S):
+            is_positive = await self._probes.run(one)
+            if not is_positive:
+                return is_positive
+        return True
 
     def _is_online_here(self, group: str) -> bool:
         entry = self._daemon.node.ledger.groups.get(group, NEW_ENTRY)

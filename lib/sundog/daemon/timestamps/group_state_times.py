@@ -4,11 +4,11 @@ The times are kept in a file that is deleted at boot, so they survive a restart 
 """
 
 import json
-import os
 import time
 from typing import Any, Mapping, NamedTuple
 
 from sundog import runtime
+from sundog.atomic_files import write_atomically
 from sundog.control.replies.groups import GroupTimes
 from sundog.core.ledger.ledger import GroupEntry
 
@@ -63,11 +63,8 @@ class GroupTimestamps:
             self._save()
 
     def _save(self) -> None:
-        temporary = f"{self.path}.{os.getpid()}"
         try:
-            with open(os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w", encoding="utf-8") as file:
-                file.write(json.dumps(self._rows))
-            os.replace(temporary, self.path)
+            write_atomically(self.path, json.dumps(self._rows).encode(), sync=False)
         except OSError:
             # The only loss is that a restarted daemon does not know the times.
             return
