@@ -20,7 +20,7 @@ import os
 import sys
 
 from sundog import platforms, runtime
-from sundog.control.connection import CONTROL, TIMEOUT_MULTIPLIER_FILE, Connection
+from sundog.control.connection import CONTROL, TIMEOUT_MULTIPLIER_FILE, Connection, ask_for_ids
 from sundog.errors import ConfigProblem, NotPermitted, SundogError
 from sundog.messages import msg
 from sundog.method_args import build_params, parse_args
@@ -131,7 +131,7 @@ class MethodCall:
             return make_default_host()
 
     def start(self) -> None:
-        reply = self.coordinator.request({"op": "permit", **self.request_fields}, WAIT_FOR_COORDINATOR_S)
+        reply = self.coordinator.request(ask_for_ids({"op": "permit", **self.request_fields}), WAIT_FOR_COORDINATOR_S)
         if reply.get("ok") is not True:
             refusal = RestartDenied if reply.get("withheld") is True else NotPermitted
             raise refusal(str(reply.get("error", msg("no permit"))), str(reply.get("remedy", "")))

@@ -13,6 +13,8 @@ from sundog.messages import msg
 
 async def grant_permit(call: ClientCall, group: str, resource: str) -> Answer:
     reply = await call.daemon.permit(group, resource)
+    if reply["ok"]:
+        call.wants_ids = False  # Only a refusal is shown, and restoring messages would delay the start.
     variables = call.daemon.execution.command_variables(group, resource, "start") if reply["ok"] else {}
     return {**reply, "variables": variables} if variables else reply
 
