@@ -22,7 +22,7 @@ from sundog.control.connection import ask_for_ids
 from sundog.control.message_transport import encode_document, encode_with_ids, restore_ids
 from sundog.errors import SundogError
 from sundog.json_types import Answer
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.net.key_files import load_key
 from sundog.net.tcp import node_tls
 from sundog.system.async_wait import wait_for
@@ -327,4 +327,8 @@ def _describe_error(error: BaseException) -> str:
         return msg("timed out")
     if isinstance(error, asyncio.IncompleteReadError):
         return msg("it closed the connection")
-    return os.strerror(error.errno) if isinstance(error, ConnectionError) and error.errno else str(error)
+    return (
+        strerror(OSError(error.errno, os.strerror(error.errno)))
+        if isinstance(error, ConnectionError) and error.errno
+        else str(error)
+    )

@@ -8,8 +8,9 @@ import json
 from typing import Any, Callable, Mapping, Sequence
 
 from sundog import message_codec
-from sundog.config.size_limits import MAX_MESSAGE_BYTES
 
+#: The limit of the control socket and of peer requests. This layer cannot import config/size_limits.py.
+MAX_MESSAGE_BYTES = 64 << 20
 _BATCH_SIZE = 100
 
 

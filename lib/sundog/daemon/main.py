@@ -82,7 +82,7 @@ from sundog.directories import PRIVATE, make_directory, make_files_private, make
 from sundog.errors import ConfigProblem, SundogError
 from sundog.failfast.server import read_lease_deadline
 from sundog.journal.audit_journal import AuditedJournal
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.monitord import check_fingerprints
 from sundog.net.heartbeat_links import HeartbeatLinks
 from sundog.net.tcp.connection_limits import is_accept_failure, raise_descriptor_limit
@@ -594,7 +594,7 @@ class DaemonRun:
                 msg(
                     "cannot accept connections: {error}; check open files with '{command}', and memory "
                     "with '{memory_command}'",
-                    error=error.strerror,
+                    error=strerror(error),
                     command=commands.show_open_files(os.getpid()),
                     memory_command=commands.show_memory(),
                 ),

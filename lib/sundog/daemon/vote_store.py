@@ -17,7 +17,7 @@ from sundog.config.install import write_failure_hint
 from sundog.core.messages.effects import VoteState
 from sundog.daemon.disk_space_reserve import DiskReserve
 from sundog.errors import ConfigProblem, SundogError
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.net.codec import FrameError, pack, unpack
 from sundog.system.log import log
 
@@ -48,7 +48,7 @@ class VoteStore:
             if is_new:
                 sync_directory(os.path.dirname(path))
         except OSError as error:
-            raise StoreFailed(msg("{path}: {error}", path=path, error=error.strerror), self._remedy) from None
+            raise StoreFailed(msg("{path}: {error}", path=path, error=strerror(error)), self._remedy) from None
         self._sequence = 0
         self._count_fd: Optional[int] = None  # descriptor of the count file
 
@@ -98,7 +98,7 @@ class VoteStore:
         try:
             self.reserve.write(partial(self._write, raw, (sequence % 2) * SLOT_BYTES))
         except OSError as error:
-            raise StoreFailed(msg("{path}: {error}", path=self.path, error=error.strerror), self._remedy) from None
+            raise StoreFailed(msg("{path}: {error}", path=self.path, error=strerror(error)), self._remedy) from None
         self._sequence = sequence
         self._write_count(stored.store_id)
 
@@ -142,7 +142,7 @@ class VoteStore:
         try:
             rename(self.path, new_path)
         except OSError as error:
-            raise StoreFailed(msg("{path}: {error}", path=self.path, error=error.strerror), self._remedy) from None
+            raise StoreFailed(msg("{path}: {error}", path=self.path, error=strerror(error)), self._remedy) from None
         return new_path
 
     def close(self) -> None:

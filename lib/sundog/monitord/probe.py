@@ -12,7 +12,7 @@ from typing import Any, Callable, Mapping, NamedTuple, Optional, Sequence
 from sundog import fmris, platforms
 from sundog.errors import SundogError
 from sundog.kinds import MONITORS, Condition
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.method_args import build_params, parse_args
 from sundog.monitor import SILENT, TIMED_OUT, ask
 from sundog.monitor.parts.connection_pool import ConnectionPool
@@ -140,7 +140,7 @@ def run_check(answers: CommandCache, order: CheckOrder, reserve: Optional[Connec
             msg(
                 "{filename}: {error}",
                 filename=error.filename or msg("the resource cannot be checked"),
-                error=error.strerror,
+                error=strerror(error),
             ),
         )
     except Exception as error:  # noqa: BLE001  # a defect in one type must not stop the checks of all others

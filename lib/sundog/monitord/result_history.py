@@ -13,7 +13,7 @@ import time
 from collections import deque
 from typing import Callable, Iterator, NamedTuple
 
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.monitord.health_state import BAD, GOOD, UNKNOWN
 
 DIRECTORY = "/var/sundog/answers"
@@ -98,7 +98,7 @@ class HistoryWriter:
                 problem = msg(
                     "check results cannot be stored in {directory}: {error}",
                     directory=self._directory,
-                    error=error.strerror,
+                    error=strerror(error),
                 )
         if problem and problem != self._last_error:
             self._log(problem)

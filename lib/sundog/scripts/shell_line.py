@@ -16,7 +16,7 @@ from sundog.config.script_files import script_of
 from sundog.directories import RUN, make_directory
 from sundog.errors import SundogError
 from sundog.kinds import CARRIED
-from sundog.messages import join, msg
+from sundog.messages import join, msg, strerror
 
 USER_COPIES = f"{RUN}/scripts"
 _SYSTEM_PATH = ("/usr/sbin", "/usr/bin")
@@ -77,7 +77,7 @@ def _copy_for_user(script: str, user: str) -> str:
         ) from None
     except OSError as error:
         raise SundogError(
-            msg("cannot copy {script} for user {user}: {error}", script=script, user=user, error=error.strerror),
+            msg("cannot copy {script} for user {user}: {error}", script=script, user=user, error=strerror(error)),
             f"df -h {RUN}",
         ) from None
     return os.path.join(top, script)

@@ -6,6 +6,7 @@ import json
 import pytest
 
 from sundog import message_codec
+from sundog.config import size_limits
 from sundog.control import message_transport
 from sundog.daemon.history_store import HistoryStore
 from sundog.daemon.offload.child_process import ChildRunner
@@ -77,6 +78,7 @@ def test_history_passes_ids_on_and_its_digests_ignore_them(tmp_path):
 
 
 def test_ids_are_left_out_of_a_reply_that_they_would_make_too_large(monkeypatch):
+    assert message_transport.MAX_MESSAGE_BYTES == size_limits.MAX_MESSAGE_BYTES
     monkeypatch.setattr(message_transport, "MAX_MESSAGE_BYTES", 50)
     assert json.loads(asyncio.run(message_transport.encode_with_ids({"error": FULL}))) == {"error": FULL}
 

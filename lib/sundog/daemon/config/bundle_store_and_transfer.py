@@ -24,7 +24,7 @@ from sundog.config.script_files import file_bytes
 from sundog.config.size_limits import MAX_MESSAGE_BYTES
 from sundog.daemon.tasks import TaskSet, in_thread
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.net.tcp import node_tls
 from sundog.net.tcp.certificate import TemporaryCertificate, create_certificate
 from sundog.net.tcp.connection_limits import HandshakeLimiter, peer_address
@@ -55,7 +55,7 @@ def store_error(error: OSError, subject: str) -> ConfigStoreError:
     """Convert an OSError into `ConfigStoreError`. The message names `subject` if the error has no file name."""
     out_of_descriptors = error.errno in (errno.EMFILE, errno.ENFILE)
     return ConfigStoreError(
-        msg("{filename}: {error}", filename=error.filename or subject, error=error.strerror or error),
+        msg("{filename}: {error}", filename=error.filename or subject, error=strerror(error)),
         msg("run '{command}' to list the open files", command=platforms.current().commands.show_open_files(os.getpid()))
         if out_of_descriptors
         else msg("check with 'df -h' and 'mount' that the file system has space and is writable"),

@@ -14,7 +14,7 @@ from sundog.daemon.groups.execution import GroupHost
 from sundog.drill import leftovers
 from sundog.errors import SundogError
 from sundog.kinds import Activity, Problem, defect
-from sundog.messages import join, msg
+from sundog.messages import join, msg, strerror
 from sundog.resource.parts import activity_checks
 from sundog.resource.parts.config_change_checks import PlannedResource, PrecheckProblem, check_planned_resources
 from sundog.resource.parts.preflight import cache_commands, find_standby_warnings, run_preflight, tidy_standby
@@ -169,7 +169,7 @@ class LocalHostOperations(HostOperations):
             _stop_resource(host, target, self.manager.name_of(target.unit(group.name)))
         except OSError as error:
             raise SundogError(
-                msg("{name} cannot be stopped: {error}", name=name, error=error.strerror),
+                msg("{name} cannot be stopped: {error}", name=name, error=strerror(error)),
                 msg("check the host's health with 'sundog status', and stop {name} by hand", name=name),
             ) from error
         except SundogError:
@@ -292,7 +292,7 @@ def _missing_prerequisites(cluster: Cluster, group: Group) -> list[str]:
             *(text for one in group.monitors for text in monitor.lacks(one)),
         ]
     except OSError as error:
-        return [msg("{filename}: {error}", filename=error.filename or group.name, error=error.strerror)]
+        return [msg("{filename}: {error}", filename=error.filename or group.name, error=strerror(error))]
 
 
 def _was_started_at_boot(host: Host, one: Resource) -> bool:

@@ -23,7 +23,7 @@ from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.tasks import in_thread
 from sundog.directories import PRIVATE
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.peer_requests import PeerClient
 from sundog.system import host_speed
 
@@ -61,7 +61,7 @@ class HostShutdown:
                 msg(
                     "{marker_path}: {error}; after the boot, run 'sundog cluster start'",
                     marker_path=self._marker_path,
-                    error=error.strerror,
+                    error=strerror(error),
                 )
             )
         await asyncio.sleep(_REPLY_DELAY_S)

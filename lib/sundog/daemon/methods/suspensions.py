@@ -8,7 +8,7 @@ from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import ONLINE, STOPPING, Ledger
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups.execution import GroupExecutor
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.platforms.hold_files import HoldFiles
 from sundog.platforms.service_manager import ServiceManager
 from sundog.resource import by_hook
@@ -82,7 +82,7 @@ class Suspensions:
                     "suspension: {manager} may restart a suspended service: {filename}: {error}",
                     manager=manager,
                     filename=error.filename,
-                    error=error.strerror,
+                    error=strerror(error),
                 ),
             )
         self._held = held

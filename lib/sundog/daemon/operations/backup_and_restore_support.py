@@ -7,7 +7,7 @@ from functools import partial
 from sundog.daemon.operations import Answer, ClientCall, one_line
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.resource.parts import first_import_after_restore
 
 
@@ -42,7 +42,7 @@ async def accept_local_pools(call: ClientCall, group: str) -> Answer:
         }
     except OSError as error:
         raise SundogError(
-            msg("{directory}: {error}", directory=first_import_after_restore.DIRECTORY, error=error.strerror)
+            msg("{directory}: {error}", directory=first_import_after_restore.DIRECTORY, error=strerror(error))
         ) from None
 
 

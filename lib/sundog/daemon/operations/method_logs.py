@@ -17,7 +17,7 @@ from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.platforms.service_manager import FailedRun, ServiceManager
 from sundog.resource import by_hook
 from sundog.secret import redaction
@@ -69,7 +69,7 @@ async def _gather_logs(daemon: Daemon, group: str, here: bool) -> Answer:
             replies[daemon.name] = {"error": str(error)}
         except OSError as error:
             replies[daemon.name] = {
-                "error": msg("{filename} cannot be read: {error}", filename=error.filename, error=error.strerror)
+                "error": msg("{filename} cannot be read: {error}", filename=error.filename, error=strerror(error))
             }
     return {
         "ok": True,

@@ -6,7 +6,7 @@ from typing import Callable, Optional
 from sundog import platforms, runtime
 from sundog.failfast import sockets
 from sundog.failfast.host_reset import reset_host
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.system import host_speed
 from sundog.system.async_wait import wait_for
 
@@ -148,7 +148,7 @@ class DeadlineKeeper:
         try:
             self._sock.sendto(message.encode(), self.peer)
         except OSError as error:
-            self._log_silence(error.strerror or "unknown")
+            self._log_silence(strerror(error) or msg("unknown"))
 
     def _retry_if_unacknowledged(self) -> None:
         self._retry = None

@@ -12,7 +12,7 @@ import queue
 from typing import Callable, Optional
 
 from sundog import platforms, runtime
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.system import process
 
 TRUE = "/usr/bin/true"
@@ -31,7 +31,7 @@ def check_process_start(program: str = TRUE) -> str:
     try:
         pid = process.start([program], {}, (None, 1, 2))
     except OSError as error:
-        return msg("no process can be started: {error}", error=error.strerror)
+        return msg("no process can be started: {error}", error=strerror(error))
     process.wait(pid)
     return ""
 
@@ -72,7 +72,7 @@ def check_disk_write(path: str) -> str:
             os.close(fd)
     except OSError as error:
         kind = PersistentProblem if error.errno in (errno.ENOSPC, errno.EDQUOT) else str
-        return kind(msg("{path} cannot be written: {error}", path=path, error=error.strerror))
+        return kind(msg("{path} cannot be written: {error}", path=path, error=strerror(error)))
     return "" if same else msg("{path} does not hold what was written to it", path=path)
 
 

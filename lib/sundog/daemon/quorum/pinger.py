@@ -17,7 +17,7 @@ from sundog.config.fields import Cidr
 from sundog.config.model import Cluster
 from sundog.control.replies.status import ArbiterStatus
 from sundog.core.messages.events import PingTargetsReached
-from sundog.messages import join, msg
+from sundog.messages import join, msg, strerror
 
 _ROUNDS = 8  # rounds whose replies still count
 _ANSWERED_BEATS = 5  # an address counts as responding for this many heartbeat intervals after its last reply
@@ -163,7 +163,7 @@ class Pinger:
                 self.log(
                     "ARBITER-NO-SOCKET",
                     "error",
-                    msg("cannot open a socket to reach the ping targets: {error}", error=error.strerror),
+                    msg("cannot open a socket to reach the ping targets: {error}", error=strerror(error)),
                 )
             return None
         sock.setblocking(False)

@@ -16,7 +16,7 @@ from sundog.atomic_files import write_atomically
 from sundog.daemon.remote_events.protocol import WAITING
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 
 #: Longer than a sender keeps trying, so that a repeated event is recognised.
 RETENTION_S = 3 * 86400.0
@@ -71,7 +71,7 @@ class EventStore:
                 await in_thread(asyncio.get_running_loop(), partial(self._write, record, sorted(expired)))
             except OSError as error:
                 raise SundogError(
-                    msg("{directory}: {error}", directory=self._directory, error=error.strerror),
+                    msg("{directory}: {error}", directory=self._directory, error=strerror(error)),
                     msg("check the free space with 'df -h'"),
                 ) from None
             for key in expired:

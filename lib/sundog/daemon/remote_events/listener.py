@@ -7,7 +7,7 @@ from typing import Awaitable, Callable, Optional
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.remote_events import protocol
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.net.key_files import load_key
 from sundog.net.tcp.connection_limits import HandshakeLimiter, peer_address
 
@@ -71,7 +71,7 @@ class EventListener:
             # An address that is missing here belongs to another node, or is configured later.
             if error.errno in (errno.EADDRINUSE, errno.EACCES):
                 self._warn_once(
-                    msg("cannot listen for events on port {port}: {error}", port=endpoint[1], error=error.strerror)
+                    msg("cannot listen for events on port {port}: {error}", port=endpoint[1], error=strerror(error))
                 )
 
     async def _serve_client(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:

@@ -14,7 +14,7 @@ from typing import Any, Mapping, NamedTuple
 from sundog import runtime
 from sundog.errors import SundogError
 from sundog.json_lines import MalformedLine, decode_line, encode_line
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.net.key_files import accepted_keys
 from sundog.system.async_wait import wait_for
 from sundog.text import clean
@@ -98,7 +98,9 @@ async def send_event(address: str, port: int, key: bytes, event: RemoteEvent) ->
         body = _parse_body(reply)
     except (OSError, ValueError, asyncio.TimeoutError) as error:
         reason = (
-            os.strerror(error.errno) if isinstance(error, OSError) and error.errno else str(error) or msg("no answer")
+            strerror(OSError(error.errno, os.strerror(error.errno)))
+            if isinstance(error, OSError) and error.errno
+            else str(error) or msg("no answer")
         )
         raise SundogError(msg("{address} port {port}: {reason}", address=address, port=port, reason=reason)) from None
     text = clean(str(body.get("text")))
