@@ -12,7 +12,7 @@ from sundog.core.placement import pending_restart_marks
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.forecast import run_forecast, run_forecast_with_stops
 from sundog.incident.start_stop_durations import GroupDurations
-from sundog.messages import join, msg
+from sundog.messages import join, msg, msg_in
 
 STOP, RESTART, MOVE, EXTEND, START, KEEP = ACTIONS = "stop", "restart", "move", "extend", "start", "keep"
 INTERRUPTING = (STOP, RESTART, MOVE)
@@ -216,7 +216,9 @@ def _describe_differences(old: Cluster, new: Cluster, before: Group, after: Grou
         msg("{name} changes", name=name) if name in old_resources else msg("{name} is added", name=name)
         for name in changed
     )
-    yield from (msg("{name} is removed", name=name) for name in old_resources if name not in new_resources)
+    yield from (
+        msg_in("forecast", "{name} is removed", name=name) for name in old_resources if name not in new_resources
+    )
     # `before` and `depth` are derived from the ordering of other groups, so they are not a change of this one.
     rules = replace(before.rules, before=after.rules.before, depth=after.rules.depth)
     have_nodes_changed = (before.nodes, before.manual_nodes) != (after.nodes, after.manual_nodes)
