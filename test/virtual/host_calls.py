@@ -14,6 +14,7 @@ from sundog.cli.apply import is_installed
 from sundog.config.install import DIRECTORY, install
 from sundog.errors import SundogError
 from sundog.fence.parts.power_control import create_device
+from sundog.message_codec import attach, restore
 from sundog.monitord.health_state import INSPECT, UNKNOWN, ProbeResult
 from sundog.monitord.probe import ProbeOutcome
 from sundog.net.tcp.certificate import create_certificate
@@ -53,10 +54,10 @@ def _run_child(argv, timeout_s, input):
     threads.sleep(0.05)
     module, _, name = argv[-1].partition(":")
     try:
-        status, result = 0, getattr(import_module(module), name)(**json.loads(input))
+        status, result = 0, getattr(import_module(module), name)(**restore(json.loads(input)))
     except SundogError as error:
         status, result = 1, error.answer()
-    return CommandResult(tuple(argv), status, json.dumps(result), "", False, 0.05)
+    return CommandResult(tuple(argv), status, json.dumps(attach(result)), "", False, 0.05)
 
 
 def _probe(name):
