@@ -117,9 +117,9 @@ def test(session: Session, alert: Optional[str], file: str) -> int:
     ok = all(result["ok"] for result in results)
     lines = [
         msg(
-            "{alert}: {value}",
+            "{alert}: {result}",
             alert=result["alert"],
-            value="sent" if result["ok"] else formatting.printable(result["error"]),
+            result=msg("sent") if result["ok"] else formatting.printable(result["error"]),
         )
         + (msg(" ({hint})", hint=result["hint"]) if result["hint"] else "")
         for result in results
@@ -133,13 +133,13 @@ def _format_topics(row: dict[str, Any]) -> str:
     return (
         msg("ping every {ping_s:g} s", ping_s=row["ping_s"])
         if row.get("ping_s")
-        else " ".join(row["when"] + row["groups"]) or "all"
+        else " ".join(row["when"] + row["groups"]) or msg("all")
     )
 
 
 def _print_warnings(session: Session, warnings: list[str]) -> None:
     for warning in () if session.json else warnings:
-        dialogue.echo(msg("warning: {warning}", warning=warning), err=True)
+        dialogue.echo(msg("warning: {text}", text=warning), err=True)
 
 
 def _read_queue_summary() -> list[dict[str, Any]]:

@@ -45,7 +45,9 @@ def command(session: Session, user: str, groups: tuple[str, ...], remove: bool, 
         raise click.UsageError(msg("name a USER, and a GROUP, --read, --manage or --configure"))
     if not user:
         answer = session.control.ask(op="rights")
-        session.print_result(f"{answer['user']} {format_rights(answer['rights'])}", answer)
+        session.print_result(
+            msg("{user} {rights}", user=answer["user"], rights=format_rights(answer["rights"])), answer
+        )
         return
     answer = session.control.ask(
         op="allow", user=user, groups=groups, rights=rights, remove=remove, here=here, by=current_user_label()
@@ -59,7 +61,8 @@ def command(session: Session, user: str, groups: tuple[str, ...], remove: bool, 
             join(
                 "\n",
                 (
-                    f"{node}: " + (result["error"] or f"{user} {format_rights(result['rights'])}")
+                    f"{node}: "
+                    + (result["error"] or msg("{user} {rights}", user=user, rights=format_rights(result["rights"])))
                     for node, result in hosts.items()
                 ),
             ),
@@ -82,10 +85,11 @@ def command(session: Session, user: str, groups: tuple[str, ...], remove: bool, 
     ):
         show = platforms.current().accounts.show_rights(user)
         dialogue.echo(
-            msg(
-                "sundog: {user} still has access through another right, a profile or a zone; see '{show}'",
+            "sundog: "
+            + msg(
+                "{user} still has access through another right, a profile or a zone; see '{command}'",
                 user=user,
-                show=show,
+                command=show,
             ),
             err=True,
         )
@@ -94,6 +98,9 @@ def command(session: Session, user: str, groups: tuple[str, ...], remove: bool, 
 def format_rights(rights: Mapping[str, Any]) -> str:
     if rights["manage"]:
         return msg("may configure the cluster") if rights["configure"] else msg("may manage all groups")
-    may = [msg("see the whole cluster")] if rights["read"] else []
-    may += [msg("manage {groups}", groups=", ".join(rights["groups"]))] if rights["groups"] else []
-    return msg("may {may}", may=join(msg(" and "), may)) if may else msg("has no rights")
+    groups = ", ".join(rights["groups"])
+    if rights["read"] and groups:
+        return msg("may see the whole cluster and manage {groups}", groups=groups)
+    if groups:
+        return msg("may manage {groups}", groups=groups)
+    return msg("may see the whole cluster") if rights["read"] else msg("has no rights")

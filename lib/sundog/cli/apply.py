@@ -21,7 +21,7 @@ from sundog.control.client import PACEMAKER_FILE, NoDaemon, Refused
 from sundog.directories import PRIVATE
 from sundog.errors import ConfigProblem, SundogError
 from sundog.json_types import Plain
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.net.key_files import load_key
 from sundog.resource.parts.platform_limits import require_supported
 from sundog.system.lock import has_instance
@@ -97,8 +97,8 @@ def command(
         if os.path.abspath(into) == DIRECTORY and os.path.exists(PACEMAKER_FILE):
             raise SundogError(
                 msg(
-                    "this host runs the Pacemaker agent ({pacemaker_file}), so it cannot also run in single mode",
-                    pacemaker_file=PACEMAKER_FILE,
+                    "this host runs the Pacemaker agent ({file}), so it cannot also run in single mode",
+                    file=PACEMAKER_FILE,
                 ),
                 msg("Pacemaker keeps the configuration of this cluster; change it with pcs or crm"),
             ) from None
@@ -108,14 +108,13 @@ def command(
         key_problem = "" if cluster.single else find_key_problem(cluster.key_file)
         missing_secrets = find_missing_secrets(cluster)
         session.print_result(
-            msg(
-                "{key_problem}; no coordinator runs here, so {path} takes effect when the coordinator starts: "
-                "{enable_sundog}",
-                key_problem=key_problem or msg("installed {path}", path=path),
-                path=path if key_problem else "it",
-                enable_sundog=platforms.current().commands.enable_sundog(),
-            )
-            + "".join(msg("\nwarning: {text}", text=text) for text in missing_secrets),
+            join(
+                "\n",
+                [
+                    _describe_installation(path, key_problem),
+                    *(msg("warning: {text}", text=text) for text in missing_secrets),
+                ],
+            ),
             {
                 "ok": True,
                 "installed": path,
@@ -139,15 +138,16 @@ def command(
     )
     if should_verify and "rolled_back" not in answer:
         dialogue.echo(
-            msg("sundog: warning: the change was not verified: the coordinator runs an earlier version"), err=True
+            "sundog: " + msg("warning: the change was not verified: the coordinator runs an earlier version"), err=True
         )
     if exported is not None and not answer.get("not_rolled_back"):
         try:
             export_version_comment.renew(file, answer["version"], cluster.name)
         except OSError as error:
             dialogue.echo(
-                msg(
-                    "sundog: warning: {file} still names version {exported}: {error}",
+                "sundog: "
+                + msg(
+                    "warning: {file} still names version {exported}: {error}",
                     file=file,
                     exported=exported,
                     error=error.strerror,
@@ -157,14 +157,25 @@ def command(
     config_change.report_result(session, answer)
 
 
+def _describe_installation(path: str, key_problem: str) -> str:
+    template = (
+        msg("{problem}; no coordinator runs here, so {path} takes effect when the coordinator starts: {command}")
+        if key_problem
+        else msg(
+            "installed {path}; no coordinator runs here, so it takes effect when the coordinator starts: {command}"
+        )
+    )
+    return template.format(problem=key_problem, path=path, command=platforms.current().commands.enable_sundog())
+
+
 def _warn_of_restore(directory: str) -> None:
     """Warn that a local installation does not change the ledger, which decides on the active configuration."""
-    text = msg(
-        "sundog: warning: if this cluster has already run with another configuration, the coordinator may "
-        "restore that one, and move these files to {directory} or {directory2}; to change the cluster, "
+    text = "sundog: " + msg(
+        "warning: if this cluster has already run with another configuration, the coordinator may "
+        "restore that one, and move these files to {previous} or {edited}; to change the cluster, "
         "apply them again while the coordinator runs",
-        directory=os.path.join(directory, PREVIOUS_SUBDIR),
-        directory2=os.path.join(directory, EDITED_SUBDIR),
+        previous=os.path.join(directory, PREVIOUS_SUBDIR),
+        edited=os.path.join(directory, EDITED_SUBDIR),
     )
     dialogue.echo(text, err=True)
 
@@ -183,18 +194,13 @@ def is_installed(cluster: Cluster, directory: str) -> bool:
 def _preview_once_started(session: Session, cluster: Cluster, base: Optional[int], check: bool) -> Plain:
     """Like `preview_change`, but wait for a coordinator that does not listen yet: it has already read its files."""
     lock = os.path.join(os.path.dirname(session.path), PRIVATE, "lock")
-    deadline = time.monotonic() + COORDINATOR_START_S
-    while True:
+    for _ in polling.attempts(COORDINATOR_START_S, 0.2):
         try:
             return preview_change(session, cluster, base, check)
         except NoDaemon as error:
             if not error.absent or not has_instance(lock):
                 raise
-        if time.monotonic() >= deadline:
-            raise NoDaemon(
-                msg("the coordinator on this host is starting or stopping"), msg("repeat the command in a moment")
-            )
-        time.sleep(0.2)
+    raise NoDaemon(msg("the coordinator on this host is starting or stopping"), msg("repeat the command in a moment"))
 
 
 def preview_change(session: Session, cluster: Cluster, base: Optional[int], check: bool) -> Plain:

@@ -51,8 +51,8 @@ def command(session: Session, file: str, passphrase_file: Optional[str], dry_run
         if len(passphrase) < _MIN_PASSPHRASE_LENGTH:
             warnings.append(
                 msg(
-                    "a passphrase of fewer than {min_passphrase_length} characters is easy to guess",
-                    min_passphrase_length=_MIN_PASSPHRASE_LENGTH,
+                    "a passphrase of fewer than {count} characters is easy to guess",
+                    count=_MIN_PASSPHRASE_LENGTH,
                 )
             )
         text = contents.to_json(gathered)
@@ -65,12 +65,11 @@ def command(session: Session, file: str, passphrase_file: Optional[str], dry_run
         size = len(raw)
         _record_in_audit_log(session, os.path.abspath(file))
     summary = gathered.summary()
-    headline = msg(
-        "{file} {value} a backup of cluster {cluster}:",
-        file=file,
-        value=msg("would hold") if dry_run else "holds",
-        cluster=gathered.cluster,
-    )
+    headline = (
+        msg("{file} would hold a backup of cluster {cluster}:")
+        if dry_run
+        else msg("{file} holds a backup of cluster {cluster}:")
+    ).format(file=file, cluster=gathered.cluster)
     session.print_result(
         join("\n", [headline, *describe_backup(summary), *(msg("warning: {text}", text=text) for text in warnings)]),
         {"ok": True, "file": file, "bytes": size, "dry_run": dry_run, **summary, "warnings": warnings},
@@ -90,7 +89,7 @@ def _load_configuration(session: Session, warnings: list[str]) -> "Cluster":
             if os.path.exists(PACEMAKER_FILE):
                 raise Failed(
                     msg("Sundog does not back up a Pacemaker cluster"),
-                    msg("save the output of 'cibadmin --query', and {pacemaker_file}", pacemaker_file=PACEMAKER_FILE),
+                    msg("save the output of 'cibadmin --query', and {file}", file=PACEMAKER_FILE),
                 ) from None
             raise Failed(
                 msg("there is nothing to back up"), platforms.current().commands.describe_start(False)
@@ -115,8 +114,8 @@ def _record_in_audit_log(session: Session, path: str) -> None:
         record(
             "BACKUP-WRITTEN",
             msg(
-                "{current_user_label} has written a backup to {path}",
-                current_user_label=current_user_label(),
+                "{user} has written a backup to {path}",
+                user=current_user_label(),
                 path=path,
             ),
         )

@@ -55,7 +55,7 @@ def command(session: Session, yes: bool, dry_run: bool, timeout: float) -> None:
     warn_of_unverified_monitors(session, [name for move in planned["moves"] for name in moved_groups(move)])
     is_interactive = not session.json and sys.stdin.isatty()
     if not planned["moves"]:
-        notes = [msg("note: {line}", line=line) for line in move_blocking_maintenance_lines(session.control.status())]
+        notes = [msg("note: {text}", text=line) for line in move_blocking_maintenance_lines(session.control.status())]
         summary = join("\n", [msg("No move would even out the load."), *notes])
     elif dry_run or not (yes or (is_interactive and dialogue.confirm(msg("Move them now?"), err=True))):
         summary = msg("Nothing was moved; to run these switchovers, use 'sundog balance --yes'.")
@@ -66,9 +66,9 @@ def command(session: Session, yes: bool, dry_run: bool, timeout: float) -> None:
             if not session.json:
                 session.print_result(
                     msg(
-                        "{moved_groups}: online on {to}, after {took_s:.1f} s",
-                        moved_groups=", ".join(moved_groups(move)),
-                        to=move["to"],
+                        "{groups}: online on {node}, after {took_s:.1f} s",
+                        groups=", ".join(moved_groups(move)),
+                        node=move["to"],
                         took_s=took_s,
                     ),
                     None,

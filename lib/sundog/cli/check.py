@@ -15,7 +15,7 @@ from sundog.config.site_loss import forecast_site_losses
 from sundog.config.validation_errors import ERROR, RISK, WARNING, ConfigError, Problem
 from sundog.control.client import PACEMAKER_FILE, NoDaemon
 from sundog.errors import SundogError
-from sundog.messages import join, msg
+from sundog.messages import join, msg, msg_plural
 from sundog.resource.parts.platform_limits import describe_host_limits
 from sundog.support.host_check import ACTIVE_CONFIG, HostCheckResult, check_host, read_configuration
 
@@ -155,9 +155,9 @@ def check_agent_settings(session: Session, file: str, here: bool) -> int:
     host = check_host(None) if here else HostCheckResult()
     try:
         summary = msg(
-            "{file}: the agent's settings for cluster {load_settings} are valid",
+            "{file}: the agent's settings for cluster {cluster} are valid",
             file=file,
-            load_settings=load_settings(file).name,
+            cluster=load_settings(file).name,
         )
     except ConfigError as error:
         return report_host_check(
@@ -171,9 +171,7 @@ def report_host_check(
 ) -> int:
     """Print the result for a host that has no cluster.yaml. Return the exit status."""
     ok = not host.lacks and not errors
-    summary = summary or msg(
-        "{summary}; there is no {active_config} yet", summary=host.summary, active_config=ACTIVE_CONFIG
-    )
+    summary = summary or msg("{summary}; there is no {file} yet", summary=host.summary, file=ACTIVE_CONFIG)
     session.print_result(
         join("\n", [*map(str, errors), *host.lines, summary]),
         {
@@ -194,35 +192,44 @@ def report_host_check(
 
 def format_summary(file: str, reading: ValidationResult) -> str:
     severities = [problem.severity for problem in reading.problems]
-    counts = ", ".join(
-        f"{severities.count(severity)} {severity}{'s' if severities.count(severity) > 1 else ''}"
-        for severity in (ERROR, WARNING, RISK)
-        if severity in severities
-    )
+    counts = join(", ", (_count(severities.count(kind), kind) for kind in (ERROR, WARNING, RISK) if kind in severities))
     if reading.cluster is None:
         return msg("{file}: {counts}; it cannot be used", file=file, counts=counts)
     cluster = reading.cluster
     groups = format_count(cluster.groups, "group")
     size = msg(
-        "{count}, {count2}, {groups}; {votes}",
-        count=format_count(cluster.nodes, "node"),
-        count2=format_count(cluster.links, "link"),
+        "{nodes}, {links}, {groups}; {votes}",
+        nodes=format_count(cluster.nodes, "node"),
+        links=format_count(cluster.links, "link"),
         groups=groups,
         votes=describe_votes(cluster),
     )
     if cluster.single:
         size = msg(
-            "a single host, {groups}, {count} of its own",
+            "a single host, {groups}, {monitors} of its own",
             groups=groups,
-            count=format_count(cluster.monitors, "monitor"),
+            monitors=format_count(cluster.monitors, "monitor"),
         )
     return msg("{file}: cluster {cluster} is valid: {size}", file=file, cluster=cluster.name, size=size) + (
-        f"; {counts}" if counts else ""
+        "; " + counts if counts else ""
     )
 
 
 def format_count(things: Sized, noun: str) -> str:
-    return f"{len(things)} {noun}{'' if len(things) == 1 else 's'}"
+    return _count(len(things), noun)
+
+
+def _count(count: int, noun: str) -> str:
+    counts = {
+        ERROR: msg_plural("{count} error", "{count} errors", count),
+        WARNING: msg_plural("{count} warning", "{count} warnings", count),
+        RISK: msg_plural("{count} risk", "{count} risks", count),
+        "group": msg_plural("{count} group", "{count} groups", count),
+        "node": msg_plural("{count} node", "{count} nodes", count),
+        "link": msg_plural("{count} link", "{count} links", count),
+        "monitor": msg_plural("{count} monitor", "{count} monitors", count),
+    }
+    return counts.get(noun, f"{count} {noun}{'' if count == 1 else 's'}")
 
 
 def describe_votes(cluster: Cluster) -> str:
@@ -233,17 +240,17 @@ def describe_votes(cluster: Cluster) -> str:
         )
     members = voters(cluster)
     count = len(members)
-    names = ", ".join(map(str, members))
+    names = join(", ", map(str, members))
     if count == 1:
         return msg("1 vote ({names}), which must not fail", names=names)
     text = msg(
-        "{count} votes ({names}): {count2} of them may fail",
+        "{count} votes ({names}): {spare} of them may fail",
         count=count,
         names=names,
-        count2=(count - 1) // 2 or "none",
+        spare=(count - 1) // 2 or msg("none"),
     )
     if sum(voter.kind == "node" for voter in members) == 2 and any(voter.kind == "witness" for voter in members):
-        text += msg(
-            "; with the witness, either node survives the loss of the other, and both survive the loss of the witness"
+        text += "; " + msg(
+            "with the witness, either node survives the loss of the other, and both survive the loss of the witness"
         )
     return text

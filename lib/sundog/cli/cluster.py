@@ -61,11 +61,12 @@ def stop(session: Session, yes: bool, wait: bool, timeout: float, anyway: bool) 
     print_progress(
         session,
         msg(
-            "cluster {cluster}: {stops}; {stop_notice}",
+            "cluster {cluster}: {plan}",
             cluster=status["cluster"],
-            stops=describe_stops(running) if running else msg("no group runs"),
-            stop_notice=STOP_NOTICE,
-        ),
+            plan=describe_stops(running) if running else msg("no group runs"),
+        )
+        + "; "
+        + STOP_NOTICE,
     )
     if not yes and sys.stdin.isatty() and not dialogue.confirm(msg("Stop it?"), err=True):
         raise Failed(msg("cancelled; nothing was changed"))
@@ -96,16 +97,17 @@ def start(session: Session, wait: bool, timeout: float) -> None:
     print_progress(
         session,
         msg(
-            "cluster {cluster}: {stopped}",
+            "cluster {cluster}: {plan}",
             cluster=status["cluster"],
-            stopped=msg("starts ") + ", ".join(stopped) if stopped else msg("it is not stopped"),
+            plan=msg("starts {groups}", groups=", ".join(stopped)) if stopped else msg("it is not stopped"),
         ),
     )
     away = [name for name, node in status["nodes"].items() if node["state"] != "up"]
     if away:
         start = platforms.current().commands.enable_sundog()
         print_progress(
-            session, msg("not in the cluster: {away}; if the host is up: {start}", away=", ".join(away), start=start)
+            session,
+            msg("not in the cluster: {nodes}; if the host is up: {command}", nodes=", ".join(away), command=start),
         )
     run_request(session, "start-cluster", stopped, timeout if wait else None, bool(stopped))
 
@@ -121,9 +123,8 @@ def describe_stops(groups: Groups) -> str:
     nodes: dict[str, list[str]] = {}
     for name, entry in groups.items():
         nodes.setdefault(str(entry["owner"]), []).append(name)
-    return msg("stops ") + ", ".join(
-        msg("{names} on {node}", names=", ".join(names), node=node) for node, names in nodes.items()
-    )
+    places = (msg("{names} on {node}", names=", ".join(names), node=node) for node, names in nodes.items())
+    return msg("stops {groups}", groups=join(", ", places))
 
 
 def run_request(session: Session, request: str, groups: Groups, timeout: "float | None", changed: bool) -> None:
@@ -143,7 +144,9 @@ def run_request(session: Session, request: str, groups: Groups, timeout: "float 
         for name, before in groups.items():
             try:
                 goal = GroupGoal("offline" if stops else "online", name, "", before)
-                with continues_after_interrupt(msg("the {value} of the cluster", value="stop" if stops else "start")):
+                with continues_after_interrupt(
+                    msg("the stop of the cluster") if stops else msg("the start of the cluster")
+                ):
                     outcome = wait_for(session, goal, lines, begin + timeout)
                 ok = outcome.ok
                 message = outcome.text
@@ -156,14 +159,18 @@ def run_request(session: Session, request: str, groups: Groups, timeout: "float 
             took = round(runtime.current().monotonic() - begin, 3)
             outcomes[name] = {"ok": ok, "text": message, "elapsed_s": took}
             errors += [] if ok else [(message, remedy)]
-            print_progress(session, msg("{message}, after {took:.1f} s", message=message, took=took))
+            print_progress(session, msg("{text}, after {took:.1f} s", text=message, took=took))
     if errors:
         remedy = join("; ", dict.fromkeys(remedy for _, remedy in errors if remedy)) or msg("see 'sundog status'")
         raise (TimedOut if timed_out else Failed)(join("; ", (message for message, _ in errors)), remedy)
     took = runtime.current().monotonic() - begin
     state = "stopped" if stops else "started"
     session.print_result(
-        msg("the cluster is {state}, after {took:.1f} s", state=state, took=took),
+        msg(
+            "{text}, after {took:.1f} s",
+            text=msg("the cluster is stopped") if stops else msg("the cluster is started"),
+            took=took,
+        ),
         {"ok": True, "state": state, "groups": outcomes, "elapsed_s": round(took, 3)},
     )
 

@@ -42,10 +42,10 @@ def command(session: Session, output: str, anonymous: bool) -> None:
             [
                 *lines,
                 msg(
-                    "{path} has {count} files, {getsize} KB; review it before you send it",
+                    "{path} has {count} files, {size} KB; review it before you send it",
                     path=path,
                     count=len(texts),
-                    getsize=os.path.getsize(path) >> 10,
+                    size=os.path.getsize(path) >> 10,
                 ),
             ],
         ),

@@ -106,14 +106,14 @@ def follow_drill(session: Session, drill: dict[str, Any]) -> None:
 
 
 def fetch_progress(session: Session, drill: Mapping[str, Any]) -> Mapping[str, Any]:
-    deadline = runtime.current().monotonic() + _SILENCE_LIMIT_S
-    while True:
+    for _ in polling.attempts(_SILENCE_LIMIT_S, _POLL_INTERVAL_S):
         try:
             return session.control.ask(op="drill-progress", group=drill["group"], node=drill["node"], id=drill["id"])
         except Refused as refused:
-            if refused.code != "unreachable" or runtime.current().monotonic() >= deadline:
+            if refused.code != "unreachable":
                 raise
-        runtime.current().sleep(_POLL_INTERVAL_S)
+            last_refusal = refused
+    raise last_refusal
 
 
 def print_line(session: Session, line: str) -> None:

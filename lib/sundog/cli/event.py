@@ -48,7 +48,9 @@ def list_events(session: Session, lines: int) -> None:
     rows = [
         (
             format_time(event["time"]),
-            f"{event['direction']} {event['link']}",
+            (msg("to {cluster}") if event["direction"] == "to" else msg("from {cluster}")).format(
+                cluster=event["link"]
+            ),
             event["event"],
             event["state"],
             event["text"] or "-",
@@ -92,19 +94,19 @@ def send(session: Session, cluster: str, event: str, name: str, timeout: float, 
     session.record_change(answer.get("changed", True))  # A coordinator of an earlier version omits `changed`.
     try:
         text = (
-            "queued"
+            msg("queued")
             if no_wait
-            else _wait_for_result(session, cluster, event, name, runtime.current().monotonic() + timeout)
+            else _wait_for_result(session, cluster, event, name, timeout)
         )
     except KeyboardInterrupt:
-        raise Failed("interrupted", RETRY_NOTICE) from None
+        raise Failed(msg("interrupted"), RETRY_NOTICE) from None
     session.print_result(msg("{cluster}: {text}", cluster=cluster, text=text), {"ok": True, "id": name, "text": text})
 
 
-def _wait_for_result(session: Session, cluster: str, event: str, name: str, until: float) -> str:
+def _wait_for_result(session: Session, cluster: str, event: str, name: str, timeout_s: float) -> str:
     """Wait until the remote cluster has executed the event, and return its result. Raises Failed, TimedOut."""
     with Progress() as progress:
-        while True:
+        for _ in polling.attempts(timeout_s, _POLL_S):
             row = next(
                 (
                     entry
@@ -126,10 +128,8 @@ def _wait_for_result(session: Session, cluster: str, event: str, name: str, unti
             step = msg(
                 "event {event} waits: {text}", event=event, text=row["text"] or _find_delay_reason(session, cluster)
             )
-            if runtime.current().monotonic() >= until:
-                raise TimedOut(step, RETRY_NOTICE)
             progress.step(step)
-            runtime.current().sleep(_POLL_S)
+        raise TimedOut(step, RETRY_NOTICE)
 
 
 def _find_delay_reason(session: Session, cluster: str) -> str:

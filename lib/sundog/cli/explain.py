@@ -11,6 +11,7 @@ from sundog.incident.log_excerpts import format_excerpt
 from sundog.language.translation import translate
 from sundog.messages import join, msg
 from sundog.terminal import formatting, replicas
+from sundog.terminal.vocabulary import word
 
 
 @click.command(epilog=EXITS)
@@ -29,35 +30,8 @@ def command(session: Session, group: str) -> None:
       sundog explain web --json | jq '.candidates[]'
     """
     explanation = session.control.explain(group)
-    owner = (
-        msg(" on {owner}", owner=explanation["owner"])
-        if explanation.get("owner") and explanation["state"] != "offline"
-        else ""
-    )
-    # The reason of a running group is usually a past event on another node, not its present condition.
-    separator = msg("; last event: ") if explanation["state"] in ("online", "starting") else ": "
-    reason = f"{separator}{formatting.format_reason(explanation)}" if explanation["why"] else ""
-    text = msg(
-        "{group} is {state}{owner}{reason}",
-        group=explanation["group"],
-        state=explanation["state"],
-        owner=owner,
-        reason=reason,
-    )
-    busy = explanation.get("doing") or explanation.get("waits_for_groups")
-    moving = formatting.describe_progress(explanation["group"], explanation) if busy else ""
-    text += "".join(f"\n{line}" for line in (moving, explanation.get("waits")) if line)
-    text += "".join(
-        f"\n{formatting.printable(stray['text'])}"
-        for stray in explanation.get("strays") or ()
-        if stray["text"] not in text + (explanation["why"] or "")
-    )
-    text += "".join(f"\n{line}" for line in formatting.stale_pool_lines(group, explanation))
-    text += "".join(f"\n{formatting.printable(line)}" for line in _describe_recovery(group, explanation))
     rows = [(candidate["node"], candidate["verdict"]) for candidate in explanation["candidates"]]
-    if explanation["seen_by"] is None:
-        text += msg("\nNo leader is known; this node's copy of the ledger may be out of date:")
-    sections = [text, formatting.table(("NODE", "VERDICT"), rows)]
+    sections = [join("\n", _describe(group, explanation)), formatting.table(("NODE", "VERDICT"), rows)]
     if "replica" in explanation:
         sections += [replicas.format_table([explanation["replica"]]), *replicas.remedy_lines([explanation["replica"]])]
         sections += replicas.history_lines([explanation["replica"]])
@@ -70,15 +44,46 @@ def command(session: Session, group: str) -> None:
     session.print_result(join("\n\n", sections), {**explanation, **logs})
 
 
+def _describe(group: str, explanation: Mapping[str, Any]) -> list[str]:
+    """Return the lines above the table of nodes."""
+    busy = explanation.get("doing") or explanation.get("waits_for_groups")
+    moving = formatting.describe_progress(explanation["group"], explanation) if busy else ""
+    lines = [line for line in (_describe_state(explanation), moving, explanation.get("waits")) if line]
+    shown = "".join(lines) + (explanation["why"] or "")
+    lines += [
+        formatting.printable(stray["text"]) for stray in explanation.get("strays") or () if stray["text"] not in shown
+    ]
+    lines += formatting.stale_pool_lines(group, explanation)
+    lines += map(formatting.printable, _describe_recovery(group, explanation))
+    if explanation["seen_by"] is None:
+        lines.append(msg("No leader is known; this node's copy of the ledger may be out of date:"))
+    return lines
+
+
+def _describe_state(explanation: Mapping[str, Any]) -> str:
+    group = explanation["group"]
+    state = explanation["state"]
+    text = msg("{group} is {state}", group=group, state=word(state))
+    if explanation.get("owner") and state != "offline":
+        text = msg("{group} is {state} on {node}", group=group, state=word(state), node=explanation["owner"])
+    if not explanation["why"]:
+        return text
+    reason = formatting.format_reason(explanation)
+    # The reason of a running group is usually a past event on another node, not its present condition.
+    if state in ("online", "starting"):
+        return text + "; " + msg("last event: {reason}", reason=reason)
+    return text + ": " + reason
+
+
 def _describe_recovery(group: str, explanation: Mapping[str, Any]) -> Iterator[str]:
     if "local_failure" in explanation:
         yield explanation["local_failure"]
     for suspension in explanation.get("suspensions", ()):
         yield msg(
-            "{what} is suspended: {reason} ({by})",
-            what=suspension["what"],
-            reason=suspension["reason"],
-            by=suspension["by"],
+            "{subject} is suspended: {comment} ({user})",
+            subject=suspension["what"],
+            comment=suspension["reason"],
+            user=suspension["by"],
         )
     for restarts in explanation.get("restarts", ()):
         yield msg(

@@ -76,7 +76,7 @@ def command(
     answer = {"ok": True, "version": exported.get("version"), "source": source, "files": files}
     if directory:
         written = write_files(directory, {**files, FILE: source}, force)
-        session.print_result(msg("wrote {written}", written=", ".join(written)), {**answer, "written": written})
+        session.print_result(msg("wrote {path}", path=", ".join(written)), {**answer, "written": written})
     elif session.json:
         session.print_result("", answer)
     else:
@@ -84,7 +84,7 @@ def command(
         click.echo(source.encode(), nl=False)
         if files:
             dialogue.echo(
-                msg("sundog: name a directory to get {files} as well", files=", ".join(files)),
+                "sundog: " + msg("name a directory to get {files} as well", files=", ".join(files)),
                 err=True,
             )
 
@@ -102,7 +102,9 @@ def apply_overlay(overlay: str, source: str, files: Mapping[str, str]) -> tuple[
         files=result.files,
     )
     if result.kept:
-        dialogue.echo(msg("sundog: warning: both clusters will use {kept}", kept=", ".join(result.kept)), err=True)
+        dialogue.echo(
+            "sundog: " + msg("warning: both clusters will use {addresses}", addresses=", ".join(result.kept)), err=True
+        )
     return result.source, result.files
 
 
@@ -112,7 +114,7 @@ def write_files(directory: str, texts: Mapping[str, str], force: bool) -> list[s
     existing = [path for path in paths if os.path.lexists(path)]
     if existing and not force:
         raise Failed(
-            msg("{existing} exists", existing=existing[-1]), msg("name another directory, or overwrite it with --force")
+            msg("{path} exists", path=existing[-1]), msg("name another directory, or overwrite it with --force")
         )
     try:
         for path, text in paths.items():
@@ -120,7 +122,7 @@ def write_files(directory: str, texts: Mapping[str, str], force: bool) -> list[s
             write_atomically(path, file_bytes(text), file_mode(directory, path))
     except OSError as error:
         raise Failed(
-            msg("{filename}: {error}", filename=error.filename or directory, error=error.strerror),
+            msg("{file}: {error}", file=error.filename or directory, error=error.strerror),
             msg("name another directory"),
         ) from error
     return list(paths)

@@ -7,10 +7,18 @@ import click
 from sundog.cli.parts import completion, dialogue
 from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.config.fence_offers import GUEST_KEYS
-from sundog.messages import msg
+from sundog.messages import msg, msg_in
 from sundog.terminal import formatting
+from sundog.terminal.vocabulary import word
 
 COLUMNS = ("NODE", "LEVEL", "DEVICE", "POWER", "TESTED", "TROUBLE")
+_POWER_STATES = {
+    "on": msg_in("power", "on"),
+    "off": msg_in("power", "off"),
+    "untested": msg_in("power", "untested"),
+    "remote": msg_in("power", "remote"),
+    "operator": msg_in("power", "operator"),
+}
 
 
 class FenceCommandGroup(click.Group):
@@ -163,7 +171,7 @@ def _describe_tests(node: str, levels: Sequence[Mapping[str, Any]]) -> Iterator[
                 took_s=level["took_s"],
             )
         if "guest_text" in level and not level["error"]:
-            yield msg("{node}, level {number}: {guest_text}", node=node, number=number, guest_text=level["guest_text"])
+            yield msg("{node}, level {number}: {result}", node=node, number=number, result=level["guest_text"])
 
 
 def _describe_verification(node: str, levels: Sequence[Mapping[str, Any]]) -> str:
@@ -176,16 +184,23 @@ def _describe_verification(node: str, levels: Sequence[Mapping[str, Any]]) -> st
             )
         if level.get("why_unverified") and level.get("type") not in GUEST_KEYS:  # those have no `early_failover`
             return msg(
-                "a failover after a power loss of {node} will wait for its lease: {why_unverified}",
+                "a failover after a power loss of {node} will wait for its lease: {reason}",
                 node=node,
-                why_unverified=level["why_unverified"],
+                reason=level["why_unverified"],
             )
     return ""
 
 
 def device_rows(levels: Mapping[str, Any]) -> list[tuple[str, ...]]:
     return [
-        (node, str(number), level["device"], level["state"], level["tested"] or "-", level["error"] or "-")
+        (
+            node,
+            str(number),
+            level["device"],
+            _POWER_STATES.get(level["state"], word(level["state"])),
+            level["tested"] or "-",
+            level["error"] or "-",
+        )
         for node, node_levels in levels.items()
         for number, level in enumerate(node_levels, 1)
     ]

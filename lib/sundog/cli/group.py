@@ -28,9 +28,10 @@ from sundog.cli.parts.group_request_outcome import (
 from sundog.cli.parts.progress import Progress
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import Refused, ReplyStream
-from sundog.messages import join, msg
+from sundog.messages import join, msg, msg_in
 from sundog.terminal import formatting
 from sundog.terminal.formatting import describe_progress
+from sundog.terminal.vocabulary import word
 
 QUIET_S = 1.0  # after this long without a change, check whether the request can still succeed
 PROPAGATION_S = 3.0  # within this time, an accepted request shows on every node that reaches the leader
@@ -189,7 +190,7 @@ def start_with_loss(session: Session, group: str, node: str, dry_run: bool, time
         goal = GroupGoal("online", group, loss.node, before)
         with (
             session.control.open(op="watch") as changes,
-            continues_after_interrupt(msg("{group}: online", group=group)),
+            continues_after_interrupt(f"{group}: " + _name_request("online")),
         ):
             outcome = wait_for(session, goal, changes, runtime.current().monotonic() + timeout)
         if not outcome.ok:
@@ -443,7 +444,7 @@ def run_for_patterns(
     else:
         if request != "online":
             warn_of_unverified_monitors(session, [goal.group for goal in goals], request, node)
-        with continues_after_interrupt(msg("the {request} request", request=request)):
+        with continues_after_interrupt(msg("the {request} request", request=_name_request(request))):
             run_requests(session, goals, timeout, anyway)
 
 
@@ -493,10 +494,10 @@ def report_all(session: Session, request: str, outcomes: Mapping[str, GoalOutcom
     if failed:
         raise (TimedOut if failed == list(late) else Failed)(
             msg(
-                "{request} did not complete for {count} of {count2} groups: {failed}",
-                request=request,
+                "{request} did not complete for {count} of {total} groups: {failed}",
+                request=_name_request(request),
                 count=len(failed),
-                count2=len(outcomes),
+                total=len(outcomes),
                 failed=", ".join(failed),
             )
         )
@@ -512,10 +513,10 @@ def submit_all(session: Session, goals: Sequence[GroupGoal], anyway: bool) -> di
         left = ", ".join(goal.group for goal in goals if goal.group not in outcomes)
         raise Failed(
             msg(
-                "{request} continues for {count} of {count2} groups, and was interrupted before {left}",
-                request=goals[0].request,
+                "{request} continues for {count} of {total} groups, and was interrupted before {left}",
+                request=_name_request(goals[0].request),
                 count=len(outcomes),
-                count2=len(goals),
+                total=len(goals),
                 left=left,
             ),
             msg("repeat the command for these groups"),
@@ -559,7 +560,7 @@ def run_request(
         text = send_request(session, request, group, node, anyway)
         session.record_change(before is None or is_change(GroupGoal(request, group, node, before), anyway))
         session.print_result(
-            text or msg("{group}: {request} accepted", group=group, request=request),
+            text or msg("{group}: {request} accepted", group=group, request=_name_request(request)),
             {"ok": True, "group": group, "text": text},
         )
         return
@@ -575,7 +576,7 @@ def run_request(
         goal = GroupGoal(request, group, node, before)
         send_request(session, request, group, node, anyway)
         session.record_change(is_change(goal, anyway))
-        with continues_after_interrupt(f"{group}: {request}"):
+        with continues_after_interrupt(f"{group}: " + _name_request(request)):
             outcome = wait_for(session, goal, lines, begin + timeout)
     took = runtime.current().monotonic() - begin
     if not outcome.ok:
@@ -632,11 +633,11 @@ def follow_status(
         progress.step(describe_step(goal, now))
         if runtime.current().monotonic() >= deadline:
             if now is None:
-                state = "unknown"
+                state = msg("unknown")
             elif has_lost_owner(now):
                 state = msg("without a live owner")
             else:
-                state = now["state"]
+                state = word(now["state"])
             raise TimedOut(
                 msg("{group} is {state} after the timeout; the operation continues", group=goal.group, state=state),
                 msg("see 'sundog explain {group}', 'sundog status --watch'", group=goal.group),
@@ -673,7 +674,7 @@ def describe_step(goal: GroupGoal, now: Optional[Entry]) -> str:
             why=now["why"],
         )
     return describe_progress(goal.group, now) or msg(
-        "{group} is {state}: {why}", group=goal.group, state=now["state"], why=now["why"]
+        "{group} is {state}: {why}", group=goal.group, state=word(now["state"]), why=now["why"]
     )
 
 
@@ -684,3 +685,9 @@ def find_group(status: Mapping[str, Any], goal: GroupGoal) -> Optional[Entry]:
 
 def is_waiting_for_node(goal: GroupGoal, now: Optional[Entry]) -> bool:
     return goal.request != "offline" and now is not None and now["state"] == "offline"
+
+
+def _name_request(request: str) -> str:
+    """As requests, "online" and "offline" name actions and not states."""
+    names = {"online": msg_in("request", "online"), "offline": msg_in("request", "offline")}
+    return names.get(request, word(request))

@@ -88,10 +88,7 @@ def command(session: Session, every: bool, timeout: float) -> int:
         status["problems"], every, lambda problem: f"[{problem['severity']}] {problem['code']}: "
     )
     notices = status.get("notices", ())
-    details += [
-        msg("[notice] {code}: {notice}", code=notice["code"], notice=problems.describe_notice(notice))
-        for notice in notices
-    ]
+    details += [f"[notice] {notice['code']}: " + problems.describe_notice(notice) for notice in notices]
     keys = ["cluster", "node", "health", "problems", "reports", *(["notices"] if notices else [])]
     first = f"{plugin_line(exit_status, format_summary(status))} | {performance_data(status)}"
     session.print_result(
@@ -114,12 +111,12 @@ def fetch_status(path: str, timeout: float) -> Status:
 
 
 def plugin_line(exit_status: int, text: str) -> str:
-    return f"SUNDOG {PLUGIN_STATES[exit_status]} - {without_separator(printable(text))}"
+    return f"SUNDOG {PLUGIN_STATES[exit_status]} - {without_separator(printable(translate(text)))}"
 
 
 def without_separator(text: str) -> str:
     """Whatever follows a '|' in a plugin's output is read as performance data."""
-    return text.replace("|", "/")
+    return translate(text).replace("|", "/")
 
 
 def format_summary(status: Status) -> str:
@@ -132,21 +129,16 @@ def format_summary(status: Status) -> str:
         groups_wanted=counts["groups_wanted"],
     )
     if counts["groups_unknown"]:
-        groups += f" ({counts['groups_unknown']} {translate(word('unknown'))})"
+        groups += " " + msg("({count} unknown)", count=counts["groups_unknown"])
     nodes = msg("{nodes_up} of {count} nodes up", nodes_up=counts["nodes_up"], count=len(status["nodes"]))
     if counts["nodes_unknown"] and "manager" in status:
-        nodes += f" ({counts['nodes_unknown']} {translate(word('unknown'))})"
-    health = msg("cluster {cluster} is {health}", cluster=status["cluster"], health=status["health"])
-    text = f"{health}: {groups}, {nodes}"
+        nodes += " " + msg("({count} unknown)", count=counts["nodes_unknown"])
+    health = msg("cluster {cluster} is {health}", cluster=status["cluster"], health=word(status["health"]))
+    text = translate(health + ": " + groups + ", " + nodes)
     if not current:
         return text
     more = " " + msg("(and {count} more)", count=len(current) - 1) if len(current) > 1 else ""
-    return msg(
-        "{text}; {localise_problem}{more}",
-        text=text,
-        localise_problem=localise_problem(current[0], "message"),
-        more=more,
-    )
+    return translate(text + "; " + localise_problem(current[0], "message") + more)
 
 
 def performance_data(status: Status) -> str:

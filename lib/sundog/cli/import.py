@@ -139,7 +139,7 @@ def clusterpro(
     result = convert(source, options._replace(ask=ask_at_terminal) if is_interactive else options)
     backup = write_result(result, out, may_replace=bool(existing))
     written = msg("written to {out}", out=out) + (
-        msg("; the earlier files are in {backup}", backup=backup) if backup else ""
+        "; " + msg("the earlier files are in {backup}", backup=backup) if backup else ""
     )
     lines = [result.report.format(translate), written]
     session.print_result(
@@ -152,7 +152,7 @@ def read_password(name: str, file: str) -> str:
     """Read the file of --password. The error omits its name, in case the password was typed in its place."""
     if file != "-" and not os.path.exists(file):
         raise click.BadParameter(
-            msg("the file for {quoted} does not exist", quoted=quoted(name)), param_hint="'--password'"
+            msg("the file for {name} does not exist", name=quoted(name)), param_hint="'--password'"
         )
     return password_prompt.read_hidden(file, "password", twice=True)
 
@@ -186,7 +186,7 @@ def ask_at_terminal(question: "Question") -> Optional[str]:
         return dialogue.prompt(text, default="", show_default=False, hide_input=True, err=True) or None
     parse = checked_by(question.check)
     answer = dialogue.prompt(
-        question.text, question.default, value_proc=parse, show_default=bool(question.default), err=True
+        question.text, default=question.default, value_proc=parse, show_default=bool(question.default), err=True
     )
     return answer or None
 

@@ -96,7 +96,7 @@ def _describe_with_downtime(headline: str, groups: Sequence[Mapping[str, Any]]) 
         if any(group.get("at_least") for group in groups)
         else msg("downtime {age}", age=age)
     )
-    return f"{headline}; {downtime}"
+    return headline + "; " + downtime
 
 
 @command.command("show", epilog=EXITS)
@@ -119,7 +119,7 @@ def show_incident(session: Session, incident: str, directory: str) -> None:
         raise ConfigProblem(msg("no incidents are recorded"), msg("see 'sundog log' for the journal"))
     details = answer["incidents"][0]
     session.print_result(
-        f"{details['headline']}\n\n{render.render_report(details, translate, localise_entry)}".rstrip(),
+        translate(details["headline"] + "\n\n" + render.render_report(details, translate, localise_entry)).rstrip(),
         {"ok": True, "incident": details, "skipped": answer["skipped"]},
     )
 

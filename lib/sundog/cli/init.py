@@ -49,13 +49,13 @@ def check_option_modes(context: click.Context) -> None:
     given = {option.opts[0] for option in context.command.params if context.params.get(option.name or "")}
     modes = [mode for mode in MODE_OPTIONS if mode in given]
     if len(modes) > 1:
-        raise click.UsageError(msg("{modes} and {modes2} exclude each other", modes=modes[0], modes2=modes[1]))
+        raise click.UsageError(msg("{first} and {second} exclude each other", first=modes[0], second=modes[1]))
     for option in sorted(given - set(modes)):
         owners = [mode for mode, options in MODE_OPTIONS.items() if option in options]
         if modes and modes[0] not in owners:
-            raise click.UsageError(msg("{modes} and {option} exclude each other", modes=modes[0], option=option))
+            raise click.UsageError(msg("{first} and {second} exclude each other", first=modes[0], second=option))
         if not modes and owners and option != "--name":
-            raise click.UsageError(msg("{option} needs {owners}", option=option, owners=join(msg(" or "), owners)))
+            raise click.UsageError(msg("{option} needs {options}", option=option, options=join(msg(" or "), owners)))
 
 
 def parse_name_option(context: click.Context, option: click.Parameter, value: Optional[str]) -> Optional[str]:
@@ -224,7 +224,9 @@ def command(
         join(
             "\n",
             (
-                f"{PLACES.key}: {'created' if new_key else 'already exists, and is used as the cluster key'}",
+                (
+                    msg("{file}: created") if new_key else msg("{file}: already exists, and is used as the cluster key")
+                ).format(file=PLACES.key),
                 msg(
                     "{file}: cluster {cluster}, node {node} at {addresses}",
                     file=PLACES.file,
@@ -261,13 +263,13 @@ def describe_next_steps(draft: InitialConfig) -> str:
     steps = replicated_pair.preparation_steps(draft)
     if not steps:
         return msg(
-            "next: '{start_command}' starts Sundog on this host,\n      'sundog invite' adds another node",
-            start_command=start_command(),
+            "next: '{command}' starts Sundog on this host,\n      'sundog invite' adds another node",
+            command=start_command(),
         )
     if draft.pair is None:
         steps.append(msg("run 'sundog invite' to add another node"))
-    steps.append(msg("run '{start_command}' on each node", start_command=start_command()))
-    return join("\n", ("next:", *(f"  {number}. {step}" for number, step in enumerate(steps, 1))))
+    steps.append(msg("run '{command}' on each node", command=start_command()))
+    return join("\n", (msg("next:"), *(f"  {number}. " + step for number, step in enumerate(steps, 1))))
 
 
 def choose_networks(
@@ -279,8 +281,8 @@ def choose_networks(
     if unknown:
         raise click.BadParameter(
             msg(
-                "this host has no address in {unknown}; it is in {available}",
-                unknown=unknown[0],
+                "this host has no address in {network}; it is in {available}",
+                network=unknown[0],
                 available=", ".join(candidate.network for candidate in available),
             ),
             param_hint="'--link'",

@@ -102,8 +102,8 @@ def accept_joiners(
     if own_name not in cluster.nodes:
         raise SundogError(
             msg(
-                "this host is called {own_name}, the cluster has the nodes {nodes}",
-                own_name=own_name,
+                "this host is called {host}, the cluster has the nodes {nodes}",
+                host=own_name,
                 nodes=", ".join(cluster.nodes),
             ),
             msg("invite from one of them"),
@@ -129,10 +129,18 @@ def accept_joiners(
         join_command = f"sundog join {addresses[0]}" + (f" --port {port}" if port != PORT else "")
         session.record_change(False)
         session.print_result(
-            f"On {describe_joiners(hosts)} for cluster {cluster.name}, run this command within "
-            f"{CODE_LIFETIME_S / 60:.0f} minutes:\n\n"
-            f"    {join_command}\n\nand enter this code when it asks:\n\n    {join_code}\n\n"
-            f"Waiting on TCP port {port} of {', '.join(addresses)}; Ctrl-C cancels.",
+            msg(
+                "On {hosts} for cluster {cluster}, run this command within {minutes:.0f} minutes:\n\n"
+                "    {command}\n\nand enter this code when it asks:\n\n    {code}\n\n"
+                "Waiting on TCP port {port} of {addresses}; Ctrl-C cancels.",
+                hosts=describe_joiners(hosts),
+                cluster=cluster.name,
+                minutes=CODE_LIFETIME_S / 60,
+                command=join_command,
+                code=join_code,
+                port=port,
+                addresses=", ".join(addresses),
+            ),
             {
                 "ok": True,
                 "code": join_code,
@@ -147,11 +155,10 @@ def accept_joiners(
     session.record_change(bool(reception.joined))
     if not reception.finished.is_set():
         raise TimedOut(
-            msg(
-                "{value} joined, and the code has expired",
-                value=msg("no host has") if hosts == 1 else msg("fewer than {hosts} hosts have", hosts=hosts),
-            ),
-            msg("'{retry_command}' shows another one", retry_command=retry_command),
+            msg("no host has joined, and the code has expired")
+            if hosts == 1
+            else msg("fewer than {count} hosts have joined, and the code has expired", count=hosts),
+            msg("'{command}' shows another one", command=retry_command),
         )
     return reception.joined
 

@@ -111,15 +111,15 @@ def command(
             "\n",
             (
                 msg(
-                    "this host is now node {guest} of cluster {cluster}, at {addresses}",
-                    guest=guest.name,
+                    "this host is now node {node} of cluster {cluster}, at {addresses}",
+                    node=guest.name,
                     cluster=cluster.name,
                     addresses=", ".join(addresses),
                 ),
                 *([msg("site: {site}; votes: {votes}", site=node.site, votes=node.votes)] if node.site else ()),
                 *(msg("missing prerequisite: {text}", text=text) for text in missing),
                 *advice,
-                msg("next: {start_command}", start_command=start_command()),
+                msg("next: {command}", command=start_command()),
             ),
         ),
         {
@@ -138,6 +138,6 @@ def prompt_for_code() -> str:
     """Prompt for the code until it is well formed, so that a mistyped code is never sent."""
     while True:
         try:
-            return parse_code(dialogue.prompt("Code"))
+            return parse_code(dialogue.prompt(msg("Code")))
         except BadCode as error:
             dialogue.echo(str(error))

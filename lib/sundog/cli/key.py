@@ -9,7 +9,7 @@ import click
 from sundog import runtime
 from sundog.cli.local.config_file import read
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
-from sundog.config.install import DIRECTORY, write_atomically, write_synced
+from sundog.config.install import DIRECTORY, write_synced
 from sundog.config.load import read_text_file
 from sundog.config.model import Cluster, DiskHolder, DiskLink, WitnessHolder
 from sundog.config.sections import heartbeat_links
@@ -21,11 +21,13 @@ from sundog.net.tcp import key_rotation
 
 COORDINATOR = "svc:/system/sundog/coordinator:default"
 STEP_MESSAGES = {
-    "accepts": msg("accepts the new key as well as the old one; repeat this on every other node, then here again"),
-    "speaks": msg(
-        "sends with the new key, and still accepts the old one; repeat this on every other node, then here again"
+    "accepts": msg(
+        "{node} accepts the new key as well as the old one; repeat this on every other node, then here again"
     ),
-    "over": msg("uses only the new key; repeat this on every other node, and remove {file}"),
+    "speaks": msg(
+        "{node} sends with the new key, and still accepts the old one; repeat this on every other node, then here again"
+    ),
+    "over": msg("{node} uses only the new key; repeat this on every other node, and remove {file}"),
 }
 _RESTART_TIMEOUT_S = 60.0
 _POLL_S = 0.2
@@ -75,7 +77,7 @@ def change(session: Session, file: str, away: tuple[str, ...]) -> None:
     here = os.uname().nodename.split(".")[0]
     if here not in cluster.nodes:
         raise ConfigProblem(
-            msg("this host, {here}, is not a node of cluster {cluster}", here=here, cluster=cluster.name),
+            msg("this host, {host}, is not a node of cluster {cluster}", host=here, cluster=cluster.name),
             msg("run the command on the nodes"),
         )
     if not os.path.exists(file):
@@ -120,9 +122,7 @@ def change(session: Session, file: str, away: tuple[str, ...]) -> None:
         name = "speaks"
     else:
         name = "over"
-    session.print_result(
-        msg("{here} {format}", here=here, format=STEP_MESSAGES[name].format(file=file)), {"ok": True, "step": name}
-    )
+    session.print_result(STEP_MESSAGES[name].format(node=here, file=file), {"ok": True, "step": name})
 
 
 def load_configuration() -> Cluster:
@@ -155,8 +155,11 @@ def find_blockers(cluster: Cluster, here: str, own: ClusterKey, new: ClusterKey,
             )
         elif key_state not in wanted:
             blockers.append(
-                msg("{node} has not done the previous step: ", node=node)
-                + (f"svcadm restart {COORDINATOR}" if node == here else msg("run the same command there first"))
+                msg(
+                    "{node} has not done the previous step: {remedy}",
+                    node=node,
+                    remedy=f"svcadm restart {COORDINATOR}" if node == here else msg("run the same command there first"),
+                )
             )
     return blockers + (find_devices_with_old_key(cluster, here, new) if own == new else [])
 
@@ -215,17 +218,17 @@ def restart_coordinator(
         if key.also
         else (old.also[0], key_rotation.REFUSES)
     )
-    until = runtime.current().monotonic() + _RESTART_TIMEOUT_S
-    while runtime.current().run_loop(key_rotation.query_key_state(endpoints, key, shown)) != wanted or not has_lease(
+    for _ in polling.attempts(_RESTART_TIMEOUT_S, _POLL_S):
         session
     ):
-        if runtime.current().monotonic() > until:
-            raise TimedOut(
-                msg("the coordinator on this node has restarted, but has no lease yet"),
-                msg("see 'sundog status' for the reason; continue with the next node when it has a lease"),
-            )
+        state = runtime.current().run_loop(key_rotation.query_key_state(endpoints, key, shown))
+        if state == wanted and has_lease(session):
+            return
         session.step(msg("waiting for the restarted coordinator to get a lease"))
-        runtime.current().sleep(_POLL_S)
+    raise TimedOut(
+        msg("the coordinator on this node has restarted, but has no lease yet"),
+        msg("see 'sundog status' for the reason; continue with the next node when it has a lease"),
+    )
 
 
 def has_lease(session: Session) -> bool:

@@ -67,9 +67,7 @@ def format_links(answer: dict[str, Any]) -> str:
     return (
         text
         if answer["leader"]
-        else msg(
-            "{text}\nthere is no leader, so only the heartbeats that {node} receives are shown",
-            text=text,
-            node=answer["node"],
-        )
+        else text
+        + "\n"
+        + msg("there is no leader, so only the heartbeats that {node} receives are shown", node=answer["node"])
     )

@@ -14,11 +14,20 @@ from sundog.config.fields import BadValue
 from sundog.errors import SundogError
 from sundog.incident import journal_entries
 from sundog.incident.journal_entries import SEVERITIES, EntryFilter
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.support import fetch_journal_entries
 from sundog.terminal import formatting
 
 _MAX_NAMES = 10000
+#: The sources of `known_names`. They are only keys, and keep the values that a release has returned.
+_CLUSTER = "the cluster has no"
+_JOURNAL = "the journal has no"
+_UNKNOWN_NAMES = {
+    (_CLUSTER, "group"): msg("the cluster has no group {name!r}"),
+    (_CLUSTER, "node"): msg("the cluster has no node {name!r}"),
+    (_JOURNAL, "group"): msg("the journal has no group {name!r}"),
+    (_JOURNAL, "node"): msg("the journal has no node {name!r}"),
+}
 
 
 def parse_time_option(context: click.Context, option: click.Parameter, value: str) -> str:
@@ -131,7 +140,7 @@ def command(
         written = session.control.note(say or text or "", (severity or SEVERITIES[0]).lower(), "".join(groups))
         session.record_change()
         session.print_result(
-            written if say else msg("written into the journal: {written}", written=written),
+            written if say else msg("written into the journal: {comment}", comment=written),
             {"ok": True, "text": written},
         )
         return
@@ -163,25 +172,17 @@ def command(
         for entry in map(journal_entries.with_remedy, selected) if advice else selected:
             printed += 1
             remedy = entry["remedy"] if advice else ""
-            to_do = (
-                msg(
-                    "\n  {local_words}: {local_words2}",
-                    local_words=msg("to do"),
-                    local_words2=remedy,
-                )
-                if remedy
-                else ""
-            )
+            to_do = "\n  " + msg("to do: {text}", text=remedy) if remedy else ""
             session.print_result(formatting.format_journal_entry(entry) + to_do, entry)
         if not printed and choice and not session.json:
-            dialogue.echo(msg("sundog: {local_words}", local_words=msg("no journal entry matches")), err=True)
+            dialogue.echo("sundog: " + msg("no journal entry matches"), err=True)
             for hint in unknown_name_hints(session, choice, files):
-                dialogue.echo(msg("sundog: {local_words}", local_words=formatting.printable(hint)), err=True)
+                dialogue.echo("sundog: " + formatting.printable(hint), err=True)
         if printed == lines and has_default_limit and choice and not session.json:
             note = msg(
-                "these are the last {printed} matching entries; use -n or --until to see earlier ones", printed=printed
+                "these are the last {count} matching entries; use -n or --until to see earlier ones", count=printed
             )
-            dialogue.echo(msg("sundog: {local_words}", local_words=note), err=True)
+            dialogue.echo("sundog: " + note, err=True)
 
 
 def unknown_name_hints(session: Session, choice: EntryFilter, files: Sequence[str]) -> Iterator[str]:
@@ -190,37 +191,39 @@ def unknown_name_hints(session: Session, choice: EntryFilter, files: Sequence[st
     from sundog.terminal.status_overview import abbreviate_names
 
     yield from (
-        msg("there is no code {code!r}{suggest_name}", code=code, suggest_name=suggest_name(code, CODES))
+        msg("there is no code {code!r}", code=code) + suggest_name(code, CODES)
         for code in choice.codes
         if code not in CODES
     )
     requested = dict.fromkeys(
         [*(("group", name) for name in choice.groups), *(("node", name) for name in (*choice.nodes, *choice.hosts))]
     )
-    prefix, known = known_names(session, files) if requested else ("", {})
+    source, known = known_names(session, files) if requested else ("", {})
     for kind, name in requested:
         if known.get(kind) and name not in known[kind]:
-            yield f"{prefix} {kind} {name!r}" + (
+            yield _UNKNOWN_NAMES[source, kind].format(name=name) + (
                 suggest_name(name, known[kind])
-                or msg("; it has {abbreviate_names}", abbreviate_names=abbreviate_names(sorted(known[kind])))
+                or "; " + msg("it has {names}", names=abbreviate_names(sorted(known[kind])))
             )
 
 
 def suggest_name(word: str, known: Collection[str]) -> str:
     from difflib import get_close_matches
 
-    return "".join(msg("; did you mean {match}?", match=match) for match in get_close_matches(word, list(known), 1))
+    return join(
+        "", ("; " + msg("did you mean {match}?", match=match) for match in get_close_matches(word, list(known), 1))
+    )
 
 
 def known_names(session: Session, files: Sequence[str]) -> tuple[str, dict[str, set[str]]]:
-    """Return the start of the message for an unknown name, and the known groups and nodes.
+    """Return the source of the names, and the known groups and nodes.
 
     The names come from the coordinator or, if it cannot be used, from the journal.
     """
     if not files:
         with suppress(SundogError):
             status = session.control.status()
-            return msg("the cluster has no"), {"group": set(status["groups"]), "node": set(status["nodes"])}
+            return _CLUSTER, {"group": set(status["groups"]), "node": set(status["nodes"])}
     known: dict[str, set[str]] = {"group": set(), "node": set()}
     # A pipe cannot be read a second time.
     sources = (
@@ -235,4 +238,4 @@ def known_names(session: Session, files: Sequence[str]) -> tuple[str, dict[str, 
                     known[kind].add(entry[key])
     except SundogError:
         return "", {}
-    return msg("the journal has no"), known
+    return _JOURNAL, known

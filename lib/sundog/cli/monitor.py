@@ -11,10 +11,12 @@ from sundog.cli.parts import completion, recovery_suspension
 from sundog.cli.parts.command_context import EXITS, FAILED, Session, json_option, pass_session
 from sundog.cli.parts.durations import parse_seconds
 from sundog.cli.parts.maintenance import parse_duration_option
+from sundog.durations import format_latency
 from sundog.errors import SundogError
 from sundog.json_types import Plain
 from sundog.messages import join, msg
 from sundog.terminal import formatting
+from sundog.terminal.vocabulary import word
 
 COLUMNS = ("GROUP", "MONITOR", "TYPE", "RESOURCE", "NODE", "STATE", "FOR", "TOOK", "ANSWER")
 ACTIVE_CONFIG = "/etc/sundog/cluster.yaml"
@@ -69,7 +71,7 @@ def list_monitors(session: Session, group: str) -> None:
             monitor["type"],
             monitor["resource"] or "-",
             monitor["node"] or "-",
-            monitor["state"] + (msg(", frozen") if monitor["frozen"] else ""),
+            word(monitor["state"]) + (", " + msg("frozen") if monitor["frozen"] else ""),
             formatting.format_age(monitor["for_s"]),
             _format_duration(monitor["took_s"]),
             formatting.printable(monitor["said"]) or "-",
@@ -85,8 +87,8 @@ def list_monitors(session: Session, group: str) -> None:
             else msg("no monitors are configured; see docs/reference/monitors.md for examples"),
             *(
                 msg(
-                    "warning: {label} on {node}: {warning}",
-                    label=recovery_suspension.label(monitor["group"], monitor["monitor"]),
+                    "warning: {monitor} on {node}: {warning}",
+                    monitor=recovery_suspension.label(monitor["group"], monitor["monitor"]),
                     node=monitor["node"],
                     warning=formatting.printable(monitor["warning"]),
                 )
@@ -140,20 +142,17 @@ def test(session: Session, monitor: str, file: Optional[str], node: Optional[str
         answer,
         [
             msg(
-                "{monitor_label}: {state} after {took_s:.3f} s: {said}",
-                monitor_label=_monitor_label(answer),
-                state=answer["state"],
+                "{monitor}: {state} after {took_s:.3f} s: {result}",
+                monitor=_monitor_label(answer),
+                state=word(answer["state"]),
                 took_s=answer["took_s"],
-                said=formatting.printable(answer["said"]),
+                result=formatting.printable(answer["said"]),
             ),
-            *(
-                [msg("warning: {warning}", warning=formatting.printable(answer["warning"]))]
-                if answer["warning"]
-                else []
-            ),
+            *([msg("warning: {text}", text=formatting.printable(answer["warning"]))] if answer["warning"] else []),
             *(
                 [
-                    msg("{group} runs on {owner}, not on this host: ", group=answer["group"], owner=owner)
+                    msg("{group} runs on {owner}, not on this host", group=answer["group"], owner=owner)
+                    + ": "
                     + (msg("try the file there") if file else msg("add --node {owner}", owner=owner))
                 ]
                 if owner
@@ -235,7 +234,7 @@ def answers(session: Session, monitor: str, since_s: int, points: int) -> None:
             _format_time(point["time"]),
             point["node"],
             str(point["count"]),
-            point["state"],
+            word(point["state"]),
             _format_duration(point["took_s"]),
             f"{100 * point['took_s'] / answer['within_s']:.0f} %",
         )
@@ -247,7 +246,7 @@ def answers(session: Session, monitor: str, since_s: int, points: int) -> None:
         [
             formatting.table(("FROM", "NODE", "ANSWERS", "WORST", "SLOWEST", "OF LIMIT"), rows)
             if rows
-            else msg("{monitor_label} has no stored check results in that period", monitor_label=_monitor_label(answer))
+            else msg("{monitor} has no stored check results in that period", monitor=_monitor_label(answer))
         ],
     )
 
@@ -294,12 +293,12 @@ def replay(session: Session, monitor: str, within_s: Optional[float], tries: Opt
       sundog monitor replay db.sql --within 20s --tries 2
     """
     answer = _query(session, "monitor-replay", monitor, within_s=within_s, tries=tries, since_s=since_s)
-    lines = [msg("{monitor_label} has no stored check results in that period", monitor_label=_monitor_label(answer))]
+    lines = [msg("{monitor} has no stored check results in that period", monitor=_monitor_label(answer))]
     if answer["answers"]:
         lines = [
             msg(
-                "{monitor_label}: {answers} check results since {time}; the slowest good one took {duration}",
-                monitor_label=_monitor_label(answer),
+                "{monitor}: {answers} check results since {time}; the slowest good one took {duration}",
+                monitor=_monitor_label(answer),
                 answers=answer["answers"],
                 time=_format_time(answer["first"]),
                 duration=_format_duration(answer["slowest_s"]),
@@ -312,9 +311,8 @@ def replay(session: Session, monitor: str, within_s: Optional[float], tries: Opt
 
 def _format_replay(title: str, setting: Plain) -> list[str]:
     failures = setting["failures"]
-    counts = ", ".join(
-        f"{count} x {action}" for action, count in Counter(failure["action"] for failure in failures).items()
-    )
+    actions = Counter(failure["action"] for failure in failures)
+    counts = join(", ", (f"{count} x " + word(action) for action, count in actions.items()))
     return [
         "",
         msg(
@@ -325,7 +323,7 @@ def _format_replay(title: str, setting: Plain) -> list[str]:
             counts=counts or msg("no failure"),
         ),
         *(
-            [msg("  the last {shown_failures}; --json has more", shown_failures=SHOWN_FAILURES)]
+            ["  " + msg("the last {count}; --json has more", count=SHOWN_FAILURES)]
             if len(failures) > SHOWN_FAILURES
             else []
         ),
@@ -334,7 +332,7 @@ def _format_replay(title: str, setting: Plain) -> list[str]:
                 "  {time}  {node}  {action}: {why}",
                 time=_format_time(failure["time"]),
                 node=failure["node"],
-                action=failure["action"],
+                action=word(failure["action"]),
                 why=failure["why"],
             )
             for failure in failures[-SHOWN_FAILURES:]
@@ -394,9 +392,7 @@ def _monitor_label(answer: Plain) -> str:
 
 
 def _format_duration(took_s: Optional[float]) -> str:
-    if took_s is None:
-        return "-"
-    return msg("{took_s:.0f} ms", took_s=took_s * 1000) if took_s < 1 else f"{took_s:.1f} s"
+    return "-" if took_s is None else format_latency(took_s)
 
 
 def _format_time(at: float) -> str:

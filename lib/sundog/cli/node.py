@@ -109,14 +109,15 @@ def add(
     warnings = new_warnings(old, new)
     report = join("\n", (text, *warnings))
     session.print_result(
-        msg(
-            "{report}\nnext: copy {directory} and the key {key_file} from this node to {name}, and run "
-            "'{start_command}' there; add {name} to the nodes of each group that it may run",
-            report=report,
+        report
+        + "\n"
+        + msg(
+            "next: copy {directory} and the key {key_file} from this node to {name}, and run "
+            "'{command}' there; add {name} to the nodes of each group that it may run",
             directory=DIRECTORY,
             key_file=new.key_file,
             name=name,
-            start_command=START_COMMAND,
+            command=START_COMMAND,
         ),
         {"ok": True, "text": text, "version": version, "warnings": warnings},
     )
@@ -153,11 +154,12 @@ def remove(session: Session, name: str, comment: str) -> None:
     warnings = removal_warnings(old, new)
     report = join("\n", (text, *warnings))
     session.print_result(
-        msg(
-            "{report}\nnext: on {name}, run '{stop_command}'; if it is powered off, do so after it boots",
-            report=report,
+        report
+        + "\n"
+        + msg(
+            "next: on {name}, run '{command}'; if it is powered off, do so after it boots",
             name=name,
-            stop_command=STOP_COMMAND,
+            command=STOP_COMMAND,
         ),
         {"ok": True, "text": text, "version": version, "warnings": warnings},
     )
@@ -209,18 +211,18 @@ def replace(session: Session, name: str, port: Optional[int], invites: bool, dry
         return
     if invites:
         version = invite_replacement(session, name, port, lambda: int(ask(check=False)["version"]))
-        next_step = msg("on {name}, run '{start_command}'", name=name, start_command=START_COMMAND)
+        next_step = msg("on {name}, run '{command}'", name=name, command=START_COMMAND)
     else:
         version = answer["version"]
         next_step = msg(
-            "copy /etc/sundog and the cluster key from this node to {name}, and run '{start_command}' there",
+            "copy /etc/sundog and the cluster key from this node to {name}, and run '{command}' there",
             name=name,
-            start_command=START_COMMAND,
+            command=START_COMMAND,
         )
     session.record_change()
     text = msg("node {name} is replaced, by configuration {version}", name=name, version=version)
     session.print_result(
-        msg("{text}\nnext: {next_step}", text=text, next_step=next_step),
+        text + "\n" + msg("next: {text}", text=next_step),
         {"ok": True, "node": name, "text": text, "version": version},
     )
 

@@ -53,6 +53,6 @@ def command(session: Session, groups: Sequence[str], node: str) -> int:
         if standbys
         else msg("there is no standby")
     )
-    notes = [msg("note: {line}", line=line) for line in move_blocking_maintenance_lines(status)]
+    notes = [msg("note: {text}", text=line) for line in move_blocking_maintenance_lines(status)]
     session.print_result(join("\n", [table, summary, *notes]), {"ok": ready == len(standbys), "preflight": rows})
     return 0 if ready == len(standbys) else FAILED

@@ -11,6 +11,7 @@ from sundog.cli.parts.comment_option import comment_option
 from sundog.cli.parts.site_options import parse_site
 from sundog.messages import join, msg
 from sundog.terminal import formatting
+from sundog.terminal.vocabulary import word
 
 _POLL_S = 0.2
 _CHANGE_TIMEOUT_S = 30.0
@@ -59,7 +60,7 @@ def format_quorum(answer: dict[str, Any]) -> str:
     rows = [
         (
             name,
-            voter["kind"],
+            word(voter["kind"]),
             voter["life"] or voter["seen_life"] or "-",
             "-" if voter["answered_s"] is None else msg("{answered_s:.1f} s ago", answered_s=voter["answered_s"]),
             voter["state"],
@@ -74,7 +75,7 @@ def format_quorum(answer: dict[str, Any]) -> str:
             "{voting} votes, {majority} needed for quorum; leader: {leader}",
             voting=voting,
             majority=majority,
-            leader=answer["leader"] or "none",
+            leader=answer["leader"] or msg("none"),
         )
     )
     if answer["changing"]:
@@ -91,8 +92,8 @@ def format_quorum(answer: dict[str, Any]) -> str:
     if forced and forced["absent"]:
         lines.append(
             msg(
-                "quorum was forced by {by} at {time}; not back since: {absent}",
-                by=forced["by"],
+                "quorum was forced by {user} at {time}; not back since: {absent}",
+                user=forced["by"],
                 time=forced["time"],
                 absent=", ".join(forced["absent"]),
             )
@@ -140,20 +141,19 @@ def add(session: Session, name: str, disks: tuple[str, ...], witness: Optional[s
         raise click.UsageError(msg("name the quorum device: --disk DEVICE or --witness ADDRESS"))
     spec = disk_spec(disks) if witness is None else witness_spec(witness)
     if site:
-        spec = msg("{spec}, site: '{site}'}}", spec=spec[:-1], site=site)
+        spec = f"{spec[:-1]}, site: '{site}'}}"
     change_quorum_devices(session, lambda text: with_quorum_device(text, name, spec), (name,), (), comment)
 
 
 def disk_spec(disks: tuple[str, ...]) -> str:
     """Return the YAML value of a quorum disk, given as one DEVICE or as NODE=DEVICE for each node."""
     if len(disks) == 1 and disks[0].startswith("/"):
-        return msg("{{type: disk, device: {disks}}}", disks=disks[0])
+        return f"{{type: disk, device: {disks[0]}}}"
     pairs = [disk.partition("=") for disk in disks]
     if any(not node or node.startswith("/") or not device for node, _, device in pairs):
         raise click.UsageError(msg("--disk DEVICE for all nodes, or --disk NODE=DEVICE for each of them"))
-    return msg(
-        "{{type: disk, devices: {{{pairs}}}}}", pairs=", ".join((f"{node}: {device}" for node, _, device in pairs))
-    )
+    devices = ", ".join(f"{node}: {device}" for node, _, device in pairs)
+    return f"{{type: disk, devices: {{{devices}}}}}"
 
 
 def witness_spec(endpoint: str) -> str:
@@ -166,9 +166,7 @@ def witness_spec(endpoint: str) -> str:
             if not endpoint.endswith("]")
             else (endpoint.strip("[]"), "", "")
         )
-    return msg("{{type: witness, address: '{address}'", address=address) + (
-        msg(", port: {port}}}", port=port) if port else "}"
-    )
+    return f"{{type: witness, address: '{address}'" + (f", port: {port}}}" if port else "}")
 
 
 @command.command(epilog=EXITS)
@@ -205,20 +203,18 @@ def change_quorum_devices(
     require_coordinator_accepts(new.source, new.files, session.control.quorum)
     session.control.apply(new.source, dict(new.files), comment)
     session.record_change(new.source != old.source)
-    until = runtime.current().monotonic() + _CHANGE_TIMEOUT_S
-    while True:
+    for _ in polling.attempts(_CHANGE_TIMEOUT_S, _POLL_S):
         answer = session.control.quorum()
         names = {name for name, voter in answer["holders"].items() if voter["votes"]}
         if set(added) <= names and not set(removed) & names and not answer["changing"]:
             break
-        if runtime.current().monotonic() > until:
-            reason = answer["waits"] or msg("no reason given")
-            raise TimedOut(
-                msg("applied, but the ledger's voters have not changed yet: {reason}", reason=reason),
-                msg("'sundog quorum status' shows when they have"),
-            )
         session.step(answer["waits"] or msg("the voters are changing"))
-        runtime.current().sleep(_POLL_S)
+    else:
+        reason = answer["waits"] or msg("no reason given")
+        raise TimedOut(
+            msg("applied, but the ledger's voters have not changed yet: {reason}", reason=reason),
+            msg("'sundog quorum status' shows when they have"),
+        )
     warnings = new_warnings(old, new)
     session.print_result(
         join("\n", (msg("the voters are {names}", names=", ".join(sorted(names))), *warnings)),
@@ -254,7 +250,7 @@ def force_quorum(session: Session, yes: bool, dry_run: bool) -> None:
     plan = forced_quorum.request_plan(session, dry_run or not yes)
     if dry_run:
         session.print_result(
-            msg("{plan}\n\ndry run: nothing was changed", plan=forced_quorum.format_plan(plan)),
+            forced_quorum.format_plan(plan) + "\n\n" + msg("dry run: nothing was changed"),
             {"ok": True, "dry_run": True, **plan, "risks": forced_quorum.describe_risks(plan)},
         )
         return
@@ -268,7 +264,7 @@ def force_quorum(session: Session, yes: bool, dry_run: bool) -> None:
         leader=leader,
     )
     session.print_result(
-        f"{forced_quorum.format_plan(plan)}\n\n{done}" if yes else done,
+        forced_quorum.format_plan(plan) + "\n\n" + done if yes else done,
         {"ok": True, "dry_run": False, **plan, "risks": forced_quorum.describe_risks(plan), "leader": leader},
     )
 

@@ -73,8 +73,8 @@ def command(
     elif (within_s, seed, directory) != (_DEFAULT_DURATION_S, _DEFAULT_SEED, None):
         raise click.UsageError(
             msg(
-                "--for, --seed and --directory need a FILE here: you cannot read {active_config}",
-                active_config=ACTIVE_CONFIG,
+                "--for, --seed and --directory need a FILE here: you cannot read {file}",
+                file=ACTIVE_CONFIG,
             )
         )
     else:
@@ -95,7 +95,7 @@ def rehearse_file(
     except ConfigProblem as error:
         if directory:
             raise
-        dialogue.echo(msg("sundog: warning: all times are assumed: {what}", what=error.what), err=True)
+        dialogue.echo("sundog: " + msg("warning: all times are assumed: {what}", what=error.what), err=True)
         entries = history_files.History()
     with Progress() as progress:
         return rehearse(
@@ -113,7 +113,7 @@ def format_report(report: Mapping[str, Any]) -> str:
         (
             group["group"],
             *("-" if group[key] is None else format_estimate(group[key]) for key in ("expected_s", "worst_s")),
-            "measured" if group["measured"] else msg("assumed {assumed_s:g} s", assumed_s=report["assumed_s"]),
+            msg("measured") if group["measured"] else msg("assumed {assumed_s:g} s", assumed_s=report["assumed_s"]),
             group["worst_fault"] or ("-" if group["runs"] else msg("it does not start even without a fault")),
         )
         for group in report["groups"]
@@ -135,14 +135,18 @@ def format_report(report: Mapping[str, Any]) -> str:
                 else []
             ),
             *format_faults(msg("pairs of faults that leave a group down"), report["pairs"][:_MAX_PAIRS]),
-            *([msg("  and {more} more: see --json", more=more)] if more > 0 else []),
+            *(["  " + msg("and {more} more: see --json", more=more)] if more > 0 else []),
         ],
     )
 
 
 def format_faults(heading: str, causes: Sequence[Mapping[str, Any]]) -> list[str]:
     return (
-        ["", f"{heading}:", *(f"  {cause['fault']}: {', '.join(cause['groups'])}" for cause in causes)]
+        [
+            "",
+            heading + ":",
+            *(msg("  {fault}: {groups}", fault=cause["fault"], groups=", ".join(cause["groups"])) for cause in causes),
+        ]
         if causes
         else []
     )

@@ -43,8 +43,8 @@ def parse_timeout(context: click.Context, option: click.Parameter, value: str) -
     if seconds > MAX_RESTART_WAIT_S:
         raise click.BadParameter(
             msg(
-                "at most {max_restart_wait_s}h; for more, use --no-wait and 'sundog replica list'",
-                max_restart_wait_s=MAX_RESTART_WAIT_S // 3600,
+                "at most {hours}h; for more, use --no-wait and 'sundog replica list'",
+                hours=MAX_RESTART_WAIT_S // 3600,
             ),
             context,
             option,
@@ -211,12 +211,9 @@ def pause(session: Session, group: str) -> None:
       sundog replica pause shop
     """
     changed = set_paused(session, "pause", group)
-    text = msg(
-        "replication of {group} is {value}paused; the group cannot fail over automatically until 'sundog "
-        "replica resume {group}'",
-        group=group,
-        value="" if changed else msg("already "),
-    )
+    state = msg("replication of {group} is paused") if changed else msg("replication of {group} is already paused")
+    risk = msg("the group cannot fail over automatically until 'sundog replica resume {group}'", group=group)
+    text = join("; ", (state.format(group=group), risk))
     session.print_result(text, {"ok": True, "group": group, "paused": True})
 
 
@@ -271,7 +268,7 @@ def discard(session: Session, group: str, dataset: str, node: str, yes: bool, dr
     """
     keeper, kept = find_kept(fetch_replicas(session, group), dataset, node)
     size = "" if kept["used_bytes"] is None else f" ({replicas.format_size(kept['used_bytes'])})"
-    subject = formatting.printable(msg("{dataset} on {keeper}{size}", dataset=dataset, keeper=keeper, size=size))
+    subject = formatting.printable(msg("{datasets} on {node}", datasets=dataset, node=keeper) + size)
     session.record_change(False)
     session.facts.update(group=group, node=keeper, dataset=dataset, used_bytes=kept["used_bytes"])
     if dry_run:
@@ -355,7 +352,7 @@ def find_standby(replica: replicas.Replica, node: str) -> Mapping[str, Any]:
     if node not in replica["copies"]:
         raise Failed(
             msg("{node} is not among the nodes of group {group}", node=node, group=group),
-            msg("choose one of {copies}", copies=", ".join(replica["copies"])),
+            msg("choose one of {nodes}", nodes=", ".join(replica["copies"])),
         )
     if node == replica["source"]:
         raise Failed(
@@ -373,7 +370,7 @@ def find_kept(answer: Reply, dataset: str, node: str) -> tuple[str, Mapping[str,
     if node and node not in replica["copies"]:
         raise Failed(
             msg("{node} is not among the nodes of group {group}", node=node, group=group),
-            msg("choose one of {copies}", copies=", ".join(replica["copies"])),
+            msg("choose one of {nodes}", nodes=", ".join(replica["copies"])),
         )
     found = {
         keeper: kept
@@ -383,19 +380,18 @@ def find_kept(answer: Reply, dataset: str, node: str) -> tuple[str, Mapping[str,
     }
     if len(found) > 1:
         raise Failed(
-            msg("{found} each keep a dataset {dataset}", found=join(msg(" and "), found), dataset=dataset),
+            msg("{nodes} each keep a dataset {dataset}", nodes=join(msg(" and "), found), dataset=dataset),
             msg("name one of them with --node"),
         )
     if not found:
-        silent = "".join(msg("; {other} did not reply", other=other) for other in answer["unreached"])
+        silent = [msg("{node} did not reply", node=other) for other in answer["unreached"]]
+        problem = (
+            msg("{dataset} is not a kept dataset of group {group} on {node}")
+            if node
+            else msg("{dataset} is not a kept dataset of group {group}")
+        )
         raise Failed(
-            msg(
-                "{dataset} is not a kept dataset of group {group}{value}{silent}",
-                dataset=dataset,
-                group=group,
-                value=msg(" on {node}", node=node) if node else "",
-                silent=silent,
-            ),
+            join("; ", (problem.format(dataset=dataset, group=group, node=node), *silent)),
             msg("'sundog replica list {group}' shows them", group=group),
         )
     return found.popitem()

@@ -73,8 +73,8 @@ def restart(session: Session, resource: str, wait: bool, timeout: float) -> None
     if timeout > MAX_RESTART_WAIT_S:
         raise click.BadParameter(
             msg(
-                "at most {max_restart_wait_s}h; for a longer restart use --no-wait and 'sundog status --watch'",
-                max_restart_wait_s=MAX_RESTART_WAIT_S // 3600,
+                "at most {hours}h; for a longer restart use --no-wait and 'sundog status --watch'",
+                hours=MAX_RESTART_WAIT_S // 3600,
             ),
             param_hint="'--timeout'",
         )
@@ -83,7 +83,7 @@ def restart(session: Session, resource: str, wait: bool, timeout: float) -> None
         timeout = min(timeout + timeout_extension_s([session.control.status()["groups"][group]]), MAX_RESTART_WAIT_S)
     label = recovery_suspension.label(group, name)
     begin = runtime.current().monotonic()
-    with continues_after_interrupt(msg("the restart of {label}", label=label)):
+    with continues_after_interrupt(msg("the restart of {resource}", resource=label)):
         answer = resource_table.send_request(
             session,
             f"sundog group restart {group}",
@@ -99,18 +99,23 @@ def restart(session: Session, resource: str, wait: bool, timeout: float) -> None
     session.facts.update(group=group, resource=name, node=node, resources=answer["resources"], result=answer["result"])
     if answer["result"] == "failed":
         raise Failed(
-            msg("the restart of {label} failed on {node}: {reason}", label=label, node=node, reason=answer["reason"]),
+            msg(
+                "the restart of {resource} failed on {node}: {reason}",
+                resource=label,
+                node=node,
+                reason=answer["reason"],
+            ),
             msg("see 'sundog status {group}' and 'sundog log'", group=group),
         )
     if answer["result"] == "running" and wait:
         raise TimedOut(
-            msg("{label} is still restarting on {node}", label=label, node=node),
+            msg("{resource} is still restarting on {node}", resource=label, node=node),
             msg("follow it with 'sundog status --watch'"),
         )
     text = (
-        msg("{label} restarted on {node} in {took:.1f} s", label=label, node=node, took=took)
+        msg("{resource} restarted on {node} in {took:.1f} s", resource=label, node=node, took=took)
         if wait
-        else msg("{label} is restarting on {node}", label=label, node=node)
+        else msg("{resource} is restarting on {node}", resource=label, node=node)
     )
     dependents = ", ".join(other for other in answer["resources"] if other != name)
     session.print_result(

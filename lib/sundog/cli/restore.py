@@ -116,8 +116,8 @@ def command(
                     "; ",
                     [
                         msg(
-                            "{current_user_label} has restored this host from {origin}",
-                            current_user_label=current_user_label(),
+                            "{user} has restored this host from {origin}",
+                            user=current_user_label(),
                             origin=origin,
                         ),
                         *_describe_actions(plan),
@@ -127,15 +127,12 @@ def command(
             plan.warnings += _missing_prerequisites(plan)
     next_steps = _next_steps(plan)
     lines = [
-        msg(
-            "{value} {node} from {origin}:",
-            value=msg("would restore") if dry_run else "restored",
-            node=plan.node,
-            origin=origin,
+        (msg("would restore {node} from {origin}:") if dry_run else msg("restored {node} from {origin}:")).format(
+            node=plan.node, origin=origin
         ),
         *describe_backup(summary),
         *(
-            msg("{value}: {text}", value=msg("to do") if dry_run else "done", text=text)
+            msg("to do: {text}", text=text) if dry_run else msg("done: {text}", text=text)
             for text in _describe_actions(plan)
         ),
         *(msg("warning: {text}", text=text) for text in plan.warnings),
@@ -227,7 +224,7 @@ def _next_steps(plan: "RestorePlan") -> list[str]:
         )
     steps.append(start_command())
     if plan.backup.contents.paths(CONSOLE, CONSOLE_RECORDS):
-        steps.append(msg("for the console: {enable}", enable=commands.enable(commands.short_daemon_name("console"))))
+        steps.append(msg("for the console: {command}", command=commands.enable(commands.short_daemon_name("console"))))
     if plan.votes != RESET and others:
         steps.append(
             msg("if the cluster has no quorum when all surviving nodes are up, see 'sundog quorum force --help'")

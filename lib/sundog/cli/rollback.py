@@ -45,7 +45,7 @@ def command(
         shown = partial(formatting.truncate, room=_CHANGE_COLUMNS) if formatting.terminal_size().width else str
         rows = [
             (
-                f"{entry['version']}{' (active)' * (entry['version'] == base)}",
+                msg("{version} (active)", version=base) if entry["version"] == base else str(entry["version"]),
                 f"{datetime.fromtimestamp(entry['time']):%Y-%m-%d %H:%M:%S}",
                 shown(entry["change"] or "-"),
                 entry.get("author") or "-",

@@ -3,7 +3,6 @@
 import click
 
 from sundog.cli.parts.command_context import EXITS, as_json, json_option
-from sundog.messages import msg
 
 
 @click.command(epilog=EXITS)
@@ -24,4 +23,4 @@ def command() -> None:
     """
     from sundog.console.builder.schema_defaults import build_editor_schema
 
-    click.echo(as_json(build_editor_schema(msg("A Sundog cluster"))))
+    click.echo(as_json(build_editor_schema("A Sundog cluster")))

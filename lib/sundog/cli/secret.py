@@ -12,8 +12,16 @@ from sundog.control.client import CONTROL, NoDaemon
 from sundog.messages import join, msg
 from sundog.secret.validation import parse_name
 from sundog.terminal import formatting
+from sundog.terminal.vocabulary import word
 
 _TIMEOUT_S = 180.0
+#: By whether the secret is removed, and whether this is a dry run.
+_RESULTS = {
+    (False, False): msg("secret {name} is set on {nodes}: {file}"),
+    (False, True): msg("secret {name} would be set on {nodes}: {file}"),
+    (True, False): msg("secret {name} is removed on {nodes}: {file}"),
+    (True, True): msg("secret {name} would be removed on {nodes}: {file}"),
+}
 _dry_run_option = click.option(
     "--dry-run", is_flag=True, help="Check the request and the nodes, without changing anything."
 )
@@ -123,38 +131,26 @@ def _change_locally(name: str, value: Optional[str], force: bool, dry_run: bool)
     if changed:
         record(
             "ASKED",
-            msg(
-                "{current_user_label} asks: {value} secret {name}",
-                current_user_label=current_user_label(),
-                value="remove" if value is None else "set",
-                name=name,
-            ),
+            (
+                msg("{user} asks: remove secret {name}") if value is None else msg("{user} asks: set secret {name}")
+            ).format(user=current_user_label(), name=name),
         )
     others = cluster.nodes if cluster is not None and not cluster.single else ()
-    hosts = {node: {"error": msg("no coordinator runs on {here}", here=here), "up": False} for node in others}
+    hosts = {node: {"error": msg("no coordinator runs on {node}", node=here), "up": False} for node in others}
     hosts[here] = {"error": "", "up": True}
     return {"ok": True, "name": name, "file": store.path(name), "hosts": hosts, "changed": changed}
 
 
 def _describe(answer: dict[str, Any], removes: bool, dry_run: bool) -> str:
-    action = f"{'would be' if dry_run else 'is'} {'removed' if removes else 'set'}"
     done = [node for node, host in answer["hosts"].items() if not host["error"]]
-    lines = [
-        msg(
-            "secret {answer} {action} on {done}: {file}",
-            answer=answer["name"],
-            action=action,
-            done=", ".join(done),
-            file=answer["file"],
-        )
-    ]
+    lines = [_RESULTS[removes, dry_run].format(name=answer["name"], nodes=", ".join(done), file=answer["file"])]
     for node, host in answer["hosts"].items():
         if host["error"]:
             lines.append(
                 msg(
-                    "{node}: {value} ({error})",
+                    "{node}: {state} ({error})",
                     node=node,
-                    value="failed" if host["up"] else msg("pending until it joins"),
+                    state=msg("failed") if host["up"] else msg("pending until it joins"),
                     error=host["error"],
                 )
             )
@@ -182,5 +178,5 @@ def list_secrets(session: Session) -> None:
 
 
 def _row(secret: dict[str, Any]) -> tuple[str, ...]:
-    hosts = ", ".join(f"{node} {state}" for node, state in secret["hosts"].items())
-    return secret["name"], "yes" if secret["in_use"] else "no", secret["time"], secret["by"], hosts
+    hosts = join(", ", (f"{node} " + word(state) for node, state in secret["hosts"].items()))
+    return secret["name"], msg("yes") if secret["in_use"] else msg("no"), secret["time"], secret["by"], hosts

@@ -81,20 +81,23 @@ def format_forecast(answer: Mapping[str, Any]) -> str:
     )
     has_survivor = any(entry["state"] != survivor_forecast.FAILED for entry in answer["nodes"].values())
     head = [
+        msg("Without {failed}: {conclusion}.", failed=failed, conclusion=conclusion)
+        if failed
+        else msg("With no failure: {conclusion}.", conclusion=conclusion),
         msg(
-            "{value}: {conclusion}.",
-            value=msg("Without {failed}", failed=failed) if failed else msg("With no failure"),
-            conclusion=conclusion,
-        ),
-        msg("Votes: {votes} of {of}, {needed} needed.", votes=quorum["votes"], of=quorum["of"], needed=quorum["needed"])
+            "Votes: {votes} of {total}, {needed} needed.",
+            votes=quorum["votes"],
+            total=quorum["of"],
+            needed=quorum["needed"],
+        )
         + (
             ""
             if quorum["holds"] or not has_survivor
-            else msg(" No quorum: every node that runs a group resets itself.")
+            else " " + msg("No quorum: every node that runs a group resets itself.")
         ),
     ]
     groups = [
-        (name, entry["from"] or "-", entry["to"] or "nowhere", entry["why"])
+        (name, entry["from"] or "-", entry["to"] or msg("nowhere"), entry["why"])
         for name, entry in sorted(answer["groups"].items(), key=lambda item: item[0] not in unplaced)
         if not failed or entry["outcome"] not in ("stays", "offline")
     ]
@@ -110,7 +113,7 @@ def format_forecast(answer: Mapping[str, Any]) -> str:
                 join("\n", head),
                 formatting.table(("GROUP", "FROM", "TO", "WHY"), groups) if groups else msg("No group moves."),
                 formatting.table(("NODE", "STATE", "LOAD"), nodes),
-                join("\n", (msg("note: {note}", note=note) for note in answer["notes"])),
+                join("\n", (msg("note: {text}", text=note) for note in answer["notes"])),
             ),
         ),
     )

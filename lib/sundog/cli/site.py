@@ -207,13 +207,13 @@ def await_groups(session: Session, plan: Plan, before: Entry, timeout_s: float, 
     if failed:
         raise (TimedOut if set(failed) <= set(late) else Failed)(
             msg("these groups are not online at site {site}: {failed}", site=plan["site"], failed=", ".join(failed)),
-            msg("see 'sundog explain {failed}', and repeat the command if necessary", failed=failed[0]),
+            msg("see 'sundog explain {group}', and repeat the command if necessary", group=failed[0]),
         )
     summary = msg(
-        "site {site} runs {count} of {count2} groups, after {took_s:.1f} s",
+        "site {site} runs {count} of {total} groups, after {took_s:.1f} s",
         site=plan["site"],
         count=len(rows),
-        count2=len(plan["groups"]),
+        total=len(plan["groups"]),
         took_s=took_s,
     )
     session.print_result(summary, {"ok": True, **session.facts})

@@ -131,7 +131,7 @@ def show_from_peer(session: Session, groups: Sequence[str], reason: str, every: 
     status = direct_peer_queries.fetch_member_status(session.path)
     if status is not None:
         session.close()
-        dialogue.echo(msg("sundog: {reason}", reason=reason), err=True)
+        dialogue.echo("sundog: " + reason, err=True)
         session.print_result(
             render_overview(filter_status(status, groups), {}, formatting.terminal_size(), every, remote=True), status
         )

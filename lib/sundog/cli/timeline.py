@@ -9,12 +9,15 @@ from sundog.cli.parts import completion
 from sundog.cli.parts.cause_codes import is_unknown_operation
 from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.control.client import NoDaemon, Refused
+from sundog.durations import format_seconds
 from sundog.incident import queries
 from sundog.incident.failover_timeline import PHASE_KINDS, GroupMove, TimelinePhase, TimelineStep, from_plain
 from sundog.incident.history_files import DIRECTORY
+from sundog.language.translation import translate
 from sundog.messages import join, msg
 from sundog.support.fetch_journal_entries import report_skipped
 from sundog.terminal import formatting
+from sundog.terminal.wide_text import display_width
 
 COLUMNS = ("WHEN", "FROM", "TO", *(kind.upper() for kind in PHASE_KINDS), "AWAY", "WHY")
 #: The width of the chart when the output is not a terminal.
@@ -139,7 +142,7 @@ def format_start_time(move: GroupMove) -> str:
 def format_duration(seconds: Optional[float]) -> str:
     if seconds is None:
         return "-"
-    return f"{seconds:.2f} s" if seconds < 120 else formatting.format_age(seconds)
+    return format_seconds(seconds, 2) if seconds < 120 else formatting.format_age(seconds)
 
 
 def draw_bars(move: GroupMove, width: int) -> list[str]:
@@ -147,8 +150,9 @@ def draw_bars(move: GroupMove, width: int) -> list[str]:
     rows: list[Union[TimelinePhase, TimelineStep]] = []
     for phase in move.phases:
         rows += [phase, *phase.steps]
-    names = ["  " * (1 + isinstance(row, TimelineStep)) + formatting.printable(row.text) for row in rows]
-    bar_width = max(width - max(map(len, names)) - _TIME_WIDTH - 3, formatting.MIN_LAST_COLUMN_WIDTH)
+    names = ["  " * (1 + isinstance(row, TimelineStep)) + formatting.printable(translate(row.text)) for row in rows]
+    name_width = max(map(display_width, names))
+    bar_width = max(width - name_width - _TIME_WIDTH - 3, formatting.MIN_LAST_COLUMN_WIDTH)
     begin = move.phases[0].begin
     scale = bar_width / max(move.phases[-1].end - begin, 0.001)
     lines = []
@@ -157,7 +161,7 @@ def draw_bars(move: GroupMove, width: int) -> list[str]:
         length = min(max(round(row.took_s * scale), 1), bar_width - left)
         bar = " " * left + ("-" if isinstance(row, TimelineStep) else "=") * length
         lines.append(
-            f"{name.ljust(max(map(len, names)))}  {bar.ljust(bar_width)} "
-            f"{format_duration(row.took_s).rjust(_TIME_WIDTH)}"
+            f"{formatting.pad(name, name_width)}  {bar.ljust(bar_width)} "
+            f"{formatting.pad_left(format_duration(row.took_s), _TIME_WIDTH)}"
         )
     return lines

@@ -7,7 +7,7 @@ from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_s
 from sundog.cli.parts.maintenance import parse_duration_option
 from sundog.cli.parts.timeout_multiplier import FACTOR, find_multiplier, set_multiplier, timeouts_of
 from sundog.messages import join, msg
-from sundog.terminal.status_overview import maintenance_lines
+from sundog.terminal.status_overview import describe_records
 
 
 @click.group(epilog=EXITS)
@@ -53,7 +53,7 @@ def stretch(session: Session, factor: float, group: str, for_s: int, reason: str
     text = set_multiplier(session, factor, for_s, group, reason)
     session.record_change(changed)
     now = timeouts_of(session.control.status())
-    more = "" if group else msg("; the groups of a silent node fail over after {wait_s:g} s", wait_s=now["wait_s"])
+    more = "" if group else "; " + msg("the groups of a silent node fail over after {wait_s:g} s", wait_s=now["wait_s"])
     session.print_result(text + more, {"ok": True, "text": text, **now})
 
 
@@ -80,7 +80,7 @@ def reset(session: Session, group: str) -> None:
         if "factor" in entry and entry["group"] != group
     ]
     session.print_result(
-        join("\n", [text, *(msg("note: {line}", line=line) for line in maintenance_lines({"maintenance": others}))]),
+        join("\n", [text, *(msg("note: {text}", text=line) for line in describe_records(others))]),
         {"ok": True, "text": text},
     )
 
@@ -105,9 +105,9 @@ def show(session: Session) -> None:
         wait_s=now["wait_s"],
     )
     if now["wait_s"] > now["lease_s"]:
-        head += msg(", until the last long lease has expired")
+        head = msg("{text}, until the last long lease has expired", text=head)
     session.print_result(
-        join("\n", [head, *(maintenance_lines({"maintenance": rows}) or [msg("no timeout multiplier is set")])]),
+        join("\n", [head, *(describe_records(rows) or [msg("no timeout multiplier is set")])]),
         {**now, "stretches": rows},
     )
 

@@ -13,8 +13,10 @@ from sundog import platforms
 from sundog.cli.parts import dialogue
 from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.config.fields import BadValue, Cidr
+from sundog.language.translation import translate
 from sundog.messages import join, msg
 from sundog.terminal import formatting
+from sundog.terminal.vocabulary import word
 from sundog.trial import report, zone
 from sundog.trial.anonymise import Anonymiser
 from sundog.trial.cleanup import NAME, TRIAL_DIRECTORY, TrialFailed
@@ -174,7 +176,7 @@ def command(
         is_interactive = not yes and sys.stdin.isatty()
         if is_interactive or not session.json:
             dialogue.echo(format_plan(facts, wanted), err=session.json)
-        if is_interactive and not dialogue.confirm("Begin?", err=True):
+        if is_interactive and not dialogue.confirm(msg("Begin?"), err=True):
             raise Failed(msg("cancelled; nothing was changed"))
         path = path or time.strftime("sundog-trial-%Y%m%d-%H%M%S.txt")
         with open_report(path) as file:
@@ -197,9 +199,9 @@ def describe_skipped(facts: Sequence[dict[str, Any]]) -> list[str]:
     """Return a line for each host on which the self-test does not run the coordinator."""
     return [
         msg(
-            "The coordinator and SMF instances are not tried on {host_facts}: {coordinator_obstacle}.",
-            host_facts=host_facts["name"],
-            coordinator_obstacle=host_facts["coordinator_obstacle"],
+            "The coordinator and SMF instances are not tried on {host}: {reason}.",
+            host=host_facts["name"],
+            reason=host_facts["coordinator_obstacle"],
         )
         for host_facts in facts
         if host_facts.get("coordinator_obstacle")
@@ -217,7 +219,7 @@ def prepare_hosts(hosts: Hosts, facts: Sequence[dict[str, Any]], wanted: TrialOp
         first, second = facts
         if first["name"] == second["name"]:
             raise Failed(
-                msg("{hosts} is this host, or has its name", hosts=hosts[1].name), msg("name another host: --with HOST")
+                msg("{host} is this host, or has its name", host=hosts[1].name), msg("name another host: --with HOST")
             )
         if first["hostid"] == second["hostid"]:
             raise Failed(
@@ -230,10 +232,10 @@ def prepare_hosts(hosts: Hosts, facts: Sequence[dict[str, Any]], wanted: TrialOp
         if first["sundog"] != second["sundog"]:
             raise Failed(
                 msg(
-                    "{hosts} has sundog {sundog}, and this host {sundog2}",
-                    hosts=hosts[1].name,
-                    sundog=second["sundog"],
-                    sundog2=first["sundog"],
+                    "{host} has sundog {version}, and this host {own_version}",
+                    host=hosts[1].name,
+                    version=second["sundog"],
+                    own_version=first["sundog"],
                 ),
                 msg("install the same version on both"),
             )
@@ -244,9 +246,7 @@ def prepare_hosts(hosts: Hosts, facts: Sequence[dict[str, Any]], wanted: TrialOp
             if wanted.address:  # check now, before the slow installation of a zone
                 host.do("free", cidr=wanted.address)
     except OSError as error:
-        raise Failed(
-            msg("{filename}: {error}", filename=error.filename or TRIAL_DIRECTORY, error=error.strerror)
-        ) from None
+        raise Failed(msg("{file}: {error}", file=error.filename or TRIAL_DIRECTORY, error=error.strerror)) from None
 
 
 @contextmanager
@@ -285,12 +285,17 @@ def choose_settings(known: Sequence[str], address: str, brand: str, install: str
     if no_zone:
         return TrialOptions("", "", zone.POOL_ONLY_SIZE, address)
     if brand and known and brand not in known:
-        raise Failed(msg("this host has no brand {brand}", brand=brand), msg("it has {known}", known=", ".join(known)))
+        raise Failed(
+            msg("this host has no brand {brand}", brand=brand), msg("it has {brands}", brands=", ".join(known))
+        )
     if brand and brand not in zone.BRAND_REQUIREMENTS and not install:
         raise Failed(
             msg("a zone of brand {brand} is installed from an image", brand=brand),
-            msg("name the image: --zone-install '-s FILE', as 'zoneadm install' takes it; or choose another brand: ")
-            + ", ".join(name for name in zone.BRAND_REQUIREMENTS if name in known or not known),
+            msg(
+                "name the image: --zone-install '-s FILE', as 'zoneadm install' takes it; "
+                "or choose another brand: {brands}",
+                brands=", ".join(name for name in zone.BRAND_REQUIREMENTS if name in known or not known),
+            ),
         )
     brand = brand or zone.fastest_brand(known)
     if not brand:
@@ -305,12 +310,15 @@ def format_plan(facts: Sequence[dict[str, Any]], wanted: TrialOptions) -> str:
     names = [str(host_facts["name"]) for host_facts in facts]
     lines = [
         msg(
-            "On this host ({names}) {value}the self-test creates, and later removes:",
-            names=names[0],
-            value=msg("and on {names} ", names=names[1]) if names[1:] else "",
-        ),
-        msg(
-            "  a pool {name} in a file in {trial_directory}, which grows up to {size} MB",
+            "On this host ({host}) and on {other} the self-test creates, and later removes:",
+            host=names[0],
+            other=names[1],
+        )
+        if names[1:]
+        else msg("On this host ({host}) the self-test creates, and later removes:", host=names[0]),
+        "  "
+        + msg(
+            "a pool {name} in a file in {trial_directory}, which grows up to {size} MB",
             name=NAME,
             trial_directory=TRIAL_DIRECTORY,
             size=wanted.size >> 20,
@@ -323,21 +331,23 @@ def format_plan(facts: Sequence[dict[str, Any]], wanted: TrialOptions) -> str:
             else zone.BRAND_REQUIREMENTS.get(wanted.brand, zone.OTHER_BRAND).takes
         )
         lines.append(
-            msg(
-                "  a zone {name} of brand {brand} on it; to install it takes {takes}",
+            "  "
+            + msg(
+                "a zone {name} of brand {brand} on it; to install it takes {duration}",
                 name=NAME,
                 brand=wanted.brand,
-                takes=takes,
+                duration=takes,
             )
         )
     lines.append(
-        msg("  the address {address}, if it is not in use", address=wanted.address)
+        "  " + msg("the address {address}, if it is not in use", address=wanted.address)
         if wanted.address
-        else msg("  an address on a network within this host (etherstub sdtrial0 with two VNICs)")
+        else "  " + msg("an address on a network within this host (etherstub sdtrial0 with two VNICs)")
     )
     if wanted.coordinators:
         lines.append(
-            msg("  a configuration in /etc/sundog, with which Sundog's services run these as group {name}", name=NAME)
+            "  "
+            + msg("a configuration in /etc/sundog, with which Sundog's services run these as group {name}", name=NAME)
         )
     lines += [msg("Nothing else is changed. Do not run this on production hosts."), *describe_skipped(facts)]
     return join(
@@ -346,8 +356,8 @@ def format_plan(facts: Sequence[dict[str, Any]], wanted: TrialOptions) -> str:
             *lines,
             *(
                 msg(
-                    "Careful: {host_facts} is in a cluster, and runs {groups}.",
-                    host_facts=host_facts["name"],
+                    "Careful: {host} is in a cluster, and runs {groups}.",
+                    host=host_facts["name"],
                     groups=", ".join(host_facts["groups"]),
                 )
                 for host_facts in facts
@@ -381,9 +391,7 @@ def clean_up(here: LocalTestHost, hosts: Hosts) -> StepOutcome:
     return StepOutcome(
         msg("take away all that was made"),
         FAILED if errors else PASSED,
-        msg("{errors}; try again: {clean_command}", errors=join("; ", errors), clean_command=CLEAN_COMMAND)
-        if errors
-        else "",
+        msg("{errors}; try again: {command}", errors=join("; ", errors), command=CLEAN_COMMAND) if errors else "",
         time.monotonic() - begun,
         tuple(here.log),
     )
@@ -412,14 +420,15 @@ def clean_leftovers(session: Session, here: LocalTestHost) -> int:
 
 def print_progress(session: Session, text: str) -> None:
     if not session.json:
-        dialogue.echo(join("\n", map(formatting.printable, text.split("\n"))))
+        dialogue.echo(join("\n", map(formatting.printable, translate(text).split("\n"))))
 
 
 def print_outcome(session: Session, outcome: StepOutcome) -> None:
     print_progress(
         session,
-        f"{outcome.verdict:7s} {outcome.took_s:6.1f} s  {outcome.text}"
-        + (msg(": {said}", said=outcome.said) if outcome.said else ""),
+        f"{formatting.pad(word(outcome.verdict), 7)} {outcome.took_s:6.1f} s  "
+        + outcome.text
+        + (msg(": {result}", result=outcome.said) if outcome.said else ""),
     )
 
 

@@ -17,6 +17,7 @@ from sundog.cli.parts.maintenance import parse_duration_option
 from sundog.cli.parts.timeout_multiplier import FACTOR, find_multiplier, set_multiplier, timeouts_of
 from sundog.control.client import NoDaemon, Refused
 from sundog.messages import join, msg
+from sundog.terminal.vocabulary import word
 
 Status = Mapping[str, Any]
 
@@ -114,7 +115,13 @@ def command(
     order = list(dict.fromkeys(nodes)) or upgrade_order(first)
     _require_ready(first, order)
     calls = {node: [*_remote_command(via, node, first["node"]), line] for node in order}
-    plan = join("\n", (f"{node} ({_version(first, node)}): {shlex.join(call)}" for node, call in calls.items()))
+    plan = join(
+        "\n",
+        (
+            msg("{node} ({version}): {command}", node=node, version=_version(first, node), command=shlex.join(call))
+            for node, call in calls.items()
+        ),
+    )
     session.record_change(False)
     if dry_run:
         session.print_result(
@@ -127,7 +134,7 @@ def command(
     with _longer_timeouts(session, first, factor, len(order) * _INSTALL_S):
         for node, call in calls.items():
             continue_hint = msg(
-                "to continue, with the same options: sundog upgrade {order}", order=" ".join(order[len(done) :])
+                "to continue, with the same options: sundog upgrade {nodes}", nodes=" ".join(order[len(done) :])
             )
             try:
                 done.append(_upgrade_node(session, node, call, within_s, continue_hint))
@@ -139,7 +146,7 @@ def command(
             session, msg("pkg found no newer package; for a package file, use --run 'pkg install -I -g FILE sundog'")
         )
     session.print_result(
-        msg("{count} of {count2} nodes upgraded; the cluster is healthy", count=count, count2=len(done)),
+        msg("{count} of {total} nodes upgraded; the cluster is healthy", count=count, total=len(done)),
         {"ok": True, "hosts": done},
     )
 
@@ -163,7 +170,9 @@ def find_upgrade_blockers(status: Status, before: Status) -> list[str]:
             problems.append(msg("{name} is not up", name=name))
     for name, group in status["groups"].items():
         if group["state"] not in ("online", "offline") or _is_serving(before["groups"].get(name)) > _is_serving(group):
-            problems.append(msg("group {name} is {state} ({why})", name=name, state=group["state"], why=group["why"]))
+            problems.append(
+                msg("group {name} is {state} ({why})", name=name, state=word(group["state"]), why=group["why"])
+            )
     return problems
 
 
@@ -227,22 +236,22 @@ def _upgrade_node(
         exit_status = subprocess.run(call, stdout=_STDERR, check=False).returncode
     except OSError as error:
         raise Failed(
-            msg("{node}: {call}: {error}", node=node, call=call[0], error=error.strerror),
-            msg("give another command with --via; {continue_hint}", continue_hint=continue_hint),
+            msg("{node}: {command}: {error}", node=node, command=call[0], error=error.strerror),
+            msg("give another command with --via; {next_step}", next_step=continue_hint),
         ) from None
     if exit_status not in (0, _NOTHING_TO_DO):
         remedies = _REMEDIES if _has_ips() else {}
         raise Failed(
             msg(
-                "{node}: {call} ended with status {exit_status}",
+                "{node}: {command} ended with status {exit_status}",
                 node=node,
-                call=shlex.join(call),
+                command=shlex.join(call),
                 exit_status=exit_status,
             ),
             msg(
-                "{remedies}; {continue_hint}",
+                "{remedies}; {next_step}",
                 remedies=remedies.get(exit_status, msg("see its output above")),
-                continue_hint=continue_hint,
+                next_step=continue_hint,
             ),
         )
     upgraded = exit_status == 0
@@ -252,10 +261,10 @@ def _upgrade_node(
     _print_progress(
         session,
         msg(
-            "{node}: {version} -> {version2}, healthy after {took_s:.1f} s",
+            "{node}: {version} -> {new_version}, healthy after {took_s:.1f} s",
             node=node,
             version=_version(before, node),
-            version2=_version(after, node),
+            new_version=_version(after, node),
             took_s=took_s,
         )
         if upgraded
@@ -300,9 +309,9 @@ def _wait_until_healthy(session: Session, node: str, before: Status, within_s: f
                         problems=join("; ", problems) or msg("its coordinator keeps restarting"),
                     ),
                     msg(
-                        "{remedy}; {continue_hint}",
+                        "{remedy}; {next_step}",
                         remedy=remedy if _has_ips() else platforms.current().commands.describe_start(True),
-                        continue_hint=continue_hint,
+                        next_step=continue_hint,
                     ),
                 )
             healthy_since = now

@@ -3,29 +3,25 @@
 from datetime import datetime, timezone
 from typing import Any, Mapping
 
-from sundog.messages import msg
+from sundog.durations import format_seconds
+from sundog.messages import join, msg
 from sundog.terminal import formatting
 from sundog.terminal.formatting import Row, TerminalSize
+from sundog.terminal.vocabulary import word
 
 COLUMNS = ("GROUP", "NODE", "LAST DRILL", "STATE")
 
 
 def name_step(step: Mapping[str, Any]) -> str:
-    return formatting.printable(f"{step['step']} {step['resource']}".strip())
+    return formatting.printable(join(" ", filter(None, (word(step["step"]), step["resource"]))))
 
 
 def format_step(step: Mapping[str, Any]) -> str:
     is_skipped = step["outcome"] == "skipped"
-    took = "-" if is_skipped else f"{step['seconds']:.1f} s"
-    outcome = msg("not tried") if is_skipped else step["outcome"]
-    details = msg(": {localise}", localise=formatting.printable(step["text"])) if step["text"] else ""
-    return msg(
-        "{took:>8}  {outcome:<9}  {name_step}{details}",
-        took=took,
-        outcome=outcome,
-        name_step=name_step(step),
-        details=details,
-    )
+    took = "-" if is_skipped else format_seconds(step["seconds"], 1)
+    outcome = msg("not tried") if is_skipped else word(step["outcome"])
+    details = ": " + formatting.printable(step["text"]) if step["text"] else ""
+    return join("  ", (formatting.pad_left(took, 8), formatting.pad(outcome, 9), name_step(step) + details))
 
 
 def status_lines(groups: Mapping[str, Any], page: TerminalSize, every: bool) -> list[str]:

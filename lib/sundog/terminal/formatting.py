@@ -6,10 +6,11 @@ from datetime import date, datetime
 from functools import lru_cache
 from typing import Any, Iterator, Mapping, NamedTuple, Optional, Sequence
 
+from sundog.durations import format_duration
 from sundog.language import current_language
 from sundog.language.records import localise_entry, localise_reason
 from sundog.language.translation import translate
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.system.log import sanitize
 from sundog.terminal.colour import coloured
 from sundog.terminal.vocabulary import column_title, word
@@ -136,6 +137,11 @@ def pad(text: str, width: int) -> str:
     return _pad_wide_characters(translate(text)).ljust(width).replace(_WIDE_PADDING, "")
 
 
+def pad_left(text: str, width: int) -> str:
+    """Like `pad`, but align the text to the right."""
+    return _pad_wide_characters(translate(text)).rjust(width).replace(_WIDE_PADDING, "")
+
+
 def truncate(text: str, room: int) -> str:
     """Translate `text`, and shorten it to `room` terminal columns."""
     return shorten(_pad_wide_characters(translate(text)), room, "…").replace(_WIDE_PADDING, "")
@@ -160,12 +166,7 @@ def wrap_text(text: str, width: int, indent: str = "") -> list[str]:
 
 def format_age(seconds: Any) -> str:
     """Format a duration in a single unit: 45 s, 12 min, 3 h, 9 d."""
-    if not isinstance(seconds, (int, float)):
-        return "-"
-    for unit, length in (("d", 86400), ("h", 3600), ("min", 60)):
-        if seconds >= 2 * length:
-            return f"{int(seconds // length)} {unit}"
-    return f"{int(seconds)} s"
+    return format_duration(seconds) if isinstance(seconds, (int, float)) else "-"
 
 
 def format_clock_time(instant: Optional[str]) -> str:
@@ -197,7 +198,10 @@ def active_nodes(group: Mapping[str, Any]) -> list[str]:
 def format_active_nodes(group: Mapping[str, Any]) -> str:
     """Return the group's nodes as one word, such as "n1(promoted),n2"."""
     roles = group.get("active_on") or {}
-    return ",".join(node + ("(promoted)" if roles.get(node) == "promoted" else "") for node in active_nodes(group))
+    return join(
+        ",",
+        (msg("{node}(promoted)", node=node) if roles.get(node) == "promoted" else node for node in active_nodes(group)),
+    )
 
 
 def node_rows(status: Mapping[str, Any]) -> list[Row]:
@@ -229,7 +233,7 @@ def group_rows(status: Mapping[str, Any], brief: bool = False) -> list[Row]:
             state = "unknown"
         elif state == "online" and not status.get("leader") and _has_only_stopped_resources(group):
             state = "down"  # without a leader, the ledger cannot record that
-        lasts = f"{'>' if group.get('earlier') else ''}{format_age(group.get('since_s'))}"
+        lasts = (">" if group.get("earlier") else "") + format_age(group.get("since_s"))
         resources = "?" if is_only_remembered(status) else summarise_resources(group, brief)
         rows.append((name, state, lasts, owner or "-", resources, format_reason(group) or "-"))
     return rows
@@ -266,19 +270,19 @@ def summarise_resources(group: Mapping[str, Any], brief: bool = False) -> str:
     abnormal = abnormal_resources(group)
     count = f"{len(states) - len(abnormal)}/{len(states)}"
     details = [] if brief else [*abnormal.values(), *health_check_notes(group, abnormal)]
-    return msg("{count} ({details})", count=count, details=", ".join(details)) if details else count
+    return msg("{count} ({details})", count=count, details=join(", ", details)) if details else count
 
 
 def abnormal_resources(group: Mapping[str, Any]) -> dict[str, str]:
     """Return a description of each resource that is not online or is unhealthy."""
     states: dict[str, str] = group.get("resources") or {}
-    abnormal = {name: f"{name} {state}" for name, state in states.items() if state != "online"}
+    abnormal = {name: f"{name} " + word(state) for name, state in states.items() if state != "online"}
     for name, result in (group.get("watch") or {}).items():
         if result["state"] == "bad" and states.get(name) == "online":
             abnormal[name] = msg(
-                "{name} unhealthy: {said}",
+                "{name} unhealthy: {result}",
                 name=name,
-                said=printable(result.get("said") or msg("its health check failed")),
+                result=printable(result.get("said") or msg("its health check failed")),
             )
     return abnormal
 
@@ -290,7 +294,7 @@ def health_check_notes(group: Mapping[str, Any], abnormal: Mapping[str, str]) ->
             yield msg("{name} has no health check", name=name)
     for name, result in (group.get("monitors") or {}).items():
         if result["state"] == "bad":
-            yield msg("monitor {name} failed: {said}", name=name, said=printable(result["said"]))
+            yield msg("monitor {name} failed: {result}", name=name, result=printable(result["said"]))
 
 
 def unverified_monitor_warning(group: str, monitor: str, node: str, row: Mapping[str, Any]) -> str:
@@ -316,14 +320,19 @@ def stale_pool_lines(name: str, group: Mapping[str, Any]) -> list[str]:
     """Return a line for each pool of the group that has a stale device."""
     rule = msg("the group can start only on a node that sees an up-to-date device")
     if group["state"] == "offline":
-        rule += msg(", or by 'sundog group online {name} --accept-loss'", name=name)
+        rule = msg(
+            "the group can start only on a node that sees an up-to-date device, "
+            "or by 'sundog group online {name} --accept-loss'",
+            name=name,
+        )
     return [
         msg(
-            "{name}: pool {pool} has had a stale device for {age}; ",
+            "{name}: pool {pool} has had a stale device for {age}",
             name=name,
             pool=pool["pool"],
             age=format_age(pool["since_s"]),
         )
+        + "; "
         + (msg("an operator has accepted the loss for the next start") if pool["loss_accepted"] else rule)
         for pool in group.get("stale_pools", ())
     ]
@@ -334,30 +343,20 @@ def describe_progress(name: str, group: Mapping[str, Any]) -> str:
     or return "".
     """
     if group.get("waits_for_groups"):
-        step = "start" if group["state"] == "offline" else "stop"
-        return msg(
-            "the {step} of {name} waits for {waits_for_groups}",
-            step=step,
-            name=name,
-            waits_for_groups=", ".join(group["waits_for_groups"]),
-        )
+        others = ", ".join(group["waits_for_groups"])
+        if group["state"] == "offline":
+            return msg("the start of {group} waits for {groups}", group=name, groups=others)
+        return msg("the stop of {group} waits for {groups}", group=name, groups=others)
     doing = group.get("doing") or (group["state"] if group["state"] in ("starting", "stopping") else "")
     if not doing:
         return ""
-    lasts = (
-        msg(" for {age}", age=format_age(group["since_s"]))
-        if doing == group["state"] and group.get("since_s") is not None
-        else ""
-    )
-    waits = f": {printable(group['waits_for'])}" if group.get("waits_for") else ""
-    return msg(
-        "{name} is {doing} on {owner}{lasts}{waits}",
-        name=name,
-        doing=doing,
-        owner=group["owner"],
-        lasts=lasts,
-        waits=waits,
-    )
+    text = msg("{group} is {state} on {node}", group=name, state=word(doing), node=group["owner"])
+    if doing == group["state"] and group.get("since_s") is not None:
+        age = format_age(group["since_s"])
+        text = msg(
+            "{group} is {state} on {node} for {age}", group=name, state=word(doing), node=group["owner"], age=age
+        )
+    return text + ": " + printable(group["waits_for"]) if group.get("waits_for") else text
 
 
 def format_journal_entry(entry: Mapping[str, Any]) -> str:

@@ -18,9 +18,9 @@ def describe(problem: Problem) -> str:
     """Return the message with its age and remedy."""
     message, remedy = (formatting.printable(localise_problem(problem, key)) for key in ("message", "remedy"))
     return msg(
-        "{message} ({localise}); {remedy}",
+        "{message} ({age}); {remedy}",
         message=message,
-        localise=formatting.format_age(problem["since_s"]),
+        age=formatting.format_age(problem["since_s"]),
         remedy=remedy,
     )
 

@@ -2,9 +2,11 @@
 
 from typing import Any, Iterable, Mapping, Optional
 
+from sundog.durations import format_seconds
 from sundog.messages import msg
 from sundog.terminal import formatting
 from sundog.terminal.formatting import Row, TerminalSize
+from sundog.terminal.vocabulary import word
 from sundog.text import format_bytes
 
 Replica = Mapping[str, Any]
@@ -16,7 +18,7 @@ BAR_WIDTH = 20
 _CONDITIONS = {
     "in-step": msg("in step"),
     "following": msg("following; a failover needs --accept-loss"),
-    "behind": "behind",
+    "behind": msg("behind"),
     "no-copy": msg("no complete copy"),
 }
 
@@ -41,7 +43,7 @@ def _copy_row(replica: Replica, node: str) -> Row:
     copy = replica["copies"][node]
     state = describe_copy(replica, copy)
     lag = format_lag(copy["lag_s"])
-    return (replica["group"], replica["dataset"], node, copy["role"], lag, format_size(copy["lag_bytes"]), state)
+    return (replica["group"], replica["dataset"], node, word(copy["role"]), lag, format_size(copy["lag_bytes"]), state)
 
 
 def describe_copy(replica: Replica, copy: Mapping[str, Any]) -> str:
@@ -49,13 +51,13 @@ def describe_copy(replica: Replica, copy: Mapping[str, Any]) -> str:
     if condition == "failing":
         return msg("failing: {detail}", detail=copy["cause"]["detail"] or copy["cause"]["code"])
     if condition == "copying":
-        return msg("full copy {full_copy}", full_copy=describe_full_copy(copy["full_copy"]))
+        return msg("full copy {progress}", progress=describe_full_copy(copy["full_copy"]))
     if condition == "source":
         state = msg("in use") if replica["active"] else msg("not in use")
         return msg("{state}; paused", state=state) if replica["paused"] else state
     if copy["role"] == "none" and copy["state"] == "foreign":
         return msg("not replicated yet")
-    return _CONDITIONS.get(condition, str(condition))
+    return _CONDITIONS.get(condition, word(condition))
 
 
 def describe_full_copy(progress: Mapping[str, Any], has_bar: bool = True) -> str:
@@ -70,7 +72,7 @@ def describe_full_copy(progress: Mapping[str, Any], has_bar: bool = True) -> str
 
 
 def format_lag(lag_s: Optional[float]) -> str:
-    return f"{lag_s:.1f} s" if lag_s is not None and lag_s < 60 else formatting.format_age(lag_s)
+    return format_seconds(lag_s, 1) if lag_s is not None and lag_s < 60 else formatting.format_age(lag_s)
 
 
 def format_size(count: Optional[int]) -> str:
@@ -105,8 +107,8 @@ def comparison_lines(histories: Mapping[str, Mapping[str, Any]]) -> list[str]:
         (
             group,
             node,
-            history["order"],
-            "source" if history["was_source"] else "standby",
+            word(history["order"]),
+            word("source" if history["was_source"] else "standby"),
             formatting.format_clock_time(history["last_start"]) or "-",
             formatting.format_clock_time(history["last_round"]) or "-",
         )

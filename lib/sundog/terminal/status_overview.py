@@ -4,16 +4,22 @@ The coordinator reports the problems. A coordinator of an earlier version sends 
 `derive_problems` derive them from the other fields.
 """
 
+from __future__ import annotations
+
 from datetime import datetime, timezone
-from typing import Any, Collection, Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Collection, Iterable, Mapping, Sequence
 
 from sundog import platforms
+from sundog.control.maintenance_scope import is_about, scope_of
 from sundog.language.translation import translate
-from sundog.messages import join, msg
+from sundog.messages import join, msg, msg_plural
 from sundog.terminal import drills, formatting, problems, replicas
 from sundog.terminal.colour import coloured
 from sundog.terminal.formatting import TerminalSize, printable
 from sundog.terminal.vocabulary import word
+
+if TYPE_CHECKING:
+    from sundog.control.replies.status import MaintenanceEntry
 
 Status = Mapping[str, Any]
 #: For each group without a ready standby, the reason why no other node can run it.
@@ -79,26 +85,20 @@ def _headline(status: Status, remote: bool) -> str:
         )
     if "manager" in status:
         manager = f"{status['manager']['name'].capitalize()} {status['manager']['version']}".strip()
-        controller = f"DC {status['leader']}; " if status["leader"] else ""
-        return printable(
-            msg(
-                "cluster {cluster}, managed by {manager}; {controller}this is {node}",
-                cluster=status["cluster"],
-                manager=manager,
-                controller=controller,
-                node=status["node"],
-            )
-        )
+        parts = [msg("cluster {cluster}, managed by {manager}", cluster=status["cluster"], manager=manager)]
+        if status["leader"]:
+            parts.append(f"DC {status['leader']}")
+        return printable(join("; ", [*parts, msg("this is {node}", node=status["node"])]))
     lease = status.get("lease_s")
     return msg(
-        "cluster {cluster}, configuration {config_version}, ledger {version}; leader {leader}; {value} {node}, ",
+        "cluster {cluster}, configuration {config_version}, ledger {version}; leader {leader}; {origin}, {lease}",
         cluster=status["cluster"],
         config_version=status.get("config_version"),
         version=status.get("version"),
-        leader=status.get("leader") or "none",
-        value=msg("reported by") if remote else msg("this is"),
-        node=status["node"],
-    ) + (msg("lease {lease:.1f} s", lease=lease) if isinstance(lease, (int, float)) else msg("no lease"))
+        leader=status.get("leader") or msg("none"),
+        origin=(msg("reported by {node}") if remote else msg("this is {node}")).format(node=status["node"]),
+        lease=msg("lease {lease:.1f} s", lease=lease) if isinstance(lease, (int, float)) else msg("no lease"),
+    )
 
 
 def replica_lines(status: Status, page: TerminalSize, every: bool) -> list[str]:
@@ -144,24 +144,31 @@ def render_section(head: str, items: Sequence[str], page: TerminalSize, colour: 
 
 
 def _describe_maintenance(entry: Mapping[str, Any]) -> str:
+    period = msg("until {time}", time=format_time(entry["until"])) if entry["until"] else msg("until it is resumed")
+    subject = entry["what"]
     if "factor" in entry:
-        return msg("is multiplied by {factor:g}", factor=entry["factor"])
-    return msg("is being drained") if entry.get("groups_left") else msg("is {done}", done=entry["done"])
+        return msg(
+            "{subject} is multiplied by {factor:g} {period}", subject=subject, factor=entry["factor"], period=period
+        )
+    state = msg("being drained") if entry.get("groups_left") else word(entry["done"])
+    return msg("{subject} is {state} {period}", subject=subject, state=state, period=period)
 
 
 def maintenance_lines(status: Status) -> list[str]:
+    return describe_records(status.get("maintenance") or ())
+
+
+def describe_records(records: Iterable[MaintenanceEntry]) -> list[str]:
     """Return a line for each maintenance record, with its reason, author and expiry."""
     return [
         msg(
-            "{what} {maintenance} {time}, since {time2}: {reason} ({by})",
-            what=entry["what"],
+            "{maintenance}, since {time}: {comment} ({user})",
             maintenance=_describe_maintenance(entry),
-            time=msg("until ") + format_time(entry["until"]) if entry["until"] else msg("until it is resumed"),
-            time2=format_time(entry["since"]),
-            reason=entry["reason"],
-            by=entry["by"],
+            time=format_time(entry["since"]),
+            comment=entry["reason"],
+            user=entry["by"],
         )
-        for entry in status.get("maintenance") or ()
+        for entry in records
     ]
 
 
@@ -169,9 +176,9 @@ def detached_node_lines(status: Status) -> list[str]:
     return [
         msg(
             "{name} runs its groups without a coordinator, so they have no health checks and no failover: "
-            "'{enable_sundog}' there; if it is off, 'sundog fence confirm {name}'",
+            "'{command}' there; if it is off, 'sundog fence confirm {name}'",
             name=name,
-            enable_sundog=platforms.current().commands.enable_sundog(),
+            command=platforms.current().commands.enable_sundog(),
         )
         for name, node in status["nodes"].items()
         if node.get("detached")
@@ -185,12 +192,12 @@ def version_lines(status: Status) -> list[str]:
     hosts: dict[str, list[str]] = {}
     for name, node in status["nodes"].items():
         if "version" in node:
-            hosts.setdefault(node["version"] or "unknown", []).append(name)
+            hosts.setdefault(node["version"] or msg("unknown"), []).append(name)
     parts = [
-        msg("{version} on {value}", version=version, value=msg("all hosts") if len(hosts) == 1 else ", ".join(names))
+        msg("{version} on {nodes}", version=version, nodes=msg("all hosts") if len(hosts) == 1 else ", ".join(names))
         for version, names in hosts.items()
     ]
-    return [printable(msg("version {parts}", parts=join("; ", parts)))] if parts else []
+    return [printable(msg("version {versions}", versions=join("; ", parts)))] if parts else []
 
 
 def format_time(seconds: float) -> str:
@@ -226,10 +233,10 @@ def group_table(status: Status, troubled: Collection[str], page: TerminalSize, m
     # At a terminal, the details of single resources are already shown among the problems.
     rows = formatting.group_rows({**status, "groups": shown}, brief=bool(page.width))
     more = len(status["groups"]) - len(shown)
-    summary = msg(
-        "{more} {value}groups are online and healthy: 'sundog status --all' lists them",
-        more=more,
-        value=msg("more ") if rows else "",
+    summary = (
+        msg("{count} more groups are online and healthy: 'sundog status --all' lists them", count=more)
+        if rows
+        else msg("{count} groups are online and healthy: 'sundog status --all' lists them", count=more)
     )
     return [
         *(formatting.table(formatting.GROUP_COLUMNS, rows, page, cut=True).split("\n") if rows or not more else []),
@@ -263,16 +270,16 @@ def derive_problems(status: Status, troubles: Mapping[str, str], without_standby
         *smf_setup_failure_lines(status),
         *(
             msg(
-                "{name}: {value} for {age}",
+                "{name}: {state} for {age}",
                 name=name,
-                value=msg("not in the cluster") if node["state"] == "out" else node["state"],
+                state=msg("not in the cluster") if node["state"] == "out" else word(node["state"]),
                 age=formatting.format_age(node.get("since_s")),
             )
             for name, node in status["nodes"].items()
             if node["state"] != "up" and not (outside and node["state"] == "unknown")
         ),
         *(
-            msg("{name}: link {link} {state}", name=name, link=link, state=state)
+            msg("{name}: link {link} {state}", name=name, link=link, state=word(state))
             for name, node in status["nodes"].items()
             if node["state"] == "up"
             for link, state in (node.get("links") or {}).items()
@@ -320,9 +327,9 @@ def smf_setup_failure_lines(answer: Mapping[str, Any]) -> list[str]:
         )
     return [
         msg(
-            "{node} cannot set up the services of {abbreviate_names}: {cause}",
+            "{node} cannot set up the services of {names}: {cause}",
             node=node,
-            abbreviate_names=abbreviate_names(names),
+            names=abbreviate_names(names),
             cause=printable(cause),
         )
         if names
@@ -333,32 +340,30 @@ def smf_setup_failure_lines(answer: Mapping[str, Any]) -> list[str]:
 
 def unverified_monitor_lines(status: Status) -> list[str]:
     """Return a warning for each unverified monitor of this node's groups. Only the owner has the check results."""
-    frozen = {entry["what"] for entry in status.get("maintenance") or ()}
+    records = status.get("maintenance") or ()
     lines = (
         formatting.unverified_monitor_warning(name, monitor, status["node"], entry)
         for name, group in status["groups"].items()
         for monitor, entry in (group.get("monitors") or {}).items()
-        if f"{name}.{monitor}" not in frozen
+        if not any(is_about(record, group=name, name=monitor) for record in records)
     )
     return [line for line in lines if line]
 
 
 def incomplete_drain_lines(status: Status) -> list[str]:
     """List the groups that still run on a drained node, so that an operator does not reboot it under them."""
-    drained = {entry["what"] for entry in status.get("maintenance") or () if entry["done"] == "drained"}
+    drained = {scope_of(entry)["node"] for entry in status.get("maintenance") or () if entry["done"] == "drained"}
     return merge_by_text(
         (name, msg("still on {owner}, which is being drained", owner=group["owner"]))
         for name, group in status["groups"].items()
-        if group["state"] == "online" and f"node {group['owner']}" in drained
+        if group["state"] == "online" and group["owner"] in drained
     )
 
 
 def move_blocking_maintenance_lines(status: Status) -> list[str]:
     """Return the maintenance records that keep groups from moving."""
-    kinds = (msg("the cluster"), msg("group "), msg("node "))
-    return maintenance_lines(
-        {"maintenance": [entry for entry in status.get("maintenance") or () if entry["what"].startswith(kinds)]}
-    )
+    records = status.get("maintenance") or ()
+    return describe_records(entry for entry in records if "factor" not in entry and not scope_of(entry)["name"])
 
 
 def owner_down_warning(status: Status, group: Mapping[str, Any]) -> str:
@@ -383,12 +388,12 @@ def describe_outage(group: Mapping[str, Any]) -> str:
         else []
     )
     details += [
-        msg("monitor {name} failed: {said}", name=name, said=result["said"])
+        msg("monitor {name} failed: {result}", name=name, result=result["said"])
         for name, result in (group.get("monitors") or {}).items()
         if result["state"] == "bad"
     ]
     # Only the owner has the check results. Other nodes learn from the ledger that a group is unhealthy.
-    return ", ".join(details) or (formatting.format_reason(group) if group.get("ill") else "")
+    return join(", ", details) or (formatting.format_reason(group) if group.get("ill") else "")
 
 
 def merge_by_text(entries: Iterable[tuple[str, str]]) -> list[str]:
@@ -397,10 +402,7 @@ def merge_by_text(entries: Iterable[tuple[str, str]]) -> list[str]:
     for name, text in entries:
         if text:
             names.setdefault(text, []).append(name)
-    return [
-        msg("{abbreviate_names}: {text}", abbreviate_names=abbreviate_names(members), text=text)
-        for text, members in names.items()
-    ]
+    return [msg("{names}: {text}", names=abbreviate_names(members), text=text) for text, members in names.items()]
 
 
 def abbreviate_names(names: Sequence[str]) -> str:
@@ -411,12 +413,13 @@ def abbreviate_names(names: Sequence[str]) -> str:
 
 def failure_lines(status: Status) -> list[str]:
     return [
-        msg("{name} failed on {node}", name=name, node=failure["node"])
-        + (msg(" {count} times", count=failure["count"]) if failure.get("count", 1) > 1 else "")
-        + msg(
-            ": {reason}; to clear the failure, run 'sundog group clear {name}'",
+        msg_plural(
+            "{group} failed on {node}: {reason}; to clear the failure, run 'sundog group clear {group}'",
+            "{group} failed on {node} {count} times: {reason}; to clear the failure, run 'sundog group clear {group}'",
+            max(failure.get("count", 1), 1),
+            group=name,
+            node=failure["node"],
             reason=printable(failure.get("reason") or msg("no reason given")),
-            name=name,
         )
         for name, group in status["groups"].items()
         for failure in group.get("failures") or ()
@@ -464,7 +467,13 @@ def untrusted_probe_lines(status: Status) -> list[str]:
 def tie_breaker_lines(status: Status) -> list[str]:
     """Return the state of the tie-breaker's ping targets, as seen from this node."""
     targets = (status.get("arbiter") or {}).get("targets") or {}
-    states = ", ".join(f"{name} {'answers' if target['answers'] else 'is silent'}" for name, target in targets.items())
+    states = join(
+        ", ",
+        (
+            (msg("{address} answers") if target["answers"] else msg("{address} is silent")).format(address=address)
+            for address, target in targets.items()
+        ),
+    )
     return (
         [
             msg(
@@ -488,7 +497,7 @@ def host_problem_lines(status: Status) -> list[str]:
         if text != "well"
     ]
     lines += [
-        msg("{node}: monitor {name} failed: {said}", node=status["node"], name=name, said=printable(result["said"]))
+        msg("{node}: monitor {name} failed: {result}", node=status["node"], name=name, result=printable(result["said"]))
         for name, result in (status.get("monitors") or {}).items()
         if result["state"] == "bad"
     ]
@@ -514,11 +523,7 @@ def fence_problem_lines(status: Status) -> list[str]:
 def dropped_frame_lines(status: Status) -> list[str]:
     counts = (status.get("counters") or {}).get("dropped") or {}
     reasons = (
-        ("key", msg("with a wrong key (another cluster on this network, or another key file)")),
-        ("garbage", msg("that were malformed")),
+        ("key", msg("{count} frames dropped with a wrong key (another cluster on this network, or another key file)")),
+        ("garbage", msg("{count} frames dropped that were malformed")),
     )
-    return [
-        msg("{counts} frames dropped {reason}", counts=counts[kind], reason=reason)
-        for kind, reason in reasons
-        if counts.get(kind)
-    ]
+    return [reason.format(count=counts[kind]) for kind, reason in reasons if counts.get(kind)]

@@ -68,7 +68,9 @@ _WORDS = {
     "missing": msg("missing"),
     "modified": msg("modified"),
     "outdated": msg("outdated"),
-    # Voters
+    # Kinds of object
+    "resource": msg("resource"),
+    "monitor": msg("monitor"),
     "node": msg("node"),
     "disk": msg("disk"),
     "witness": msg("witness"),

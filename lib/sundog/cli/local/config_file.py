@@ -14,6 +14,7 @@ from sundog.config.membership_edits import CannotEdit
 from sundog.config.model import Cluster, DiskHolder, PassiveHolder
 from sundog.config.validation_errors import WARNING, ConfigError
 from sundog.messages import msg
+from sundog.terminal.vocabulary import word
 
 
 def path() -> str:
@@ -80,9 +81,9 @@ def require_usable_disk(cluster: Cluster, holder: PassiveHolder) -> None:
         ):
             raise CannotEdit(
                 msg(
-                    "{device} is the same partition as {on}, which votes as {other}",
+                    "{device} is the same partition as {other_device}, which votes as {other}",
                     device=device,
-                    on=other.on(here),
+                    other_device=other.on(here),
                     other=other.name,
                 ),
                 msg("choose one on another disk; 'format' lists the disks, and stmsboot(8) joins their paths"),
@@ -107,7 +108,12 @@ def new_warnings(old: Cluster, new: Cluster) -> list[str]:
     """Return the warnings that `new` has and `old` has not, for example because only two of three votes are left."""
     before, after = (
         [
-            msg("{severity}: {text}; {remedy}", severity=warning.severity, text=warning.text, remedy=warning.remedy)
+            msg(
+                "{severity}: {text}; {remedy}",
+                severity=word(warning.severity),
+                text=warning.text,
+                remedy=warning.remedy,
+            )
             for warning in examine_text(cluster.source, "").problems
             if warning.severity == WARNING
         ]

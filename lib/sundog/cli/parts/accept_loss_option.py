@@ -7,6 +7,7 @@ from sundog import runtime
 from sundog.cli.parts.command_context import Session
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import Control
+from sundog.durations import format_seconds
 from sundog.messages import msg
 from sundog.terminal import formatting, replicas
 
@@ -31,32 +32,31 @@ def accept(session: Session, group: str, node: str, dry_run: bool) -> DataLoss:
 
 
 def describe(group: str, loss: DataLoss, dry_run: bool) -> list[str]:
-    starts, is_lost = (msg("would start"), msg("would be given up")) if dry_run else ("starts", msg("is given up"))
+    if dry_run:
+        on_pool = msg(
+            "{group} would start on {node} with pool {pool} on stale {devices}, last written {time} "
+            "({age} ago); newer data would be given up"
+        )
+        on_copy = msg("{group} would start on {node} with its copy of {replica}")
+    else:
+        on_pool = msg(
+            "{group} starts on {node} with pool {pool} on stale {devices}, last written {time} "
+            "({age} ago); newer data is given up"
+        )
+        on_copy = msg("{group} starts on {node} with its copy of {replica}")
     lines = [
-        msg(
-            "{group} {starts} on {node} with pool {pool} on stale {devices}, last written {last_written} "
-            "({age} ago); newer data {is_lost}",
+        on_pool.format(
             group=group,
-            starts=starts,
             node=loss.node,
             pool=pool["pool"],
             devices=", ".join(pool["devices"]),
-            last_written=pool["last_written"],
+            time=pool["last_written"],
             age=_age(pool["last_written"]),
-            is_lost=is_lost,
         )
         for pool in loss.stale
     ]
     if loss.replica is not None:
-        lines.append(
-            msg(
-                "{group} {starts} on {node} with its copy of {replica}",
-                group=group,
-                starts=starts,
-                node=loss.node,
-                replica=_describe_replica(loss.replica),
-            )
-        )
+        lines.append(on_copy.format(group=group, node=loss.node, replica=_describe_replica(loss.replica)))
         if loss.replica["source"]:
             lines.append(
                 msg(
@@ -74,9 +74,9 @@ def _describe_replica(replica: Mapping[str, Any]) -> str:
         return msg(
             "{dataset}, whose age is unknown, so any amount of writes may be missing", dataset=replica["dataset"]
         )
-    period = f"{at_most_s:.0f} s"
+    period = format_seconds(at_most_s, 0)
     if at_most_s >= 120:
-        period += msg(" (about {age})", age=formatting.format_age(at_most_s))
+        period = msg("{duration} (about {age})", duration=period, age=formatting.format_age(at_most_s))
     return msg(
         "{dataset}, which lacks at most the writes of the last {period}", dataset=replica["dataset"], period=period
     )

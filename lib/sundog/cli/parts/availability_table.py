@@ -26,9 +26,7 @@ def render_availability(groups: Sequence[Mapping[str, Any]]) -> str:
         for group in groups
     ]
     reasons = [
-        formatting.sanitise(
-            msg("{group} cannot run on {node}: {reason}", group=group["group"], node=node, reason=reason)
-        )
+        (msg("{group} cannot run on {node}: {reason}", group=group["group"], node=node, reason=reason))
         for group in groups
         for node, reason in (group["standbys"] or {}).get("not_ready", {}).items()
     ]
@@ -37,7 +35,7 @@ def render_availability(groups: Sequence[Mapping[str, Any]]) -> str:
 
 def format_percent(percent: Optional[float]) -> str:
     """Round down, so that a group that had an outage never shows 100 %."""
-    return "unknown" if percent is None else f"{math.floor(percent * 1000) / 1000:.3f} %"
+    return msg("unknown") if percent is None else f"{math.floor(percent * 1000) / 1000:.3f} %"
 
 
 def _format_downtime(seconds: float, is_lower_bound: bool) -> str:
@@ -47,5 +45,5 @@ def _format_downtime(seconds: float, is_lower_bound: bool) -> str:
 
 def _count_ready(standbys: Optional[Mapping[str, Any]]) -> str:
     if standbys is None:
-        return "unknown"
+        return msg("unknown")
     return f"{len(standbys['ready'])}/{len(standbys['ready']) + len(standbys['not_ready'])}"

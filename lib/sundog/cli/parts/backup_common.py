@@ -6,7 +6,7 @@ from typing import Any
 import click
 
 from sundog.cli.parts.command_context import Failed
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.system.log import sanitize
 
 passphrase_option = click.option(
@@ -15,11 +15,11 @@ passphrase_option = click.option(
     help="Read the passphrase from FILE, or from standard input if FILE is '-'. Default at a terminal: prompt for it.",
 )
 _LABELS = {
-    "configuration": "configuration",
+    "configuration": msg("configuration"),
     "key": msg("cluster key"),
     "credentials": msg("passwords and certificates"),
-    "secrets": "secrets",
-    "scripts": "scripts",
+    "secrets": msg("secrets"),
+    "scripts": msg("scripts"),
     "console": msg("console settings"),
     "rights": msg("rights of"),
     "pools": msg("identity of pools"),
@@ -36,7 +36,11 @@ def require_root(command: str) -> None:
 
 def describe_backup(summary: dict[str, Any]) -> list[str]:
     """Return lines that list the contents of a backup, and the items that it omits."""
-    lines = [f"  {_LABELS[kind]}: {', '.join(names)}" for kind, names in summary["contents"].items() if names]
+    lines = [
+        msg("  {label}: {names}", label=_LABELS[kind], names=join(", ", names))
+        for kind, names in summary["contents"].items()
+        if names
+    ]
     lines += [
         msg("not included: {item}: {reason}", item=item, reason=reason) for item, reason in summary["omitted"].items()
     ]

@@ -22,9 +22,9 @@ def _check_length(context: click.Context, option: click.Parameter, value: str) -
     if len(value) > MAX_COMMENT_LENGTH:
         raise click.BadParameter(
             msg(
-                "it has {count} characters; the limit is {max_comment_length}",
+                "it has {count} characters; the limit is {limit}",
                 count=len(value),
-                max_comment_length=MAX_COMMENT_LENGTH,
+                limit=MAX_COMMENT_LENGTH,
             ),
             context,
             option,

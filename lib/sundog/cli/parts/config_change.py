@@ -22,6 +22,7 @@ from sundog.language.translation import translate
 from sundog.messages import join, msg
 from sundog.terminal import formatting
 from sundog.terminal.status_overview import smf_setup_failure_lines
+from sundog.terminal.vocabulary import word
 
 _POLL_S = 0.2
 _MAX_REASONS = 3
@@ -30,6 +31,7 @@ _NODE_REMOVAL_TIMEOUT_S = 120.0
 _PREVIEW_TIMEOUT_S = 120.0
 #: The coordinator limits each step of a change itself, by the timeouts of the resources, which may be many hours.
 _APPLY_TIMEOUT_S = 7 * 86400.0
+_INTERRUPTIONS = {"stop": msg("stop {group}"), "restart": msg("restart {group}"), "move": msg("move {group}")}
 
 
 def check_option(handler: Callable[..., Any]) -> Callable[..., Any]:
@@ -86,7 +88,7 @@ def format_change(change: Mapping[str, Any]) -> str:
     rows = [
         (
             impact["group"],
-            impact["action"],
+            word(impact["action"]),
             " -> ".join(dict.fromkeys(filter(None, (impact["node"], impact["to"])))) or "-",
             "-" if impact["action"] in ("keep", "extend") else format_estimate(impact["seconds"]),
             impact["why"],
@@ -94,12 +96,13 @@ def format_change(change: Mapping[str, Any]) -> str:
         for impact in change["groups"]
     ]
     lines = [formatting.table(("GROUP", "ACTION", "NODE", "TAKES", "WHY"), rows)] if rows else []
-    lines += [f"{impact['group']}: {_partial_restart(impact)}" for impact in change["groups"] if impact.get("keeps")]
-    lines += [
-        f"{key.replace('_', ' ')}: {', '.join(change[key])}"
-        for key in ("settings", "nodes_added", "nodes_removed")
-        if change[key]
-    ]
+    lines += [f"{impact['group']}: " + _partial_restart(impact) for impact in change["groups"] if impact.get("keeps")]
+    lists = (
+        (msg("settings: {names}"), change["settings"]),
+        (msg("nodes added: {names}"), change["nodes_added"]),
+        (msg("nodes removed: {names}"), change["nodes_removed"]),
+    )
+    lines += [template.format(names=join(", ", names)) for template, names in lists if names]
     checked = [node for node, result in change["hosts"].items() if result["checked"]]
     return join(
         "\n",
@@ -116,12 +119,12 @@ def _partial_restart(impact: Mapping[str, Any]) -> str:
     stops = impact["stops"]
     starts = impact["starts"]
     parts = {
-        "restarts": [name for name in stops if name in starts],
-        "stops": [name for name in stops if name not in starts],
-        "starts": [name for name in starts if name not in stops],
-        "keeps running": impact["keeps"],
+        msg("restarts {resources}"): [name for name in stops if name in starts],
+        msg("stops {resources}"): [name for name in stops if name not in starts],
+        msg("starts {resources}"): [name for name in starts if name not in stops],
+        msg("keeps running {resources}"): impact["keeps"],
     }
-    return join("; ", (f"{action} {', '.join(names)}" for action, names in parts.items() if names))
+    return join("; ", (action.format(resources=", ".join(names)) for action, names in parts.items() if names))
 
 
 def node_warnings(change: Mapping[str, Any]) -> list[str]:
@@ -176,15 +179,16 @@ def confirm_change(session: Session, change: Mapping[str, Any], name: str, yes: 
 
 def _describe_disruption(change: Mapping[str, Any]) -> str:
     removals = [msg("remove {node} from the cluster", node=node) for node in change["nodes_removed"]]
-    return ", ".join(
-        removals
-        + [_interruption(impact) for impact in change["groups"] if impact["action"] in ("stop", "restart", "move")]
+    return join(
+        ", ", removals + [_interruption(impact) for impact in change["groups"] if impact["action"] in _INTERRUPTIONS]
     )
 
 
 def _interruption(impact: Mapping[str, Any]) -> str:
-    only = msg(" (only {stops})", stops=", ".join(impact["stops"])) if impact.get("keeps") else ""
-    return f"{impact['action']} {impact['group']}{only}"
+    action = _INTERRUPTIONS[impact["action"]].format(group=impact["group"])
+    if impact.get("keeps"):
+        return msg("{action} (only {resources})", action=action, resources=", ".join(impact["stops"]))
+    return action
 
 
 def submit_change(session: Session, **request: Any) -> Plain:
@@ -198,8 +202,7 @@ def submit_change(session: Session, **request: Any) -> Plain:
     if not request.get("comment"):
         request.pop("comment", None)
     require_coordinator_accepts(request.get("source", ""), request.get("files", {}), session.control.quorum)
-    until = runtime.current().monotonic() + _NODE_REMOVAL_TIMEOUT_S
-    while True:
+    for _ in polling.attempts(_NODE_REMOVAL_TIMEOUT_S, _POLL_S):
         try:
             answer = session.ask(_APPLY_TIMEOUT_S, by=current_user_label(), **request)
         except KeyboardInterrupt:
@@ -208,14 +211,12 @@ def submit_change(session: Session, **request: Any) -> Plain:
             ) from None
         if not answer.get("leaving"):
             return answer
-        if runtime.current().monotonic() > until:
-            raise TimedOut(
-                msg("not applied yet: ") + join("; ", answer["leaving"].values()),
-                msg("the node stays in the cluster; remove the cause and repeat this command"),
-            )
         session.step(join("; ", answer["leaving"].values()))
         request["base_version"] = answer.get("version")
-        runtime.current().sleep(_POLL_S)
+    raise TimedOut(
+        msg("not applied yet: {reasons}", reasons=join("; ", answer["leaving"].values())),
+        msg("the node stays in the cluster; remove the cause and repeat this command"),
+    )
 
 
 def report_result(session: Session, answer: Plain) -> None:
@@ -236,9 +237,9 @@ def report_result(session: Session, answer: Plain) -> None:
         ]
         raise Failed(
             msg(
-                "configuration {version} is active, but {refused}",
+                "configuration {version} is active, but {details}",
                 version=answer["version"],
-                refused=join("; ", refused),
+                details=join("; ", refused),
             ),
             msg("fix the cause and apply it again, or run 'sundog rollback'"),
         )
@@ -281,18 +282,18 @@ def _rollback_error(session: Session, answer: Plain) -> Failed:
     if not undone:
         return Failed(
             msg(
-                "configuration {version} has failed: {causes}; it was not rolled back: {not_rolled_back}",
+                "configuration {version} has failed: {causes}; it was not rolled back: {reason}",
                 version=answer["version"],
                 causes=_format_causes(answer["failed"]),
-                not_rolled_back=answer["not_rolled_back"],
+                reason=answer["not_rolled_back"],
             ),
             msg("see 'sundog status' and 'sundog rollback --list'"),
         )
     message = msg(
-        "configuration {version} was rolled back: {causes}; configuration {version2}, a copy of {restored}, is active",
+        "configuration {version} was rolled back: {causes}; configuration {active}, a copy of {restored}, is active",
         version=undone["version"],
         causes=_format_causes(answer["failed"]),
-        version2=answer["version"],
+        active=answer["version"],
         restored=undone["restored"],
     )
     if undone["failed"]:

@@ -9,6 +9,7 @@ from sundog.cli.parts import dialogue
 from sundog.cli.parts.command_context import FAILED, Session
 from sundog.cli.parts.group_request_outcome import GroupGoal
 from sundog.control.client import Control
+from sundog.durations import format_seconds
 from sundog.errors import SundogError
 from sundog.messages import join, msg
 from sundog.terminal import formatting
@@ -20,8 +21,8 @@ _WARNING_TIMEOUT_S = 2.0
 
 def format_estimate(seconds: Optional[float]) -> str:
     if seconds is None:
-        return "unknown"
-    return f"{seconds:.1f} s" if seconds < 120 else formatting.format_age(seconds)
+        return msg("unknown")
+    return format_seconds(seconds, 1) if seconds < 120 else formatting.format_age(seconds)
 
 
 def show_previews(session: Session, goals: Sequence[GroupGoal]) -> None:
@@ -108,7 +109,7 @@ def warn_of_unverified_monitors(session: Session, groups: Collection[str], reque
     for line in (line for group in warnings if group in stopped for line in warnings[group]):
         session.close()
         dialogue.echo(
-            msg("{localise}: {localise2}", localise="warning", localise2=formatting.printable(line)),
+            msg("warning: {text}", text=formatting.printable(line)),
             err=True,
         )
 
@@ -131,22 +132,22 @@ def format_preview(preview: Mapping[str, Any]) -> Iterator[str]:
             estimate=format_estimate(preview["away_s"]),
         )
         if source and target
-        else msg("{group} would go {value}", group=group, value="online" if target else "offline")
+        else (msg("{group} would go online") if target else msg("{group} would go offline")).format(group=group)
     )
     if source:
-        yield msg(
-            "  stops on {source}: {stops} (time: {estimate})",
+        yield "  " + msg(
+            "stops on {source}: {resources} (time: {estimate})",
             source=source,
-            stops=", ".join(preview["stops"]),
+            resources=", ".join(preview["stops"]),
             estimate=format_estimate(preview["stop_s"]),
         )
     if target:
-        yield msg(
-            "  starts on {target}: {starts} (time: {estimate})",
+        yield "  " + msg(
+            "starts on {target}: {resources} (time: {estimate})",
             target=target,
-            starts=", ".join(preview["starts"]),
+            resources=", ".join(preview["starts"]),
             estimate=format_estimate(preview["start_s"]),
         )
-    yield from (msg("  blocked: {text}", text=text) for text in preview["obstacles"])
+    yield from ("  " + msg("blocked: {text}", text=text) for text in preview["obstacles"])
     for other in preview["others"]:
-        yield msg("  with it, ") + "\n  ".join(format_preview(other))
+        yield "  " + msg("with it, {preview}", preview=join("\n  ", format_preview(other)))

@@ -49,7 +49,7 @@ def confirm(session: Session, plan: ForcedQuorumPlan) -> None:
             msg("read the risk with --dry-run, then use --yes"),
         )
     session.close()
-    dialogue.echo(f"{format_plan(plan)}\n")
+    dialogue.echo(format_plan(plan) + "\n")
     lost = ", ".join(plan["lost_nodes"])
     if not dialogue.confirm(
         msg("Have you made sure that {lost} cannot run? Force quorum", lost=lost) if lost else msg("Force quorum")
@@ -59,18 +59,15 @@ def confirm(session: Session, plan: ForcedQuorumPlan) -> None:
 
 def wait_for_leader(session: Session, plan: ForcedQuorumPlan) -> str:
     """Wait until the survivors have elected a leader, and return its name. Raises TimedOut."""
-    until = runtime.current().monotonic() + _ELECTION_S + 2 * plan["wait_s"]
-    while True:
+    for _ in polling.attempts(_ELECTION_S + 2 * plan["wait_s"], _POLL_S):
         leader = session.control.status()["leader"]
         if leader:
             return str(leader)
-        if runtime.current().monotonic() > until:
-            raise TimedOut(
-                msg("quorum was forced, but {voters} have not elected a leader yet", voters=", ".join(plan["voters"])),
-                msg("'sundog link list' shows whether they reach each other"),
-            )
         session.step(msg("the surviving nodes are electing a leader"))
-        runtime.current().sleep(_POLL_S)
+    raise TimedOut(
+        msg("quorum was forced, but {voters} have not elected a leader yet", voters=", ".join(plan["voters"])),
+        msg("'sundog link list' shows whether they reach each other"),
+    )
 
 
 def format_plan(plan: ForcedQuorumPlan) -> str:
@@ -82,8 +79,8 @@ def format_plan(plan: ForcedQuorumPlan) -> str:
     )
     lines = [
         msg("surviving nodes: {survivors}", survivors=", ".join(plan["survivors"])),
-        msg("lost nodes: {lost_nodes}", lost_nodes=", ".join(plan["lost_nodes"]) or "none"),
-        msg("other lost votes: {lost_holders}", lost_holders=", ".join(plan["lost_holders"]) or "none"),
+        msg("lost nodes: {lost_nodes}", lost_nodes=", ".join(plan["lost_nodes"]) or msg("none")),
+        msg("other lost votes: {lost_holders}", lost_holders=", ".join(plan["lost_holders"]) or msg("none")),
         msg("ledger: {source}", source=source),
         "",
     ]

@@ -60,7 +60,7 @@ class FullCopyDisplay:
     def _describe(self, node: str, progress: Mapping[str, Any], now: float, has_bar: bool) -> str:
         text = msg("{node}: {full_copy}", node=node, full_copy=replicas.describe_full_copy(progress, has_bar))
         rate = self._measure_rate(node, progress["sent_bytes"], now)
-        return text if rate is None else f"{text}, {format_bytes(rate)}/s"
+        return text if rate is None else text + f", {format_bytes(rate)}/s"
 
     def _measure_rate(self, node: str, sent: int, now: float) -> Optional[float]:
         began_at, sent_before = self._first_samples.setdefault(node, (now, sent))

@@ -88,8 +88,9 @@ def find_outcome(goal: GroupGoal, now: Optional[Entry]) -> Optional[GoalOutcome]
     if now is None:
         return GoalOutcome(False, msg("group {group} is not in the configuration any more", group=goal.group))
     if is_reached(goal, now):
-        where = msg(" on {owner}", owner=now["owner"]) if now["state"] == "online" else ""
-        return GoalOutcome(True, msg("{group} is {state}{where}", group=goal.group, state=now["state"], where=where))
+        if now["state"] == "online":
+            return GoalOutcome(True, msg("{group} is online on {node}", group=goal.group, node=now["owner"]))
+        return GoalOutcome(True, msg("{group} is offline", group=goal.group))
     if has_lost_owner(now):
         return fencing_failure(goal, now) if goal.request == "online" else None
     if significant_fields(now) == significant_fields(goal.before):
@@ -167,10 +168,7 @@ def aborted_stop(goal: GroupGoal, now: Optional[Entry]) -> Optional[GoalOutcome]
     verb = "offline" if goal.request in ("offline", "restart") else "move"
     node = f" --node {goal.node}" if goal.node else ""
     remedy = msg(
-        "end the blocking processes, or run: sundog group {verb} {group}{node} --force",
-        verb=verb,
-        group=goal.group,
-        node=node,
+        "end the blocking processes, or run: {command}", command=f"sundog group {verb} {goal.group}{node} --force"
     )
     if cause_of(now).get("node"):
         remedy = msg("see 'sundog replica list', and repeat the command when the replica has caught up")
@@ -208,7 +206,7 @@ def awaits_replica_reports(entry: Optional[Entry]) -> bool:
     if any(copy["cause"] for copy in copies):
         return False
     states = [copy["state"] for copy in copies if copy["state"] != "none"]
-    return "unknown" in states or states == ["foreign"]
+    return msg("unknown") in states or states == ["foreign"]
 
 
 def placement_failure(explanation: Mapping[str, Any]) -> Optional[GoalOutcome]:
@@ -216,7 +214,10 @@ def placement_failure(explanation: Mapping[str, Any]) -> Optional[GoalOutcome]:
     candidates: list[Mapping[str, str]] = explanation["candidates"]
     if explanation["state"] != "offline" or any(candidate["verdict"] in ("chosen", "fits") for candidate in candidates):
         return None
-    reasons = join("; ", (f"{candidate['node']} ({candidate['verdict']})" for candidate in candidates))
+    reasons = join(
+        "; ",
+        (msg("{node} ({verdict})", node=candidate["node"], verdict=candidate["verdict"]) for candidate in candidates),
+    )
     return GoalOutcome(
         False,
         msg("{group} stays offline, no node can run it: {reasons}", group=explanation["group"], reasons=reasons),

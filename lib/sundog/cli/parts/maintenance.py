@@ -12,9 +12,11 @@ from sundog.cli.parts.durations import parse_seconds, timeout_extension_s
 from sundog.cli.parts.group_request_outcome import is_in_use, is_online, with_owner
 from sundog.cli.parts.progress import Progress
 from sundog.control.client import Refused
+from sundog.control.maintenance_scope import is_about, scope_of
 from sundog.errors import SundogError
 from sundog.messages import join, msg
 from sundog.terminal.formatting import active_nodes, describe_progress, format_age
+from sundog.terminal.vocabulary import word
 
 QUIET_S = 3.0  # after this long without a move, check whether the remaining groups can move at all
 _MAX_DURATION_S = 366 * 86400
@@ -92,12 +94,8 @@ def has_maintenance_to_end(session: Session, group: str, node: str = "") -> bool
 
 def find_maintenance(status: Mapping[str, Any], group: str, node: str) -> Optional[Mapping[str, Any]]:
     """Return the maintenance record of the node, else of the group, else of the cluster."""
-    from sundog.core.ledger.maintenance import describe_subject, record_key
-
-    target = describe_subject(record_key(group, node))
-    return next(
-        (entry for entry in status.get("maintenance") or () if entry["what"] == target and "factor" not in entry), None
-    )
+    group, _, name = ("" if node else group).partition(".")
+    return next((entry for entry in status.get("maintenance") or () if is_about(entry, node, group, name)), None)
 
 
 def send_request(session: Session, request: str, **params: Any) -> str:
@@ -140,7 +138,7 @@ def drain(session: Session, node: str, reason: str, for_s: int, timeout: "float 
                 ]
                 raise TimedOut(
                     msg("not yet online elsewhere: {remaining}; the drain continues", remaining=", ".join(remaining))
-                    + "".join(msg("; {text}", text=text) for text in first),
+                    + join("", (msg("; {text}", text=text) for text in first)),
                     "sundog status --watch",
                 )
             if now >= quiet_since + QUIET_S:
@@ -169,7 +167,7 @@ def drain(session: Session, node: str, reason: str, for_s: int, timeout: "float 
         join(
             "\n",
             (
-                msg("{node} is empty, after {took:.1f} s, and stays so {end}", node=node, took=took, end=end),
+                msg("{node} is empty, after {took:.1f} s, and stays so {period}", node=node, took=took, period=end),
                 *lines_on_power,
             ),
         ),
@@ -219,15 +217,17 @@ def resume_remedy(status: Mapping[str, Any], groups: Iterable[str], node: str = 
     """Return the commands that end the maintenance of these groups or this node, as a remedy, or "" if
     there is none.
     """
-    commands = {
-        "the cluster": "resume",
-        f"node {node}": msg("node resume {node}", node=node),
-        **{msg("group {name}", name=name): msg("group resume {name}", name=name) for name in groups},
-    }
-    due = [
-        f"'sundog {commands[entry['what']]}'" for entry in status.get("maintenance") or () if entry["what"] in commands
-    ]
-    return msg("the maintenance ends with {due}", due=join(msg(" and "), due)) if due else ""
+    names = set(groups)
+    due = []
+    for entry in status.get("maintenance") or ():
+        group = scope_of(entry)["group"]
+        if is_about(entry):
+            due.append("'sundog resume'")
+        elif is_about(entry, node=node):
+            due.append(f"'sundog node resume {node}'")
+        elif group in names and is_about(entry, group=group):
+            due.append(f"'sundog group resume {group}'")
+    return msg("the maintenance ends with {commands}", commands=join(msg(" and "), due)) if due else ""
 
 
 def is_on_node(group: Mapping[str, Any], node: str) -> bool:
@@ -252,18 +252,17 @@ def explain_stuck_groups(session: Session, node: str, remaining: Mapping[str, Re
     """Return the reason why each remaining group stays, or an empty list while any of them may still move."""
     reasons = []
     status = session.control.status()
-    suspended = {entry["what"] for entry in status.get("maintenance") or () if entry["done"] == "suspended"}
     # Groups with an affinity to a group that is in use stay with it, although other nodes could run them.
     in_use = any(entry.is_in_use for entry in remaining.values())
     for name, (state, group_reason, is_used) in remaining.items():
-        if state == "online" and suspended & {msg("the cluster"), msg("group {name}", name=name)}:
+        if state == "online" and (find_maintenance(status, "", "") or find_maintenance(status, name, "")):
             reasons.append(msg("{name} (it is suspended)", name=name))
             continue
         others = [entry for entry in session.control.explain(name)["candidates"] if entry["node"] != node]
         fits = any(entry["verdict"] in ("fits", "chosen") for entry in others)
         if (fits and not (in_use and state == "online")) or state not in ("online", "offline"):
             return []
-        elsewhere = join("; ", (f"{entry['node']}: {entry['verdict']}" for entry in others)) or msg(
+        elsewhere = join("; ", (f"{entry['node']}: " + word(entry["verdict"]) for entry in others)) or msg(
             "it has no other node"
         )
         elsewhere = msg("it waits for a group that is in use") if fits else elsewhere

@@ -3,6 +3,7 @@
 from typing import Any, Mapping
 
 from sundog.config.sections.placement import format_amount
+from sundog.messages import join, msg_plural
 
 
 def format_load(node: Mapping[str, Any]) -> str:
@@ -14,4 +15,4 @@ def format_load(node: Mapping[str, Any]) -> str:
         f"{unit} {format_amount(used.get(unit, 0))}" + (f"/{format_amount(capacity[unit])}" if unit in capacity else "")
         for unit in {**capacity, **used}
     ]
-    return ", ".join([f"{count} group{'' if count == 1 else 's'}", *units])
+    return join(", ", [msg_plural("{count} group", "{count} groups", count), *units])

@@ -20,7 +20,7 @@ from sundog.system.run import run
 # The agent does not depend on Pacemaker's unit: it must run in order to report that Pacemaker does not.
 AGENT = ServiceUnit(
     "sundog-pacemaker.service",
-    msg("Sundog agent for Pacemaker"),
+    "Sundog agent for Pacemaker",
     "sundog.pacemaker.main",
     service={"Type": "notify", "TimeoutStartSec": "180", "TimeoutStopSec": "30"},
 )
@@ -39,8 +39,8 @@ def set_up_agent(session: Session, name: Optional[str], with_console: bool) -> N
     if os.path.exists(CLUSTER_FILE):
         raise SundogError(
             msg(
-                "this host is managed by Sundog ({cluster_file}), so it cannot also run the Pacemaker agent",
-                cluster_file=CLUSTER_FILE,
+                "this host is managed by Sundog ({file}), so it cannot also run the Pacemaker agent",
+                file=CLUSTER_FILE,
             ),
             msg("run the command on another node of the Pacemaker cluster"),
         )
@@ -54,7 +54,7 @@ def set_up_agent(session: Session, name: Optional[str], with_console: bool) -> N
     cluster = load_settings(PACEMAKER_FILE).name
     if name not in (None, cluster):
         raise SundogError(
-            msg("{pacemaker_file} already names the cluster {cluster}", pacemaker_file=PACEMAKER_FILE, cluster=cluster),
+            msg("{file} already names the cluster {cluster}", file=PACEMAKER_FILE, cluster=cluster),
             msg("edit that file, or omit --name"),
         )
     session.step(msg("starting Sundog"))
@@ -93,6 +93,6 @@ def _write_settings(name: str) -> None:
             file.write(_FIRST_SETTINGS.format(name=name))
     except OSError as error:
         raise SundogError(
-            msg("{pacemaker_file}: {error}", pacemaker_file=PACEMAKER_FILE, error=error.strerror),
+            msg("{file}: {error}", file=PACEMAKER_FILE, error=error.strerror),
             msg("correct that, then repeat the command"),
         ) from None

@@ -14,7 +14,6 @@ from sundog.cli.parts.command_context import Session
 from sundog.cli.parts.timeout_multiplier import find_multiplier, set_multiplier, timeouts_of
 from sundog.core.ledger.timeouts import MAX_MULTIPLIER
 from sundog.errors import SundogError
-from sundog.messages import msg
 from sundog.solaris import smf
 from sundog.system.log import log
 from sundog.system.run import run
@@ -41,11 +40,9 @@ def restart_daemons() -> None:
     for name in SERVICES:
         result = run(["/usr/sbin/svcadm", "restart", f"svc:/system/sundog/{name}:default"], timeout_s=_SVCADM_S)
         if not result.ok:
-            log(msg("sundog-upgrade: {name} is not restarted: {said}", name=name, said=result.said))
+            log(f"sundog-upgrade: {name} is not restarted: {result.said}")
         elif name == "coordinator" and old_pid:
-            deadline = runtime.current().monotonic() + _EXIT_TIMEOUT_S
-            while _read_coordinator_pid() == old_pid and runtime.current().monotonic() < deadline:
-                runtime.current().sleep(_POLL_S)
+            polling.wait_until(lambda: _read_coordinator_pid() != old_pid, _EXIT_TIMEOUT_S, _POLL_S)
 
 
 def _read_coordinator_pid() -> str:
@@ -64,7 +61,7 @@ def restart_with_long_leases(session: Session, restart: Callable[[], None]) -> N
         before = session.control.running() or {}
         own_stretch = _lengthen_leases(session, before)
     except SundogError as error:
-        log(msg("sundog-upgrade: the timeout multiplier was not set for the restart: {what}", what=error.what))
+        log(f"sundog-upgrade: the timeout multiplier was not set for the restart: {error.what}")
     finally:
         restart()
     if own_stretch is None:
@@ -95,7 +92,7 @@ def _lengthen_leases(session: Session, status: Status) -> Optional[Stretch]:
     factor = min(math.ceil(LEASE_S / timeout_s), MAX_MULTIPLIER)
     if earlier is not None:
         factor = max(factor, earlier["factor"])
-    set_multiplier(session, factor, MULTIPLIER_DURATION_S, reason=msg("package upgrade on {node}", node=status["node"]))
+    set_multiplier(session, factor, MULTIPLIER_DURATION_S, reason=f"package upgrade on {status['node']}")
     renewed = _wait_for(session, lambda status: (status["lease_s"] or 0) > timeout_s, LEASE_S)
     return find_multiplier(renewed) if renewed is not None and earlier is None else None
 
@@ -107,13 +104,11 @@ def _coordinator_run_id(status: Status) -> Any:
 
 def _wait_for(session: Session, condition: Callable[[Status], bool], within_s: float) -> Optional[Status]:
     """Return the first status that meets the condition, or None if there is none in time."""
-    deadline = runtime.current().monotonic() + within_s
-    while runtime.current().monotonic() < deadline:
+    for _ in polling.attempts(within_s, _POLL_S):
         with suppress(SundogError):
             status = session.control.status()
             if condition(status):
                 return status
-        runtime.current().sleep(_POLL_S)
     return None
 
 

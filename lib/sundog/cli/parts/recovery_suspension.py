@@ -10,6 +10,7 @@ from sundog.config.fields import quoted
 from sundog.control.audit_user_name import current_user_label
 from sundog.errors import ConfigProblem
 from sundog.messages import join, msg
+from sundog.terminal.vocabulary import word
 
 QualifiedName = tuple[str, str]  # group and name; a host monitor has no group
 
@@ -26,19 +27,19 @@ def resolve_name(wanted: str, parts: Sequence[QualifiedName], kind: str, where: 
     names = [label(*part) for part in matches or parts]
     if matches:
         raise ConfigProblem(
-            msg("{count} groups have a {kind} {quoted}", count=len(matches), kind=kind, quoted=quoted(wanted)),
+            msg("{count} groups have a {kind} {name}", count=len(matches), kind=word(kind), name=quoted(wanted)),
             msg("write {names}", names=join(msg(" or "), names)),
         )
     from sundog.config.schema_shapes import closest_match
 
     near = closest_match(wanted, [*names, *(name for _, name in parts)])
     raise ConfigProblem(
-        msg("{where} has no {kind} {quoted}", where=where, kind=kind, quoted=quoted(wanted)),
-        (msg("did you mean '{near}'? ", near=near) if near else "")
+        msg("{where} has no {kind} {name}", where=where, kind=word(kind), name=quoted(wanted)),
+        (msg("did you mean '{near}'?", near=near) + " " if near else "")
         + (
             msg("it has {names}", names=", ".join(names))
             if names
-            else msg("write one under groups.NAME.{kind}s", kind=kind)
+            else msg("write one under {key}", key=f"groups.NAME.{kind}s")
         ),
     )
 

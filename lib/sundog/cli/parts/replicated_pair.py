@@ -132,7 +132,7 @@ def preparation_steps(draft: InitialConfig) -> list[str]:
         parent = pair.dataset.rpartition("/")[0]
         above = msg("dataset {parent}", parent=parent) if "/" in parent else msg("a local pool {parent}", parent=parent)
         steps += [
-            msg("have {above} on both hosts, and {dataset} on this host only", above=above, dataset=pair.dataset),
+            msg("have {parent} on both hosts, and {dataset} on this host only", parent=above, dataset=pair.dataset),
             msg(
                 "run 'sundog invite' here, and 'sundog join {address}' on {standby}",
                 address=own.address,

@@ -7,6 +7,7 @@ from sundog.cli.parts.command_context import Failed, Session
 from sundog.control.client import REPLY_TIMEOUT_S, Refused
 from sundog.messages import join, msg
 from sundog.terminal import formatting
+from sundog.terminal.vocabulary import word
 
 COLUMNS = ("RESOURCE", "TYPE", "STATE", "NODE", "HEALTH")
 
@@ -23,7 +24,7 @@ def send_request(session: Session, instead: str, wait_s: float = 0, **request: A
             raise
         raise Failed(
             msg("the coordinator on this host is of an earlier version of Sundog, which does not support this command"),
-            msg("upgrade this host, or run '{instead}'", instead=instead),
+            msg("upgrade this host, or run '{command}'", command=instead),
         ) from refused
 
 
@@ -47,5 +48,5 @@ def format_table(answer: Mapping[str, Any]) -> str:
 
 
 def format_health(row: Mapping[str, Any]) -> str:
-    result = join(": ", filter(None, (row["health"], row["said"])))
-    return join("; ", filter(None, (result, "suspended" if row["suspended"] else ""))) or "-"
+    result = join(": ", filter(None, (word(row["health"] or ""), row["said"])))
+    return join("; ", filter(None, (result, word("suspended") if row["suspended"] else ""))) or "-"

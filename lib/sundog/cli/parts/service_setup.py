@@ -33,8 +33,8 @@ def set_up_single(session: Session, places: NodePaths, name: Optional[str], with
     if os.path.exists(PACEMAKER_FILE):
         raise SundogError(
             msg(
-                "this host runs the Pacemaker agent ({pacemaker_file}), so it cannot also run in single mode",
-                pacemaker_file=PACEMAKER_FILE,
+                "this host runs the Pacemaker agent ({file}), so it cannot also run in single mode",
+                file=PACEMAKER_FILE,
             ),
             msg("after an upgrade, run 'sundog init --pacemaker'"),
         )
@@ -54,8 +54,7 @@ def set_up_single(session: Session, places: NodePaths, name: Optional[str], with
 
 
 def _wait_for_coordinator(session: Session) -> None:
-    deadline = runtime.current().monotonic() + _START_TIMEOUT_S
-    while True:
+    for _ in polling.attempts(_START_TIMEOUT_S, _POLL_S):
         try:
             status = session.control.status()
         except NoDaemon:
@@ -63,13 +62,11 @@ def _wait_for_coordinator(session: Session) -> None:
         platforms.current().installation.require_node_running(run)
         if status.get("leader"):
             return
-        if runtime.current().monotonic() > deadline:
-            raise TimedOut(
-                msg("the coordinator is not ready after {start_timeout_s:g} s", start_timeout_s=_START_TIMEOUT_S),
-                msg("see 'sundog status'"),
-            )
         session.step(msg("waiting for the coordinator"))
-        runtime.current().sleep(_POLL_S)
+    raise TimedOut(
+        msg("the coordinator is not ready after {start_timeout_s:g} s", start_timeout_s=_START_TIMEOUT_S),
+        msg("see 'sundog status'"),
+    )
 
 
 def set_up_witness(
@@ -104,7 +101,7 @@ def set_up_witness(
         changes = installation.install_witness(run, path, settings.directory, key_files)
     except OSError as error:
         raise SundogError(
-            msg("{filename}: {error}", filename=error.filename, error=error.strerror),
+            msg("{file}: {error}", file=error.filename, error=error.strerror),
             msg("correct that, then repeat the command"),
         ) from None
     served = list(settings.key_files)

@@ -57,9 +57,7 @@ def announce(session: Session, plan: Plan, risks: Sequence[str] = ()) -> None:
         for row in plan["groups"]
     ]
     notes = [
-        msg("{group}: {localise}", group=row["group"], localise=row["reason"])
-        for row in plan["groups"]
-        if row["reason"]
+        msg("{group}: {reason}", group=row["group"], reason=row["reason"]) for row in plan["groups"] if row["reason"]
     ]
     notes += [msg("risk: {risk}", risk=risk) for risk in risks]
     print_line(session, formatting.table(("GROUP", "FROM", "TO", "THEN", "LOSS"), rows) + "\n")
@@ -82,7 +80,7 @@ def describe_switchover_risks(plan: Plan) -> list[str]:
 def describe_loss(row: PlanRow) -> str:
     loss = row["loss"]
     if loss is None:
-        return "none" if row["replicated"] else msg("not replicated")
+        return msg("none") if row["replicated"] else msg("not replicated")
     if loss["last_round"] is None:
         return msg("any amount of writes")
     if loss["at_most_s"] is None:

@@ -102,7 +102,7 @@ def request_starts(session: Session, plan: Plan) -> None:
             break
         runtime.current().sleep(2 * _POLL_S)
     for name, row in pending.items():
-        row.update(ok=False, text=msg("{name} was not started: {refusals}", name=name, refusals=refusals[name]))
+        row.update(ok=False, text=msg("{name} was not started: {reason}", name=name, reason=refusals[name]))
 
 
 def _request_start(session: Session, announced: PlanRow, current: PlanRow) -> str:

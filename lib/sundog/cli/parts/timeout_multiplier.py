@@ -38,16 +38,14 @@ def find_multiplier(status: Mapping[str, Any], group: str = "") -> Optional[Mapp
 def set_multiplier(session: Session, factor: float, for_s: int, group: str = "", reason: str = "") -> str:
     """Set the multiplier, and return the text of the leader's reply. Raises Refused, TimedOut."""
     text = session.control.stretch(factor, for_s, group, reason)
-    until = runtime.current().monotonic() + _ACTIVATION_TIMEOUT_S
-    while factor > 1 and not group:
+    if factor <= 1 or group:
+        return text
+    for _ in polling.attempts(_ACTIVATION_TIMEOUT_S, _POLL_S):
         now = timeouts_of(session.control.status())
         if now["lease_s"] >= now["timeout_s"] * factor:
             runtime.current().sleep(_RENEWED_AFTER * now["timeout_s"])
-            break
-        if runtime.current().monotonic() >= until:
-            raise TimedOut(
-                msg("the timeout multiplier is accepted, but leases are not longer yet"), "sundog timeouts show"
-            )
+            return text
         session.step(msg("leases are not longer yet"))
-        runtime.current().sleep(_POLL_S)
-    return text
+    raise TimedOut(
+        msg("the timeout multiplier is accepted, but leases are not longer yet"), "sundog timeouts show"
+    )
