@@ -41,7 +41,7 @@ incident:      codes config core
 net:           config core secret system
 resource:      config control core dns_messages linux monitor net replication scripts solaris system
 service_managers: config control linux resource solaris system
-terminal:      core health language system
+terminal:      control core health language system
 journal:       incident
 alert:         config net system
 fence:         config net solaris system

@@ -34,6 +34,10 @@ class Ran(NamedTuple):
         return json.loads(self.out.splitlines()[0])
 
 
+class _Output(io.StringIO):
+    encoding = "utf-8"  # a command prints only a language that fits the encoding
+
+
 class Machine(Host):
     """`run` is the latest run of the coordinator, `coordinator` its process, and `task` its main task."""
 
@@ -232,7 +236,7 @@ class Machine(Host):
         """Run a blocking function that returns an exit status as a process of this machine."""
         assert self.is_on, f"{self.name} is down"
         process = Process(self)
-        process.streams = io.StringIO(), io.StringIO()
+        process.streams = _Output(), _Output()
         process.environment = environment
         process.start_main(main)
         status = await asyncio.wrap_future(process.ended)

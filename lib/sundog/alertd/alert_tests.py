@@ -114,7 +114,7 @@ def build_test_message(cluster: str, name: str, now: float) -> alert.Message:
 
 def _current_state_message(cluster: Cluster, config: Alert, folder: str, control: str) -> alert.Message:
     all_incidents = []
-    status = {}
+    status: Mapping[str, Any] = {}
     with contextlib.suppress(SundogError):  # An alert may be tested before the cluster runs.
         all_incidents = build_incidents(history_files.read_history(folder), time.time())
         status = Control(control).status()

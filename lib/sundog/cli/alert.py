@@ -1,7 +1,9 @@
 """`sundog alert`: lists the configured alerts, and sends test messages."""
 
+from __future__ import annotations
+
 import os
-from typing import Any, Optional
+from typing import TYPE_CHECKING, Any, Optional, cast
 
 import click
 
@@ -13,6 +15,9 @@ from sundog.control.client import FENCE_TEST_TIMEOUT_S, PACEMAKER_FILE, Control,
 from sundog.incident.history_files import DIRECTORY
 from sundog.messages import join, msg
 from sundog.terminal import formatting
+
+if TYPE_CHECKING:
+    from sundog.control.replies.alerts import AlertRow, AlertsReply, AlertTestReply
 
 ACTIVE_CONFIG = "/etc/sundog/cluster.yaml"
 COLUMNS = ("ALERT", "TYPE", "TELLS OF", "WAITING", "TROUBLE")
@@ -50,7 +55,7 @@ def list_alerts(session: Session) -> None:
     except NoDaemon:
         if os.path.exists(PACEMAKER_FILE):
             raise
-        answer = {"ok": True, "alerts": _read_queue_summary()}
+        answer = cast("AlertsReply", {"ok": True, "alerts": _read_queue_summary()})
     alerts = answer["alerts"]
     rows = [
         (
@@ -111,7 +116,7 @@ def test(session: Session, alert: Optional[str], file: str) -> int:
     else:
         from sundog.alertd.alert_tests import send_tests
 
-        answer = send_tests(file, alert or "", DIRECTORY, session.path)
+        answer = cast("AlertTestReply", send_tests(file, alert or "", DIRECTORY, session.path))
     results = answer["alerts"]
     warnings = answer.get("warnings", [])
     ok = all(result["ok"] for result in results)
@@ -129,7 +134,7 @@ def test(session: Session, alert: Optional[str], file: str) -> int:
     return 0 if ok else FAILED
 
 
-def _format_topics(row: dict[str, Any]) -> str:
+def _format_topics(row: AlertRow) -> str:
     return (
         msg("ping every {ping_s:g} s", ping_s=row["ping_s"])
         if row.get("ping_s")

@@ -1,6 +1,8 @@
 """`sundog allow`: grants, revokes or shows a user's rights on all nodes."""
 
-from typing import Any, Mapping
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Sequence
 
 import click
 
@@ -9,6 +11,9 @@ from sundog.cli.parts import completion, dialogue
 from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.control.audit_user_name import current_user_label
 from sundog.messages import join, msg
+
+if TYPE_CHECKING:
+    from sundog.control.replies.access import NodeRights, UserRights
 
 
 @click.command(epilog=EXITS)
@@ -44,10 +49,8 @@ def command(session: Session, user: str, groups: tuple[str, ...], remove: bool, 
     if rights and not user or remove and not (rights or groups):
         raise click.UsageError(msg("name a USER, and a GROUP, --read, --manage or --configure"))
     if not user:
-        answer = session.control.ask(op="rights")
-        session.print_result(
-            msg("{user} {rights}", user=answer["user"], rights=format_rights(answer["rights"])), answer
-        )
+        own = session.control.ask(op="rights")
+        session.print_result(msg("{user} {rights}", user=own["user"], rights=format_rights(own["rights"])), own)
         return
     answer = session.control.ask(
         op="allow", user=user, groups=groups, rights=rights, remove=remove, here=here, by=current_user_label()
@@ -60,11 +63,7 @@ def command(session: Session, user: str, groups: tuple[str, ...], remove: bool, 
         session.print_result(
             join(
                 "\n",
-                (
-                    f"{node}: "
-                    + (result["error"] or msg("{user} {rights}", user=user, rights=format_rights(result["rights"])))
-                    for node, result in hosts.items()
-                ),
+                (f"{node}: " + _describe_result(user, result) for node, result in hosts.items()),
             ),
             answer,
         )
@@ -73,16 +72,7 @@ def command(session: Session, user: str, groups: tuple[str, ...], remove: bool, 
             msg("the rights were not changed on {failed}", failed=", ".join(failed)),
             msg("fix the cause, then repeat the command"),
         )
-    if (
-        remove
-        and any(result["rights"][right] for result in hosts.values() for right in rights)
-        or remove
-        and any(
-            result["rights"]["manage"] or group in result["rights"]["groups"]
-            for result in hosts.values()
-            for group in groups
-        )
-    ):
+    if remove and any(_has_access(result["rights"], rights, groups) for result in hosts.values() if result["rights"]):
         show = platforms.current().accounts.show_rights(user)
         dialogue.echo(
             "sundog: "
@@ -95,7 +85,18 @@ def command(session: Session, user: str, groups: tuple[str, ...], remove: bool, 
         )
 
 
-def format_rights(rights: Mapping[str, Any]) -> str:
+def _describe_result(user: str, result: NodeRights) -> str:
+    if result["error"] or result["rights"] is None:
+        return result["error"]
+    return msg("{user} {rights}", user=user, rights=format_rights(result["rights"]))
+
+
+def _has_access(held: UserRights, rights: Sequence[str], groups: Sequence[str]) -> bool:
+    """Return whether the user has any of these rights, or may manage any of these groups."""
+    return any(held.get(right) for right in rights) or any(held["manage"] or name in held["groups"] for name in groups)
+
+
+def format_rights(rights: UserRights) -> str:
     if rights["manage"]:
         return msg("may configure the cluster") if rights["configure"] else msg("may manage all groups")
     groups = ", ".join(rights["groups"])

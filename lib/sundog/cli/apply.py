@@ -2,14 +2,15 @@
 not running.
 """
 
+from __future__ import annotations
+
 import os
-import time
 from pathlib import Path
-from typing import Optional
+from typing import TYPE_CHECKING, Optional, cast
 
 import click
 
-from sundog import platforms
+from sundog import platforms, polling
 from sundog.cli.parts import completion, config_change, dialogue, export_version_comment
 from sundog.cli.parts.cause_codes import is_unknown_operation
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
@@ -21,10 +22,13 @@ from sundog.control.client import PACEMAKER_FILE, NoDaemon, Refused
 from sundog.directories import PRIVATE
 from sundog.errors import ConfigProblem, SundogError
 from sundog.json_types import Plain
-from sundog.messages import join, msg
+from sundog.messages import join, msg, strerror
 from sundog.net.key_files import load_key
 from sundog.resource.parts.platform_limits import require_supported
 from sundog.system.lock import has_instance
+
+if TYPE_CHECKING:
+    from sundog.control.replies.configuration import ConfigurationDiff
 
 COORDINATOR_START_S = 30.0
 
@@ -140,7 +144,7 @@ def command(
         dialogue.echo(
             "sundog: " + msg("warning: the change was not verified: the coordinator runs an earlier version"), err=True
         )
-    if exported is not None and not answer.get("not_rolled_back"):
+    if exported is not None and answer["version"] is not None and not answer.get("not_rolled_back"):
         try:
             export_version_comment.renew(file, answer["version"], cluster.name)
         except OSError as error:
@@ -150,7 +154,7 @@ def command(
                     "warning: {file} still names version {exported}: {error}",
                     file=file,
                     exported=exported,
-                    error=error.strerror,
+                    error=strerror(error),
                 ),
                 err=True,
             )
@@ -191,7 +195,7 @@ def is_installed(cluster: Cluster, directory: str) -> bool:
         return False
 
 
-def _preview_once_started(session: Session, cluster: Cluster, base: Optional[int], check: bool) -> Plain:
+def _preview_once_started(session: Session, cluster: Cluster, base: Optional[int], check: bool) -> ConfigurationDiff:
     """Like `preview_change`, but wait for a coordinator that does not listen yet: it has already read its files."""
     lock = os.path.join(os.path.dirname(session.path), PRIVATE, "lock")
     for _ in polling.attempts(COORDINATOR_START_S, 0.2):
@@ -203,7 +207,7 @@ def _preview_once_started(session: Session, cluster: Cluster, base: Optional[int
     raise NoDaemon(msg("the coordinator on this host is starting or stopping"), msg("repeat the command in a moment"))
 
 
-def preview_change(session: Session, cluster: Cluster, base: Optional[int], check: bool) -> Plain:
+def preview_change(session: Session, cluster: Cluster, base: Optional[int], check: bool) -> ConfigurationDiff:
     """Return the effects of applying `cluster`.
 
     During an upgrade the coordinator may be too old to compute them. They are then estimated from its status.
@@ -221,7 +225,7 @@ def preview_change(session: Session, cluster: Cluster, base: Optional[int], chec
         if base not in (None, status["config_version"])
         else None
     )
-    return {
+    estimate: Plain = {
         "version": status["config_version"],
         "refusal": outdated,
         "interrupts": False,
@@ -229,6 +233,7 @@ def preview_change(session: Session, cluster: Cluster, base: Optional[int], chec
         "groups": [],
         "nodes_removed": [name for name in status["nodes"] if name not in cluster.nodes],
     }
+    return cast("ConfigurationDiff", estimate)  # has only the fields that the confirmation reads
 
 
 def apply_configuration(
@@ -241,7 +246,7 @@ def apply_configuration(
     answer = config_change.submit_change(
         session, op="apply", **config_change.source_texts(cluster), comment=comment, base_version=base
     )
-    return str(answer.get("text", "")), int(answer.get("version", 0))
+    return str(answer.get("text", "")), answer.get("version") or 0
 
 
 def find_key_problem(path: str) -> str:

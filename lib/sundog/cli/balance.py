@@ -1,7 +1,9 @@
 """`sundog balance`: plans the switchovers that even out the load, and runs them one at a time."""
 
+from __future__ import annotations
+
 import sys
-from typing import Any, Mapping
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -16,6 +18,9 @@ from sundog.cli.parts.node_load import format_load
 from sundog.messages import join, msg
 from sundog.terminal import formatting
 from sundog.terminal.status_overview import move_blocking_maintenance_lines
+
+if TYPE_CHECKING:
+    from sundog.control.replies.forecasts import BalancePlan, ProposedMove
 
 _RETRY_HINT = msg("no further switchover was started; 'sundog balance' shows the remaining ones")
 
@@ -77,12 +82,12 @@ def command(session: Session, yes: bool, dry_run: bool, timeout: float) -> None:
     session.print_result(summary, {"ok": True, **planned, "done": done})
 
 
-def moved_groups(move: Mapping[str, Any]) -> list[str]:
+def moved_groups(move: ProposedMove) -> list[str]:
     """Return the group of a move, and the groups that move with it."""
     return [move["group"], *move["with"]]
 
 
-def format_plan(planned: Mapping[str, Any]) -> str:
+def format_plan(planned: BalancePlan) -> str:
     if not planned["moves"]:
         return formatting.table(
             ("NODE", "LOAD"), [(name, format_load(usage)) for name, usage in planned["before"].items()]
@@ -96,7 +101,7 @@ def format_plan(planned: Mapping[str, Any]) -> str:
     return f"{move_table}\n\n{node_table}"
 
 
-def run_switchover(session: Session, move: Mapping[str, Any], timeout: float) -> float:
+def run_switchover(session: Session, move: ProposedMove, timeout: float) -> float:
     """Run one switchover and wait until its groups are online.
 
     Return its duration in seconds. Raises Failed, TimedOut.

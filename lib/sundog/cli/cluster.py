@@ -1,7 +1,9 @@
 """`sundog cluster`: stops all groups on all nodes, and starts them again."""
 
+from __future__ import annotations
+
 import sys
-from typing import Any, Mapping
+from typing import TYPE_CHECKING, Any, Mapping
 
 import click
 
@@ -10,14 +12,17 @@ from sundog.cli.group import continues_after_interrupt, force_option, wait_for, 
 from sundog.cli.parts import dialogue
 from sundog.cli.parts.cause_codes import has_older_leader, require_supported
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut
-from sundog.cli.parts.group_request_outcome import Entry, GroupGoal, is_restarting
+from sundog.cli.parts.group_request_outcome import GroupGoal, is_restarting
 from sundog.control.client import Refused
 from sundog.messages import join, msg
 from sundog.terminal import formatting
 
+if TYPE_CHECKING:
+    from sundog.control.replies.groups import GroupStatus
+
 STOP_NOTICE = msg("nothing starts until 'sundog cluster start', also after a reboot")
 _FORCE_HINT = msg("end the blocking processes, or force the stop: sundog cluster stop --force")
-Groups = Mapping[str, Entry]
+Groups = Mapping[str, "GroupStatus"]
 
 
 @click.group(epilog=EXITS)

@@ -1,16 +1,21 @@
 """`sundog drill`: starts a group on a clone of a standby's copy, and reports each step."""
 
-from typing import Any, Mapping
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
 
 import click
 
-from sundog import runtime
+from sundog import polling, runtime
 from sundog.cli.parts import completion, resource_table
 from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import Refused
 from sundog.messages import msg
 from sundog.terminal import drills
+
+if TYPE_CHECKING:
+    from sundog.control.replies.drills import DrillReply
 
 _POLL_INTERVAL_S = 0.25
 #: The command gives up if the standby does not answer for this long.
@@ -68,16 +73,16 @@ def command(session: Session, group: str, node: str, abort: bool, clear: bool) -
     session.print_result(text, {"ok": True, "group": group})
 
 
-def send_request(session: Session, operation: str, group: str, node: str) -> dict[str, Any]:
+def send_request(session: Session, operation: str, group: str, node: str) -> Any:
     return resource_table.send_request(
         session, "sundog preflight", op=operation, group=group, node=node, by=current_user_label()
     )
 
 
-def run_drill(session: Session, group: str, node: str) -> Mapping[str, Any]:
+def run_drill(session: Session, group: str, node: str) -> DrillReply:
     """Return the finished drill. Ctrl-C aborts it, and a second Ctrl-C ends the wait for its cleanup."""
     try:
-        drill = send_request(session, "drill", group, node)
+        drill: DrillReply = send_request(session, "drill", group, node)
     except KeyboardInterrupt:
         raise Failed(
             msg("the drill may have begun"), msg("to end it, run 'sundog drill {group} --abort'", group=group)
@@ -92,7 +97,7 @@ def run_drill(session: Session, group: str, node: str) -> Mapping[str, Any]:
     return drill
 
 
-def follow_drill(session: Session, drill: dict[str, Any]) -> None:
+def follow_drill(session: Session, drill: DrillReply) -> None:
     """Print each step as it ends, and keep `drill` up to date until it has an outcome."""
     while drill["outcome"] == "running":
         runtime.current().sleep(_POLL_INTERVAL_S)
@@ -105,7 +110,7 @@ def follow_drill(session: Session, drill: dict[str, Any]) -> None:
             session.step(drills.name_step(drill["current"]))
 
 
-def fetch_progress(session: Session, drill: Mapping[str, Any]) -> Mapping[str, Any]:
+def fetch_progress(session: Session, drill: DrillReply) -> DrillReply:
     for _ in polling.attempts(_SILENCE_LIMIT_S, _POLL_INTERVAL_S):
         try:
             return session.control.ask(op="drill-progress", group=drill["group"], node=drill["node"], id=drill["id"])
@@ -121,7 +126,7 @@ def print_line(session: Session, line: str) -> None:
         session.print_result(line, None)
 
 
-def report_outcome(session: Session, drill: Mapping[str, Any]) -> None:
+def report_outcome(session: Session, drill: DrillReply) -> None:
     """Print the summary of a drill that has passed. Raises Failed for any other outcome."""
     group = drill["group"]
     node = drill["node"]

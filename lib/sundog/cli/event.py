@@ -2,7 +2,7 @@
 
 import click
 
-from sundog import runtime
+from sundog import polling
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.progress import Progress
 from sundog.control.audit_user_name import current_user_label
@@ -93,11 +93,7 @@ def send(session: Session, cluster: str, event: str, name: str, timeout: float, 
     name = session.facts["id"] = answer["id"]
     session.record_change(answer.get("changed", True))  # A coordinator of an earlier version omits `changed`.
     try:
-        text = (
-            msg("queued")
-            if no_wait
-            else _wait_for_result(session, cluster, event, name, timeout)
-        )
+        text = msg("queued") if no_wait else _wait_for_result(session, cluster, event, name, timeout)
     except KeyboardInterrupt:
         raise Failed(msg("interrupted"), RETRY_NOTICE) from None
     session.print_result(msg("{cluster}: {text}", cluster=cluster, text=text), {"ok": True, "id": name, "text": text})

@@ -1,6 +1,8 @@
 """`sundog explain`: shows the reason for a group's placement, and why each other node was not chosen."""
 
-from typing import Any, Iterator, Mapping
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Iterator
 
 import click
 
@@ -12,6 +14,9 @@ from sundog.language.translation import translate
 from sundog.messages import join, msg
 from sundog.terminal import formatting, replicas
 from sundog.terminal.vocabulary import word
+
+if TYPE_CHECKING:
+    from sundog.control.replies.groups import GroupExplanation, MethodLog
 
 
 @click.command(epilog=EXITS)
@@ -44,7 +49,7 @@ def command(session: Session, group: str) -> None:
     session.print_result(join("\n\n", sections), {**explanation, **logs})
 
 
-def _describe(group: str, explanation: Mapping[str, Any]) -> list[str]:
+def _describe(group: str, explanation: GroupExplanation) -> list[str]:
     """Return the lines above the table of nodes."""
     busy = explanation.get("doing") or explanation.get("waits_for_groups")
     moving = formatting.describe_progress(explanation["group"], explanation) if busy else ""
@@ -60,7 +65,7 @@ def _describe(group: str, explanation: Mapping[str, Any]) -> list[str]:
     return lines
 
 
-def _describe_state(explanation: Mapping[str, Any]) -> str:
+def _describe_state(explanation: GroupExplanation) -> str:
     group = explanation["group"]
     state = explanation["state"]
     text = msg("{group} is {state}", group=group, state=word(state))
@@ -75,7 +80,7 @@ def _describe_state(explanation: Mapping[str, Any]) -> str:
     return text + ": " + reason
 
 
-def _describe_recovery(group: str, explanation: Mapping[str, Any]) -> Iterator[str]:
+def _describe_recovery(group: str, explanation: GroupExplanation) -> Iterator[str]:
     if "local_failure" in explanation:
         yield explanation["local_failure"]
     for suspension in explanation.get("suspensions", ()):
@@ -104,5 +109,5 @@ def fetch_method_logs(session: Session, group: str) -> dict[str, Any]:
     return {"method_logs": reply["logs"], "method_logs_missing": reply["missing"]}
 
 
-def format_method_log(log: Mapping[str, Any]) -> str:
+def format_method_log(log: MethodLog) -> str:
     return format_excerpt(log, translate)

@@ -6,15 +6,16 @@ from typing import Mapping, Optional
 
 import click
 
+from sundog.atomic_files import write_atomically
 from sundog.cli.parts import completion, config_change, dialogue, export_version_comment
 from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.config.fields import BadValue
-from sundog.config.install import FILE, file_mode, path_inside, write_atomically
+from sundog.config.install import FILE, file_mode, path_inside
 from sundog.config.load import parse, read_text_file
 from sundog.config.rename_overlay import Overlay
 from sundog.config.script_files import file_bytes
 from sundog.errors import ConfigProblem
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.resource import parameters
 
 
@@ -122,7 +123,7 @@ def write_files(directory: str, texts: Mapping[str, str], force: bool) -> list[s
             write_atomically(path, file_bytes(text), file_mode(directory, path))
     except OSError as error:
         raise Failed(
-            msg("{file}: {error}", file=error.filename or directory, error=error.strerror),
+            msg("{file}: {error}", file=error.filename or directory, error=strerror(error)),
             msg("name another directory"),
         ) from error
     return list(paths)

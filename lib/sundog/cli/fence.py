@@ -1,6 +1,8 @@
 """`sundog fence`: fences a node, lists and tests fence devices, and confirms that a node is off."""
 
-from typing import Any, Iterator, Mapping, Optional, Sequence
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Iterator, Mapping, Optional, Sequence
 
 import click
 
@@ -10,6 +12,9 @@ from sundog.config.fence_offers import GUEST_KEYS
 from sundog.messages import msg, msg_in
 from sundog.terminal import formatting
 from sundog.terminal.vocabulary import word
+
+if TYPE_CHECKING:
+    from sundog.control.replies.common import FenceDeviceStatus
 
 COLUMNS = ("NODE", "LEVEL", "DEVICE", "POWER", "TESTED", "TROUBLE")
 _POWER_STATES = {
@@ -149,7 +154,7 @@ def require_confirmation(session: Session, question: str, yes: bool) -> None:
         raise Failed(msg("cancelled; nothing was changed"))
 
 
-def _print_devices(session: Session, levels: Mapping[str, Any]) -> None:
+def _print_devices(session: Session, levels: Mapping[str, list[FenceDeviceStatus]]) -> None:
     """Print the table, and the notes on each node on standard error, where they disturb no script."""
     session.print_result(
         formatting.table(COLUMNS, device_rows(levels)) if levels else msg("no fence devices are configured"), levels
@@ -161,7 +166,7 @@ def _print_devices(session: Session, levels: Mapping[str, Any]) -> None:
             dialogue.echo(formatting.printable(note), err=True)
 
 
-def _describe_tests(node: str, levels: Sequence[Mapping[str, Any]]) -> Iterator[str]:
+def _describe_tests(node: str, levels: Sequence[FenceDeviceStatus]) -> Iterator[str]:
     for number, level in enumerate(levels, 1):
         if "took_s" in level:
             yield msg(
@@ -174,7 +179,7 @@ def _describe_tests(node: str, levels: Sequence[Mapping[str, Any]]) -> Iterator[
             yield msg("{node}, level {number}: {result}", node=node, number=number, result=level["guest_text"])
 
 
-def _describe_verification(node: str, levels: Sequence[Mapping[str, Any]]) -> str:
+def _describe_verification(node: str, levels: Sequence[FenceDeviceStatus]) -> str:
     for level in levels:
         if level.get("verified"):
             return msg(
@@ -191,7 +196,7 @@ def _describe_verification(node: str, levels: Sequence[Mapping[str, Any]]) -> st
     return ""
 
 
-def device_rows(levels: Mapping[str, Any]) -> list[tuple[str, ...]]:
+def device_rows(levels: Mapping[str, list[FenceDeviceStatus]]) -> list[tuple[str, ...]]:
     return [
         (
             node,

@@ -1,7 +1,9 @@
 """`sundog group`: lists, starts, stops, switches over and suspends groups, and clears their failures."""
 
+from __future__ import annotations
+
 from contextlib import contextmanager
-from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
+from typing import TYPE_CHECKING, Any, Callable, Iterator, Mapping, Optional, Sequence
 
 import click
 
@@ -13,7 +15,6 @@ from sundog.cli.parts.dry_run import show_previews, warn_of_unverified_monitors
 from sundog.cli.parts.durations import parse_seconds, timeout_extension_s
 from sundog.cli.parts.group_patterns import is_pattern, match_groups
 from sundog.cli.parts.group_request_outcome import (
-    Entry,
     GoalOutcome,
     GroupGoal,
     aborted_stop,
@@ -32,6 +33,10 @@ from sundog.messages import join, msg, msg_in
 from sundog.terminal import formatting
 from sundog.terminal.formatting import describe_progress
 from sundog.terminal.vocabulary import word
+
+if TYPE_CHECKING:
+    from sundog.control.replies.groups import GroupStatus
+    from sundog.control.replies.status import ClusterStatus
 
 QUIET_S = 1.0  # after this long without a change, check whether the request can still succeed
 PROPAGATION_S = 3.0  # within this time, an accepted request shows on every node that reaches the leader
@@ -289,7 +294,7 @@ def clear(session: Session, groups: Sequence[str], node: str) -> None:
     )
 
 
-def require_node(status: Entry, node: str) -> None:
+def require_node(status: ClusterStatus, node: str) -> None:
     """Raise Failed unless `node` is a member, or is a removed node that a failure still names."""
     failed_on = {failure["node"] for group in status["groups"].values() for failure in group.get("failures") or ()}
     if node not in status["nodes"] and node not in failed_on:
@@ -314,7 +319,7 @@ def clear_all(session: Session, patterns: Sequence[str], node: str) -> None:
     report_all(session, "clear", outcomes)
 
 
-def has_failures(group: Entry, node: str) -> bool:
+def has_failures(group: GroupStatus, node: str) -> bool:
     """Return whether there is anything to clear. A failed stop is retried whichever node is named."""
     return group["state"] == "stop-failed" or any(
         node in ("", failure["node"]) for failure in group.get("failures") or ()
@@ -456,14 +461,14 @@ def run_requests(session: Session, goals: Sequence[GroupGoal], timeout: Optional
     deadline = runtime.current().monotonic() + (timeout or 0.0)
     late = []
     outcomes = submit_all(session, goals, anyway)
-    status: Mapping[str, Any] = {}
+    status: Optional[ClusterStatus] = None
     for goal in (goal for goal in goals if timeout is not None and outcomes[goal.group].ok):
         status = status or session.control.status()
         outcome = find_outcome(goal, find_group(status, goal))
         if outcome is not None and outcome.ok:  # waiting would fetch the whole status twice for each group
             outcomes[goal.group] = outcome
             continue
-        status = {}
+        status = None
         try:
             with session.control.open(op="watch") as lines:
                 outcomes[goal.group] = wait_for(session, goal, lines, deadline)
@@ -586,18 +591,20 @@ def run_request(
             code=outcome.code,
         )
     later = session.control.status()["groups"]
-    now = later.get(group, {})
+    now = later.get(group)
+    state, owner = (now["state"], now["owner"]) if now else (None, None)
     others = [
         msg("meanwhile {name} went offline: {why}", name=name, why=entry["why"])
         for name, entry in later.items()
         if request == "offline"
         and name != group
         and entry["state"] == "offline"
-        and earlier.get(name, {}).get("state") == "online"
+        and name in earlier
+        and earlier[name]["state"] == "online"
     ]
     session.print_result(
         join("\n", [msg("{text}, after {took:.1f} s", text=outcome.text, took=took), *others]),
-        {"ok": True, "group": group, "state": now.get("state"), "owner": now.get("owner"), "elapsed_s": round(took, 3)},
+        {"ok": True, "group": group, "state": state, "owner": owner, "elapsed_s": round(took, 3)},
     )
 
 
@@ -655,14 +662,14 @@ def follow_status(
             latest = find_group(session.control.status(), goal)
             recheck_at = runtime.current().monotonic() + QUIET_S
         else:
-            answer = lines.next(max(min(deadline, recheck_at) - runtime.current().monotonic(), 0.001))
-            latest = find_group(answer["status"], goal) if answer and "status" in answer else now
+            status = lines.next_status(max(min(deadline, recheck_at) - runtime.current().monotonic(), 0.001))
+            latest = find_group(status, goal) if status else now
         if has_progressed(now, latest):
             recheck_at = runtime.current().monotonic() + QUIET_S
         now = latest
 
 
-def describe_step(goal: GroupGoal, now: Optional[Entry]) -> str:
+def describe_step(goal: GroupGoal, now: Optional[GroupStatus]) -> str:
     """Describe the current step, for the progress line."""
     if now is None:
         return goal.group
@@ -678,12 +685,12 @@ def describe_step(goal: GroupGoal, now: Optional[Entry]) -> str:
     )
 
 
-def find_group(status: Mapping[str, Any], goal: GroupGoal) -> Optional[Entry]:
+def find_group(status: ClusterStatus, goal: GroupGoal) -> Optional[GroupStatus]:
     entry = status["groups"].get(goal.group)
     return None if entry is None else with_owner(status, entry)
 
 
-def is_waiting_for_node(goal: GroupGoal, now: Optional[Entry]) -> bool:
+def is_waiting_for_node(goal: GroupGoal, now: Optional[GroupStatus]) -> bool:
     return goal.request != "offline" and now is not None and now["state"] == "offline"
 
 

@@ -1,7 +1,9 @@
 """`sundog health`: reports the cluster's health and problems, as a plugin for Nagios, Icinga and similar systems."""
 
+from __future__ import annotations
+
 from collections import Counter
-from typing import Any, Mapping
+from typing import TYPE_CHECKING
 
 import click
 
@@ -18,7 +20,9 @@ from sundog.terminal import problems
 from sundog.terminal.formatting import printable
 from sundog.terminal.vocabulary import word
 
-Status = Mapping[str, Any]
+if TYPE_CHECKING:
+    from sundog.control.replies.status import ClusterStatus
+
 
 #: The states of the Monitoring Plugins guidelines. The index of each is its exit status.
 PLUGIN_STATES = ("OK", "WARNING", "CRITICAL", "UNKNOWN")
@@ -98,9 +102,9 @@ def command(session: Session, every: bool, timeout: float) -> int:
     return exit_status
 
 
-def fetch_status(path: str, timeout: float) -> Status:
+def fetch_status(path: str, timeout: float) -> ClusterStatus:
     """Return a status that includes the health. Raises SundogError."""
-    status: Status = Control(path, timeout).status()
+    status = Control(path, timeout).status()
     if "health" not in status:
         raise SundogError(
             msg("the coordinator is of an earlier version, which reports no health"),
@@ -119,7 +123,7 @@ def without_separator(text: str) -> str:
     return translate(text).replace("|", "/")
 
 
-def format_summary(status: Status) -> str:
+def format_summary(status: ClusterStatus) -> str:
     """Return the first line. A pager shows only this line, so it includes the worst problem."""
     counts = _counts(status)
     current = status["problems"]
@@ -141,7 +145,7 @@ def format_summary(status: Status) -> str:
     return translate(text + "; " + localise_problem(current[0], "message") + more)
 
 
-def performance_data(status: Status) -> str:
+def performance_data(status: ClusterStatus) -> str:
     """Return the performance data as label=value;warn;crit;min;max, without thresholds: the coordinator rates the
     health.
     """
@@ -156,7 +160,7 @@ def performance_data(status: Status) -> str:
     )
 
 
-def _counts(status: Status) -> dict[str, int]:
+def _counts(status: ClusterStatus) -> dict[str, int]:
     wanted = [group for group in status["groups"].values() if group["wanted"] != "offline"]
     return {
         "groups_wanted": len(wanted),

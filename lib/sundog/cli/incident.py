@@ -1,7 +1,9 @@
 """`sundog incident`: lists and shows incidents, with their causes and the downtime of each group."""
 
+from __future__ import annotations
+
 import os
-from typing import Any, Mapping, Sequence
+from typing import TYPE_CHECKING, Sequence, cast
 
 import click
 
@@ -20,6 +22,9 @@ from sundog.language.translation import translate
 from sundog.messages import msg
 from sundog.support.fetch_journal_entries import report_skipped
 from sundog.terminal import formatting
+
+if TYPE_CHECKING:
+    from sundog.control.replies.history import IncidentGroup, IncidentsReply
 
 #: If the coordinator has not updated the history files within this time, they are read as they are.
 _FETCH_S = 6.0
@@ -81,12 +86,10 @@ def list_incidents(session: Session, lines: int, planned: bool, directory: str) 
         )
         for incident in incidents
     ]
-    session.print_result(
-        formatting.table(COLUMNS, rows) if rows else msg("no incidents are recorded"), {"ok": True, **answer}
-    )
+    session.print_result(formatting.table(COLUMNS, rows) if rows else msg("no incidents are recorded"), answer)
 
 
-def _describe_with_downtime(headline: str, groups: Sequence[Mapping[str, Any]]) -> str:
+def _describe_with_downtime(headline: str, groups: Sequence[IncidentGroup]) -> str:
     known = [group["away_s"] for group in groups if group["away_s"]]
     if not known:
         return headline
@@ -159,13 +162,13 @@ def _fetch_history(session: Session) -> None:
 
 def _load_incidents(
     session: Session, directory: str, lines: int, wanted: str = "", planned: bool = False
-) -> dict[str, Any]:
+) -> IncidentsReply:
     """Return the incidents. The coordinator reads the files on behalf of a user who is not root."""
     if directory == DIRECTORY and os.geteuid() != 0:
         answer = session.control.ask(op="incidents", lines=lines, id=wanted, planned=planned)
     else:
         if directory == DIRECTORY:
             _fetch_history(session)
-        answer = queries.incidents(directory, lines, wanted, planned=planned)
+        answer = cast("IncidentsReply", queries.incidents(directory, lines, wanted, planned=planned))
     report_skipped(answer.get("skipped", []))
-    return {"incidents": answer["incidents"], "skipped": answer.get("skipped", [])}
+    return {"ok": True, "incidents": answer["incidents"], "skipped": answer.get("skipped", [])}

@@ -6,7 +6,8 @@ from typing import Sequence
 
 import click
 
-from sundog import runtime
+from sundog import polling, runtime
+from sundog.atomic_files import write_atomically
 from sundog.cli.local.config_file import read
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
 from sundog.config.install import DIRECTORY, write_synced
@@ -15,7 +16,7 @@ from sundog.config.model import Cluster, DiskHolder, DiskLink, WitnessHolder
 from sundog.config.sections import heartbeat_links
 from sundog.control.client import NoDaemon
 from sundog.errors import ConfigProblem, SundogError
-from sundog.messages import join, msg
+from sundog.messages import join, msg, strerror
 from sundog.net.key_files import ClusterKey, accepted_keys, derive_witness_key, format_key_file, load_key
 from sundog.net.tcp import key_rotation
 
@@ -219,8 +220,6 @@ def restart_coordinator(
         else (old.also[0], key_rotation.REFUSES)
     )
     for _ in polling.attempts(_RESTART_TIMEOUT_S, _POLL_S):
-        session
-    ):
         state = runtime.current().run_loop(key_rotation.query_key_state(endpoints, key, shown))
         if state == wanted and has_lease(session):
             return
@@ -261,7 +260,7 @@ def witness(session: Session, name: str, file: str) -> None:
         write_synced(file, format_key_file(derive_witness_key(key, name)), 0o600)
     except OSError as error:
         raise ConfigProblem(
-            msg("{file}: {error}", file=file, error=error.strerror), msg("name a file in a writable directory")
+            msg("{file}: {error}", file=file, error=strerror(error)), msg("name a file in a writable directory")
         ) from None
     session.record_change()
     session.print_result(

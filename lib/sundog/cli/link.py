@@ -1,12 +1,17 @@
 """`sundog link`: shows the state of the heartbeat links."""
 
-from typing import Any
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
 
 import click
 
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.messages import msg
 from sundog.terminal import formatting
+
+if TYPE_CHECKING:
+    from sundog.control.replies.quorum import LinkMatrix
 
 COLUMNS = ("TO", "FROM", "LINK", "STATE", "FOR")
 
@@ -52,7 +57,7 @@ def list_links(session: Session, lost: bool) -> None:
     session.print_result(format_links(answer), answer)
 
 
-def format_links(answer: dict[str, Any]) -> str:
+def format_links(answer: LinkMatrix) -> str:
     rows = [
         (
             link["to"],

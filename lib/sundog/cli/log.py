@@ -1,9 +1,11 @@
 """`sundog log`: shows the journals of the coordinators, or writes an operator's note into the journal."""
 
+from __future__ import annotations
+
 import os
 from contextlib import suppress
 from itertools import chain
-from typing import Collection, Iterator, Optional, Sequence
+from typing import TYPE_CHECKING, Collection, Iterator, Optional, Sequence, cast
 
 import click
 
@@ -17,6 +19,9 @@ from sundog.incident.journal_entries import SEVERITIES, EntryFilter
 from sundog.messages import join, msg
 from sundog.support import fetch_journal_entries
 from sundog.terminal import formatting
+
+if TYPE_CHECKING:
+    from sundog.control.replies.history import JournalEntry
 
 _MAX_NAMES = 10000
 #: The sources of `known_names`. They are only keys, and keep the values that a release has returned.
@@ -169,7 +174,8 @@ def command(
     )
     printed = 0
     with until_interrupted():
-        for entry in map(journal_entries.with_remedy, selected) if advice else selected:
+        for found in selected:
+            entry = cast("JournalEntry", journal_entries.with_remedy(found) if advice else found)
             printed += 1
             remedy = entry["remedy"] if advice else ""
             to_do = "\n  " + msg("to do: {text}", text=remedy) if remedy else ""

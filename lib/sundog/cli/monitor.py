@@ -1,9 +1,11 @@
 """`sundog monitor`: lists, tests and freezes monitors, and shows or replays their stored check results."""
 
+from __future__ import annotations
+
 import os
 import time
 from collections import Counter
-from typing import Any, Optional
+from typing import TYPE_CHECKING, Any, Mapping, Optional, TypedDict
 
 import click
 
@@ -13,10 +15,25 @@ from sundog.cli.parts.durations import parse_seconds
 from sundog.cli.parts.maintenance import parse_duration_option
 from sundog.durations import format_latency
 from sundog.errors import SundogError
-from sundog.json_types import Plain
 from sundog.messages import join, msg
 from sundog.terminal import formatting
 from sundog.terminal.vocabulary import word
+
+if TYPE_CHECKING:
+    from sundog.control.replies.monitors import MonitorAnswersReply, MonitorReplayReply, MonitorTestReply, ReplayOutcome
+
+    class MonitorName(TypedDict):
+        """The fields that the command adds to a reply about one monitor."""
+
+        group: str
+        monitor: str
+
+    class NamedTest(MonitorName, MonitorTestReply): ...
+
+    class NamedAnswers(MonitorName, MonitorAnswersReply): ...
+
+    class NamedReplay(MonitorName, MonitorReplayReply): ...
+
 
 COLUMNS = ("GROUP", "MONITOR", "TYPE", "RESOURCE", "NODE", "STATE", "FOR", "TOOK", "ANSWER")
 ACTIVE_CONFIG = "/etc/sundog/cluster.yaml"
@@ -130,16 +147,16 @@ def test(session: Session, monitor: str, file: Optional[str], node: Optional[str
     if file and node:
         raise click.UsageError(msg("--file and --node exclude each other: a file is tested on this node"))
     target = node or (None if file or os.access(ACTIVE_CONFIG, os.R_OK) else session.control.status()["node"])
-    answer = (
+    answer: NamedTest = (
         _query(session, "monitor-test", monitor, node=target)
         if target
         else _test_from_file(file or ACTIVE_CONFIG, monitor)
     )
-    answer["ok"] = answer["state"] == "good"
-    owner = "" if answer["ok"] or node or not answer["group"] else _other_owner(session, answer["group"])
+    ok = answer["state"] == "good"
+    owner = "" if ok or node or not answer["group"] else _other_owner(session, answer["group"])
     _print_result(
         session,
-        answer,
+        {**answer, "ok": ok},
         [
             msg(
                 "{monitor}: {state} after {took_s:.3f} s: {result}",
@@ -160,7 +177,7 @@ def test(session: Session, monitor: str, file: Optional[str], node: Optional[str
             ),
         ],
     )
-    return 0 if answer["ok"] else FAILED
+    return 0 if ok else FAILED
 
 
 def _other_owner(session: Session, group: str) -> str:
@@ -169,11 +186,11 @@ def _other_owner(session: Session, group: str) -> str:
         status = session.control.status()
     except SundogError:
         return ""
-    entry = status["groups"].get(group, {})
-    return str(entry["owner"]) if entry.get("state") == "online" and entry["owner"] != status["node"] else ""
+    entry = status["groups"].get(group)
+    return str(entry["owner"]) if entry and entry["state"] == "online" and entry["owner"] != status["node"] else ""
 
 
-def _test_from_file(file: str, wanted: str) -> Plain:
+def _test_from_file(file: str, wanted: str) -> Any:
     """Run the monitor `wanted` from a configuration file in this process. Raises ConfigProblem."""
     from sundog.config.load import require_valid, validate_file
     from sundog.core.ledger.ledger import Ledger
@@ -228,7 +245,7 @@ def answers(session: Session, monitor: str, since_s: int, points: int) -> None:
     Example:
       sundog monitor answers db.sql --since 7d
     """
-    answer = _query(session, "monitor-answers", monitor, since_s=since_s, points=points)
+    answer: NamedAnswers = _query(session, "monitor-answers", monitor, since_s=since_s, points=points)
     rows = [
         (
             _format_time(point["time"]),
@@ -292,9 +309,9 @@ def replay(session: Session, monitor: str, within_s: Optional[float], tries: Opt
     Example:
       sundog monitor replay db.sql --within 20s --tries 2
     """
-    answer = _query(session, "monitor-replay", monitor, within_s=within_s, tries=tries, since_s=since_s)
+    answer: NamedReplay = _query(session, "monitor-replay", monitor, within_s=within_s, tries=tries, since_s=since_s)
     lines = [msg("{monitor} has no stored check results in that period", monitor=_monitor_label(answer))]
-    if answer["answers"]:
+    if answer["answers"] and answer["first"] is not None:
         lines = [
             msg(
                 "{monitor}: {answers} check results since {time}; the slowest good one took {duration}",
@@ -309,7 +326,7 @@ def replay(session: Session, monitor: str, within_s: Optional[float], tries: Opt
     _print_result(session, answer, lines)
 
 
-def _format_replay(title: str, setting: Plain) -> list[str]:
+def _format_replay(title: str, setting: ReplayOutcome) -> list[str]:
     failures = setting["failures"]
     actions = Counter(failure["action"] for failure in failures)
     counts = join(", ", (f"{count} x " + word(action) for action, count in actions.items()))
@@ -372,14 +389,14 @@ def thaw(session: Session, monitor: str) -> None:
     recovery_suspension.send_request(session, "resume", "monitor", monitor)
 
 
-def _query(session: Session, op: str, wanted: str, **params: Any) -> Plain:
+def _query(session: Session, op: str, wanted: str, **params: Any) -> Any:
     group, monitor = recovery_suspension.resolve_active_name(session, "monitor", wanted)
     control = session.control
     control.answer_s = REPLY_TIMEOUT_S
     return {"group": group, "monitor": monitor, **control.ask(op=op, group=group, monitor=monitor, **params)}
 
 
-def _print_result(session: Session, answer: Plain, lines: list[str]) -> None:
+def _print_result(session: Session, answer: Mapping[str, Any], lines: list[str]) -> None:
     missing = [
         msg("no results from {node}: {reason}", node=node, reason=formatting.printable(reason))
         for node, reason in answer.get("unreached", {}).items()
@@ -387,7 +404,7 @@ def _print_result(session: Session, answer: Plain, lines: list[str]) -> None:
     session.print_result(join("\n", lines + missing), answer)
 
 
-def _monitor_label(answer: Plain) -> str:
+def _monitor_label(answer: MonitorName) -> str:
     return recovery_suspension.label(answer["group"], answer["monitor"])
 
 

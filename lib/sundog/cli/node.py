@@ -1,6 +1,8 @@
 """`sundog node`: lists, adds, removes, replaces, drains and resumes nodes."""
 
-from typing import Any, Callable, Optional
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Callable, Optional
 
 import click
 
@@ -14,6 +16,9 @@ from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import START_COMMAND, STOP_COMMAND
 from sundog.messages import join, msg
 from sundog.terminal import formatting
+
+if TYPE_CHECKING:
+    from sundog.control.replies.configuration import NodeReplaceReply
 
 _REPLACE_TIMEOUT_S = 60.0
 
@@ -199,7 +204,7 @@ def replace(session: Session, name: str, port: Optional[int], invites: bool, dry
 
     require_cluster_mode()
 
-    def ask(check: bool) -> dict[str, Any]:
+    def ask(check: bool) -> NodeReplaceReply:
         return session.ask(
             _REPLACE_TIMEOUT_S, op="node-replace", node=name, dry_run=check, by=current_user_label(), comment=comment
         )

@@ -1,10 +1,12 @@
 """`sundog quorum`: shows the voters, adds and removes quorum devices, and forces quorum."""
 
-from typing import Any, Callable, Optional
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Callable, Optional
 
 import click
 
-from sundog import runtime
+from sundog import polling
 from sundog.cli.parts import forced_quorum
 from sundog.cli.parts.command_context import EXITS, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.comment_option import comment_option
@@ -12,6 +14,9 @@ from sundog.cli.parts.site_options import parse_site
 from sundog.messages import join, msg
 from sundog.terminal import formatting
 from sundog.terminal.vocabulary import word
+
+if TYPE_CHECKING:
+    from sundog.control.replies.quorum import QuorumStatus
 
 _POLL_S = 0.2
 _CHANGE_TIMEOUT_S = 30.0
@@ -56,7 +61,7 @@ def status(session: Session) -> None:
     session.print_result(format_quorum(answer), answer)
 
 
-def format_quorum(answer: dict[str, Any]) -> str:
+def format_quorum(answer: QuorumStatus) -> str:
     rows = [
         (
             name,

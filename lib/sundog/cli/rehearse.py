@@ -1,7 +1,9 @@
 """`sundog rehearse`: runs the cluster's configuration through thousands of simulated faults."""
 
+from __future__ import annotations
+
 import os
-from typing import Any, Mapping, Optional, Sequence
+from typing import TYPE_CHECKING, Optional, Sequence, cast
 
 import click
 
@@ -16,6 +18,9 @@ from sundog.incident.start_stop_durations import measure_durations
 from sundog.messages import join, msg
 from sundog.support.host_check import ACTIVE_CONFIG
 from sundog.terminal import formatting
+
+if TYPE_CHECKING:
+    from sundog.control.replies.forecasts import RehearsalSummary, RehearsedFault
 
 _MAX_PAIRS = 10
 _DEFAULT_SEED = 1
@@ -86,7 +91,7 @@ def command(
 
 def rehearse_file(
     session: Session, file: str, faults: int, within_s: float, seed: int, directory: Optional[str]
-) -> dict[str, Any]:
+) -> RehearsalSummary:
     from sundog.rehearsal.report import rehearse
 
     cluster, _ = config_change.load_file(session, file)
@@ -98,17 +103,22 @@ def rehearse_file(
         dialogue.echo("sundog: " + msg("warning: all times are assumed: {what}", what=error.what), err=True)
         entries = history_files.History()
     with Progress() as progress:
-        return rehearse(
-            cluster,
-            measure_durations(entries, cluster.groups),
-            faults,
-            within_s,
-            seed,
-            lambda done: progress.step(msg("{done} of {faults} faults tried", done=done // 100 * 100, faults=faults)),
+        return cast(
+            "RehearsalSummary",
+            rehearse(
+                cluster,
+                measure_durations(entries, cluster.groups),
+                faults,
+                within_s,
+                seed,
+                lambda done: progress.step(
+                    msg("{done} of {faults} faults tried", done=done // 100 * 100, faults=faults)
+                ),
+            ),
         )
 
 
-def format_report(report: Mapping[str, Any]) -> str:
+def format_report(report: RehearsalSummary) -> str:
     rows = [
         (
             group["group"],
@@ -140,7 +150,7 @@ def format_report(report: Mapping[str, Any]) -> str:
     )
 
 
-def format_faults(heading: str, causes: Sequence[Mapping[str, Any]]) -> list[str]:
+def format_faults(heading: str, causes: Sequence[RehearsedFault]) -> list[str]:
     return (
         [
             "",

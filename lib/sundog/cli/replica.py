@@ -1,7 +1,9 @@
 """`sundog replica`: shows, synchronises, verifies, pauses and rebuilds replicated datasets, and discards kept data."""
 
+from __future__ import annotations
+
 import math
-from typing import Any, Callable, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Callable, Mapping, Sequence
 
 import click
 
@@ -18,7 +20,16 @@ from sundog.control.operation_table import MAX_RESTART_WAIT_S
 from sundog.messages import join, msg
 from sundog.terminal import formatting, replicas
 
-Reply = Mapping[str, Any]
+if TYPE_CHECKING:
+    from sundog.control.replies.common import ChangedReply
+    from sundog.control.replies.replicas import (
+        KeptDatasetInfo,
+        ReplicaCopyStatus,
+        ReplicaInfo,
+        ReplicasReply,
+        ReplicaTaskReply,
+    )
+
 
 group_argument = click.argument("group", shell_complete=completion.complete_replicated_groups)
 
@@ -104,11 +115,11 @@ def list_replicas(session: Session, groups: Sequence[str]) -> None:
     session.print_result(format_list(shown, answer["unreached"]), {**answer, "replicas": shown})
 
 
-def fetch_replicas(session: Session, group: str) -> Reply:
+def fetch_replicas(session: Session, group: str) -> ReplicasReply:
     return resource_table.send_request(session, "sundog status", op="replicas", group=group)
 
 
-def format_list(shown: Sequence[replicas.Replica], unreached: Mapping[str, str]) -> str:
+def format_list(shown: Sequence[ReplicaInfo], unreached: Mapping[str, str]) -> str:
     if not shown:
         return msg("no group has a resource of type zfs-replica")
     notes = [
@@ -239,7 +250,7 @@ def resume(session: Session, group: str) -> None:
 
 def set_paused(session: Session, request: str, group: str) -> bool:
     """Send `pause` or `resume`, and return whether it changed anything."""
-    reply = resource_table.send_request(
+    reply: ChangedReply = resource_table.send_request(
         session, "sundog status", op=f"replica-{request}", group=group, by=current_user_label()
     )
     session.record_change(reply["changed"])
@@ -346,7 +357,7 @@ def rebuild(
     report_task(session, msg("the synchronisation of {group}", group=group), reply, lines)
 
 
-def find_standby(replica: replicas.Replica, node: str) -> Mapping[str, Any]:
+def find_standby(replica: ReplicaInfo, node: str) -> ReplicaCopyStatus:
     """Return the status of a standby's copy. Raises Failed."""
     group = replica["group"]
     if node not in replica["copies"]:
@@ -359,11 +370,10 @@ def find_standby(replica: replicas.Replica, node: str) -> Mapping[str, Any]:
             msg("{node} is the source of group {group}, not a standby", node=node, group=group),
             msg("see 'sundog replica list {group}'", group=group),
         )
-    copy: Mapping[str, Any] = replica["copies"][node]
-    return copy
+    return replica["copies"][node]
 
 
-def find_kept(answer: Reply, dataset: str, node: str) -> tuple[str, Mapping[str, Any]]:
+def find_kept(answer: ReplicasReply, dataset: str, node: str) -> tuple[str, KeptDatasetInfo]:
     """Return the one node that keeps the dataset, and its entry. Raises Failed."""
     (replica,) = answer["replicas"]
     group = replica["group"]
@@ -397,14 +407,14 @@ def find_kept(answer: Reply, dataset: str, node: str) -> tuple[str, Mapping[str,
     return found.popitem()
 
 
-def run_task(session: Session, task: str, group: str, node: str, wait_s: float, **fields: str) -> Reply:
+def run_task(session: Session, task: str, group: str, node: str, wait_s: float, **fields: str) -> ReplicaTaskReply:
     """Request a task, and show the progress of full copies while it runs."""
     display = FullCopyDisplay(session, group, node, msg("{group}: waiting for the replication service", group=group))
     control = Control(session.path, wait_s + REPLY_TIMEOUT_S, display.refresh)
-    request = {"op": f"replica-{task}", "group": group, "node": node, "wait_s": math.ceil(wait_s), **fields}
+    request = {"group": group, "node": node, "wait_s": math.ceil(wait_s), **fields}
     begin = runtime.current().monotonic()
     try:
-        reply = control.ask(**request, by=current_user_label())
+        reply: ReplicaTaskReply = control.ask(op=f"replica-{task}", **request, by=current_user_label())
     except KeyboardInterrupt:
         raise Failed(
             msg("replica {task} continues in the background", task=task),
@@ -420,7 +430,7 @@ def run_task(session: Session, task: str, group: str, node: str, wait_s: float, 
     return reply
 
 
-def report_task(session: Session, task: str, reply: Reply, lines: Sequence[str]) -> None:
+def report_task(session: Session, task: str, reply: ReplicaTaskReply, lines: Sequence[str]) -> None:
     """Print the lines for a finished task. Raises TimedOut if it still runs, and Failed if it failed on any node."""
     if reply["result"] == "running":
         raise TimedOut(

@@ -1,7 +1,9 @@
 """`sundog secret`: keeps password files identical on all nodes."""
 
+from __future__ import annotations
+
 import os
-from typing import Any, Optional
+from typing import TYPE_CHECKING, Optional
 
 import click
 
@@ -13,6 +15,9 @@ from sundog.messages import join, msg
 from sundog.secret.validation import parse_name
 from sundog.terminal import formatting
 from sundog.terminal.vocabulary import word
+
+if TYPE_CHECKING:
+    from sundog.control.replies.access import SecretChangeReply, SecretDelivery, SecretRow
 
 _TIMEOUT_S = 180.0
 #: By whether the secret is removed, and whether this is a dry run.
@@ -95,10 +100,13 @@ def remove(session: Session, name: str, force: bool, dry_run: bool) -> None:
 
 
 def _change(session: Session, name: str, value: Optional[str], force: bool, dry_run: bool) -> None:
-    request = {"op": "secret-remove", "force": force} if value is None else {"op": "secret-set", "value": value}
+    operation = "secret-remove" if value is None else "secret-set"
+    request = {"force": force} if value is None else {"value": value}
     session.record_change(False)
     try:
-        answer = session.ask(_TIMEOUT_S, name=name, dry_run=dry_run, by=current_user_label(), **request)
+        answer: SecretChangeReply = session.ask(
+            _TIMEOUT_S, op=operation, name=name, dry_run=dry_run, by=current_user_label(), **request
+        )
     except NoDaemon as error:
         if not error.absent or session.path != CONTROL or os.geteuid() != 0:
             raise
@@ -115,7 +123,7 @@ def _change(session: Session, name: str, value: Optional[str], force: bool, dry_
         )
 
 
-def _change_locally(name: str, value: Optional[str], force: bool, dry_run: bool) -> dict[str, Any]:
+def _change_locally(name: str, value: Optional[str], force: bool, dry_run: bool) -> SecretChangeReply:
     """Change the secret while no coordinator runs. The coordinator distributes it when it starts."""
     from sundog.backup.offline_audit_log import record
     from sundog.cli.local import config_file
@@ -136,12 +144,14 @@ def _change_locally(name: str, value: Optional[str], force: bool, dry_run: bool)
             ).format(user=current_user_label(), name=name),
         )
     others = cluster.nodes if cluster is not None and not cluster.single else ()
-    hosts = {node: {"error": msg("no coordinator runs on {node}", node=here), "up": False} for node in others}
+    hosts: dict[str, SecretDelivery] = {
+        node: {"error": msg("no coordinator runs on {node}", node=here), "up": False} for node in others
+    }
     hosts[here] = {"error": "", "up": True}
     return {"ok": True, "name": name, "file": store.path(name), "hosts": hosts, "changed": changed}
 
 
-def _describe(answer: dict[str, Any], removes: bool, dry_run: bool) -> str:
+def _describe(answer: SecretChangeReply, removes: bool, dry_run: bool) -> str:
     done = [node for node, host in answer["hosts"].items() if not host["error"]]
     lines = [_RESULTS[removes, dry_run].format(name=answer["name"], nodes=", ".join(done), file=answer["file"])]
     for node, host in answer["hosts"].items():
@@ -177,6 +187,6 @@ def list_secrets(session: Session) -> None:
     session.print_result(join("\n", [text, *answer["unreached"].values()]), answer)
 
 
-def _row(secret: dict[str, Any]) -> tuple[str, ...]:
+def _row(secret: SecretRow) -> tuple[str, ...]:
     hosts = join(", ", (f"{node} " + word(state) for node, state in secret["hosts"].items()))
     return secret["name"], msg("yes") if secret["in_use"] else msg("no"), secret["time"], secret["by"], hosts

@@ -1,6 +1,8 @@
 """`sundog simulate`: predicts where groups would run if nodes, links or quorum devices failed."""
 
-from typing import Any, Mapping
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, cast
 
 import click
 
@@ -15,6 +17,9 @@ from sundog.errors import ConfigProblem
 from sundog.messages import join, msg
 from sundog.support.host_check import read_configuration
 from sundog.terminal import formatting
+
+if TYPE_CHECKING:
+    from sundog.control.replies.forecasts import FailureForecast
 
 _EXITS = """\b
 Exit status: 0 every group would run; 1 a group would have no node to run on;
@@ -57,22 +62,25 @@ def command(session: Session, fail: tuple[str, ...], config: str) -> None:
         click.get_current_context().exit(FAILED)
 
 
-def simulate_file(path: str, failing: list[str]) -> dict[str, Any]:
+def simulate_file(path: str, failing: list[str]) -> FailureForecast:
     cluster = require_valid(read_configuration(path))
-    return what_if.simulate_failures(
-        cluster, NodeConditions(), forecast.stable_ledger(cluster), survivor_forecast.ClusterCondition(), failing
+    return cast(
+        "FailureForecast",
+        what_if.simulate_failures(
+            cluster, NodeConditions(), forecast.stable_ledger(cluster), survivor_forecast.ClusterCondition(), failing
+        ),
     )
 
 
-def simulate_cluster(session: Session, failing: list[str]) -> dict[str, Any]:
+def simulate_cluster(session: Session, failing: list[str]) -> FailureForecast:
     try:
-        return dict(session.control.ask(op="simulate", fail=",".join(failing))["simulate"])
+        return session.control.ask(op="simulate", fail=",".join(failing))["simulate"]
     except Refused as refused:
         # Exit status 1 is reserved for groups that no node could run.
         raise ConfigProblem(refused.what, refused.remedy) from refused
 
 
-def format_forecast(answer: Mapping[str, Any]) -> str:
+def format_forecast(answer: FailureForecast) -> str:
     quorum = answer["quorum"]
     unplaced = answer["homeless"]
     failed = ", ".join(entry["name"] for entry in answer["failed"])

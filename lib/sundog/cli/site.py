@@ -1,6 +1,8 @@
 """`sundog site`: lists the sites, and brings all groups to one of them."""
 
-from typing import Any, Callable
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Callable, Mapping
 
 import click
 
@@ -10,13 +12,18 @@ from sundog.cli.parts import completion, forced_quorum, site_plans, site_takeove
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.dry_run import warn_of_unverified_monitors
 from sundog.cli.parts.durations import parse_seconds
-from sundog.cli.parts.group_request_outcome import Entry, GroupGoal, is_online, with_owner
-from sundog.cli.parts.site_plans import Plan, rows_with
+from sundog.cli.parts.group_request_outcome import GroupGoal, is_online, with_owner
+from sundog.cli.parts.site_plans import rows_with
 from sundog.control.audit_user_name import current_user_label
 from sundog.language.translation import translate
 from sundog.messages import msg
 from sundog.terminal import formatting
 from sundog.terminal.vocabulary import word
+
+if TYPE_CHECKING:
+    from sundog.control.replies.groups import GroupStatus
+    from sundog.control.replies.sites import SitePlan
+    from sundog.control.replies.status import ClusterStatus
 
 _SYNC_POLL_S = 5
 
@@ -111,16 +118,17 @@ def switchover(session: Session, site: str, dry_run: bool, yes: bool, timeout: f
     began_at = runtime.current().monotonic()
     before = session.control.status()["groups"]
     for row in rows_with(plan, "move"):
-        if "replica" in before.get(row["group"], {}):
+        if row["target"] and "replica" in before.get(row["group"], {}):
             send_round(session, row["group"], row["target"], timeout)
     if targets:
         reply = session.ask(
             site_plans.PLAN_TIMEOUT_S, op="site-switchover", site=site, nodes=targets, by=current_user_label()
         )
         session.record_change(len(reply["refused"]) < len(targets))
-        for row in plan["groups"]:
+        for row in rows_with(plan, "move", "start"):
             if row["group"] in reply["refused"]:
-                row.update(ok=False, text=msg("the leader has refused to move {group}", group=row["group"]))
+                row["ok"] = False
+                row["text"] = msg("the leader has refused to move {group}", group=row["group"])
     with continues_after_interrupt(msg("site switchover")):
         await_groups(session, plan, before, timeout, began_at)
 
@@ -169,11 +177,14 @@ def takeover(session: Session, site: str, dry_run: bool, yes: bool, timeout: flo
 def send_round(session: Session, group: str, node: str, timeout_s: float) -> None:
     """Bring the node's copy up to date while all groups still run. Raises Failed, TimedOut."""
     deadline = runtime.current().monotonic() + timeout_s
-    request = {"op": "replica-sync", "group": group, "node": node, "wait_s": _SYNC_POLL_S, "by": current_user_label()}
+    request = {"group": group, "node": node, "wait_s": _SYNC_POLL_S, "by": current_user_label()}
     problem = msg("the copy of {group} on {node} did not catch up, so nothing was moved", group=group, node=node)
     while runtime.current().monotonic() < deadline:
         reply = site_plans.ask_with_progress(
-            session, msg("sending the latest writes of {group} to {node}", group=group, node=node), **request
+            session,
+            msg("sending the latest writes of {group} to {node}", group=group, node=node),
+            op="replica-sync",
+            **request,
         )
         if reply["result"] == "done":
             return
@@ -182,14 +193,18 @@ def send_round(session: Session, group: str, node: str, timeout_s: float) -> Non
     raise TimedOut(problem, msg("see 'sundog replica list {group}'", group=group))
 
 
-def await_groups(session: Session, plan: Plan, before: Entry, timeout_s: float, began_at: float) -> None:
+def await_groups(
+    session: Session, plan: SitePlan, before: Mapping[str, GroupStatus], timeout_s: float, began_at: float
+) -> None:
     """Wait for each requested group, and print the result. Raises Failed, TimedOut."""
     session.close()
     rows = rows_with(plan, "move", "start", "runs")
     late = []
     for row in rows:
-        if "ok" not in row:
-            goal = GroupGoal("online", row["group"], row["target"], before.get(row["group"], {}))
+        if "ok" not in row and row["group"] not in before:
+            row["text"] = msg("group {group} is not in the configuration any more", group=row["group"])
+        elif "ok" not in row:
+            goal = GroupGoal("online", row["group"], row["target"] or "", before[row["group"]])
             try:
                 with session.control.open(op="watch") as lines:
                     row["text"] = wait_for(session, goal, lines, runtime.current().monotonic() + timeout_s).text
@@ -219,8 +234,8 @@ def await_groups(session: Session, plan: Plan, before: Entry, timeout_s: float, 
     session.print_result(summary, {"ok": True, **session.facts})
 
 
-def is_online_at(status: Entry, name: str, site: str) -> bool:
+def is_online_at(status: ClusterStatus, name: str, site: str) -> bool:
     group = status["groups"].get(name)
-    if group is None or not is_online(with_owner(status, group)):
+    if group is None or group["owner"] is None or not is_online(with_owner(status, group)):
         return False
     return bool(status["nodes"][group["owner"]].get("site") == site)

@@ -1,7 +1,9 @@
 """`sundog status`: shows an overview of the cluster, once or at every change."""
 
+from __future__ import annotations
+
 import sys
-from typing import Any, Mapping, Sequence
+from typing import TYPE_CHECKING, Mapping, Optional, Sequence, cast
 
 import click
 
@@ -22,6 +24,9 @@ from sundog.messages import msg
 from sundog.support import direct_peer_queries
 from sundog.terminal import formatting
 from sundog.terminal.status_overview import render_overview
+
+if TYPE_CHECKING:
+    from sundog.control.replies.status import ClusterStatus
 
 CLEAR = "\x1b[H\x1b[2J"
 #: The leader's report on standbys is omitted if it takes longer than this.
@@ -65,7 +70,7 @@ def command(session: Session, groups: Sequence[str], watch: bool, every: bool, n
     if node:
         if watch or local:
             raise click.UsageError(msg("--from cannot be combined with --watch or --local"))
-        status = filter_status(direct_peer_queries.fetch_status(node), groups)
+        status = filter_status(cast("ClusterStatus", direct_peer_queries.fetch_status(node)), groups)
         session.print_result(render_overview(status, {}, formatting.terminal_size(), every, remote=True), status)
         return 0
     if not watch:
@@ -80,7 +85,7 @@ def command(session: Session, groups: Sequence[str], watch: bool, every: bool, n
     return 0
 
 
-def filter_status(status: Mapping[str, Any], patterns: Sequence[str]) -> Mapping[str, Any]:
+def filter_status(status: ClusterStatus, patterns: Sequence[str]) -> ClusterStatus:
     """Return the status with only the groups that match the patterns, or unchanged if there are none. Raises Failed.
 
     Each node gets the names of all its `groups`, so that a busy node does not appear empty.
@@ -88,17 +93,16 @@ def filter_status(status: Mapping[str, Any], patterns: Sequence[str]) -> Mapping
     if not patterns:
         return status
     groups = {name: status["groups"][name] for name in match_groups(patterns, status["groups"])}
-    failures = [entry for entry in status.get("layout_failures", ()) if not entry["group"] or entry["group"] in groups]
+    shown: ClusterStatus = {**status, "groups": groups, "nodes": {}}
     by_owner = formatting.groups_by_owner(status)
-    nodes = {name: {**node, "groups": by_owner.get(name, [])} for name, node in status["nodes"].items()}
-    problems = [entry for entry in status.get("problems", ()) if not entry["group"] or entry["group"] in groups]
-    return {
-        **status,
-        "groups": groups,
-        "nodes": nodes,
-        **({"problems": problems} if "problems" in status else {}),
-        **({"layout_failures": failures} if "layout_failures" in status else {}),
-    }
+    for name, node in status["nodes"].items():
+        shown["nodes"][name] = cast("formatting.ShownNode", {**node, "groups": by_owner.get(name, [])})
+    wanted = {None, "", *groups}
+    if "problems" in status:
+        shown["problems"] = [entry for entry in status["problems"] if entry["group"] in wanted]
+    if "layout_failures" in status:
+        shown["layout_failures"] = [entry for entry in status["layout_failures"] if entry["group"] in wanted]
+    return shown
 
 
 def show_once(session: Session, groups: Sequence[str], every: bool, local: bool) -> int:
@@ -128,7 +132,7 @@ def format_resource_section(session: Session, groups: Sequence[str]) -> str:
 
 def show_from_peer(session: Session, groups: Sequence[str], reason: str, every: bool) -> bool:
     """Print the status from a node that is in the cluster. Return False if no such node responds."""
-    status = direct_peer_queries.fetch_member_status(session.path)
+    status = cast("Optional[ClusterStatus]", direct_peer_queries.fetch_member_status(session.path))
     if status is not None:
         session.close()
         dialogue.echo("sundog: " + reason, err=True)
@@ -138,7 +142,7 @@ def show_from_peer(session: Session, groups: Sequence[str], reason: str, every: 
     return status is not None
 
 
-def format_status(session: Session, status: Mapping[str, Any], every: bool) -> str:
+def format_status(session: Session, status: ClusterStatus, every: bool) -> str:
     """Return the status as text, or "" with --json."""
     if session.json:
         return ""

@@ -1,7 +1,9 @@
 """`sundog timeline`: shows how long each phase of a group's failovers and switchovers took."""
 
+from __future__ import annotations
+
 from datetime import datetime
-from typing import Any, Optional, Sequence, Union
+from typing import TYPE_CHECKING, Optional, Sequence, Union, cast
 
 import click
 
@@ -18,6 +20,9 @@ from sundog.messages import join, msg
 from sundog.support.fetch_journal_entries import report_skipped
 from sundog.terminal import formatting
 from sundog.terminal.wide_text import display_width
+
+if TYPE_CHECKING:
+    from sundog.control.replies.history import TimelineReply
 
 COLUMNS = ("WHEN", "FROM", "TO", *(kind.upper() for kind in PHASE_KINDS), "AWAY", "WHY")
 #: The width of the chart when the output is not a terminal.
@@ -68,7 +73,7 @@ def command(session: Session, group: str, count: int, directory: str, files: Seq
       sundog timeline web -n 50 --json
     """
     answer = fetch_timeline(session, group, count) if directory == DIRECTORY and not files else None
-    answer = answer or queries.timeline(directory, group, count, files)
+    answer = answer or cast("TimelineReply", queries.timeline(directory, group, count, files))
     report_skipped(answer.get("skipped", []))
     if not answer["moves"]:
         raise Failed(msg("no move of {group} is recorded", group=group), msg("'sundog status' lists the groups"))
@@ -80,7 +85,7 @@ def command(session: Session, group: str, count: int, directory: str, files: Seq
     )
 
 
-def fetch_timeline(session: Session, group: str, count: int) -> Optional[dict[str, Any]]:
+def fetch_timeline(session: Session, group: str, count: int) -> Optional[TimelineReply]:
     """Return the timeline from the coordinator, or None if it is down or of an earlier version."""
     try:
         return session.control.ask(op="timeline", group=group, moves=count)

@@ -14,7 +14,7 @@ from sundog.cli.parts import dialogue
 from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.config.fields import BadValue, Cidr
 from sundog.language.translation import translate
-from sundog.messages import join, msg
+from sundog.messages import join, msg, strerror
 from sundog.terminal import formatting
 from sundog.terminal.vocabulary import word
 from sundog.trial import report, zone
@@ -246,7 +246,7 @@ def prepare_hosts(hosts: Hosts, facts: Sequence[dict[str, Any]], wanted: TrialOp
             if wanted.address:  # check now, before the slow installation of a zone
                 host.do("free", cidr=wanted.address)
     except OSError as error:
-        raise Failed(msg("{file}: {error}", file=error.filename or TRIAL_DIRECTORY, error=error.strerror)) from None
+        raise Failed(msg("{file}: {error}", file=error.filename or TRIAL_DIRECTORY, error=strerror(error))) from None
 
 
 @contextmanager
@@ -261,7 +261,7 @@ def open_report(path: str) -> Iterator[TextIO]:
             yield file
     except OSError as error:
         raise Failed(
-            msg("{path}: {error}", path=path, error=error.strerror), msg("name another file: --report FILE")
+            msg("{path}: {error}", path=path, error=strerror(error)), msg("name another file: --report FILE")
         ) from None
 
 
@@ -403,7 +403,9 @@ def clean_leftovers(session: Session, here: LocalTestHost) -> int:
         here.player.made.open()
         objects = list(here.player.made.things)
     except OSError as error:
-        raise Failed(msg("{trial_directory}: {error}", trial_directory=TRIAL_DIRECTORY, error=error.strerror)) from None
+        raise Failed(
+            msg("{trial_directory}: {error}", trial_directory=TRIAL_DIRECTORY, error=strerror(error))
+        ) from None
     here.run.finish()
     errors = here.do("clean")
     if errors:

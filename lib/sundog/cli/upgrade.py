@@ -1,10 +1,12 @@
 """`sundog upgrade`: a rolling upgrade of the package, one node at a time, while groups keep running."""
 
+from __future__ import annotations
+
 import shlex
 import subprocess
 import sys
 from contextlib import contextmanager, suppress
-from typing import Any, Iterator, Mapping, Optional, Sequence
+from typing import TYPE_CHECKING, Any, Iterator, Optional, Sequence
 
 import click
 
@@ -16,10 +18,13 @@ from sundog.cli.parts.group_request_outcome import is_online
 from sundog.cli.parts.maintenance import parse_duration_option
 from sundog.cli.parts.timeout_multiplier import FACTOR, find_multiplier, set_multiplier, timeouts_of
 from sundog.control.client import NoDaemon, Refused
-from sundog.messages import join, msg
+from sundog.messages import join, msg, strerror
 from sundog.terminal.vocabulary import word
 
-Status = Mapping[str, Any]
+if TYPE_CHECKING:
+    from sundog.control.replies.groups import GroupStatus
+    from sundog.control.replies.status import ClusterStatus
+
 
 _NOTHING_TO_DO = 4  # exit status of pkg(1)
 #: Remedies by the exit status of pkg(1) or ssh(1).
@@ -155,13 +160,13 @@ def _has_ips() -> bool:
     return platforms.current() is platforms.SOLARIS
 
 
-def upgrade_order(status: Status) -> list[str]:
+def upgrade_order(status: ClusterStatus) -> list[str]:
     """Return the nodes in upgrade order, so that a broken package shows first where it does the least harm."""
     owners = [group["owner"] for group in status["groups"].values() if group["state"] != "offline"]
     return sorted(status["nodes"], key=lambda node: (node == status["node"], owners.count(node), node))
 
 
-def find_upgrade_blockers(status: Status, before: Status) -> list[str]:
+def find_upgrade_blockers(status: ClusterStatus, before: ClusterStatus) -> list[str]:
     """Return the reasons why no further node may be upgraded."""
     problems = [] if status["leader"] else [msg("there is no leader")]
     for name, node in status["nodes"].items():
@@ -176,11 +181,11 @@ def find_upgrade_blockers(status: Status, before: Status) -> list[str]:
     return problems
 
 
-def _is_serving(group: Optional[Status]) -> bool:
+def _is_serving(group: Optional[GroupStatus]) -> bool:
     return group is not None and is_online(group) and cause_of(group)["code"] != cause_codes.UNHEALTHY
 
 
-def _require_ready(status: Status, order: Sequence[str]) -> None:
+def _require_ready(status: ClusterStatus, order: Sequence[str]) -> None:
     timeouts_of(status)
     for node in order:
         if node not in status["nodes"]:
@@ -199,7 +204,7 @@ def _remote_command(via: Sequence[str], node: str, here: str) -> list[str]:
     return [word.replace("{node}", node) for word in via] or (["/bin/sh", "-c"] if node == here else ["ssh", node])
 
 
-def _version(status: Status, node: str) -> str:
+def _version(status: ClusterStatus, node: str) -> str:
     return str(status["nodes"][node].get("version") or msg("version unknown"))
 
 
@@ -209,7 +214,7 @@ def _print_progress(session: Session, text: str) -> None:
 
 
 @contextmanager
-def _longer_timeouts(session: Session, status: Status, factor: float, for_s: int) -> Iterator[None]:
+def _longer_timeouts(session: Session, status: ClusterStatus, factor: float, for_s: int) -> Iterator[None]:
     """Set a timeout multiplier for the duration of the upgrade, unless an operator has already set one."""
     ours = factor > 1 and find_multiplier(status) is None
     try:
@@ -236,7 +241,7 @@ def _upgrade_node(
         exit_status = subprocess.run(call, stdout=_STDERR, check=False).returncode
     except OSError as error:
         raise Failed(
-            msg("{node}: {command}: {error}", node=node, command=call[0], error=error.strerror),
+            msg("{node}: {command}: {error}", node=node, command=call[0], error=strerror(error)),
             msg("give another command with --via; {next_step}", next_step=continue_hint),
         ) from None
     if exit_status not in (0, _NOTHING_TO_DO):
@@ -278,7 +283,9 @@ def _upgrade_node(
     }
 
 
-def _wait_until_healthy(session: Session, node: str, before: Status, within_s: float, continue_hint: str) -> Status:
+def _wait_until_healthy(
+    session: Session, node: str, before: ClusterStatus, within_s: float, continue_hint: str
+) -> ClusterStatus:
     """Wait until the cluster is healthy and the new coordinator has run for two timeouts, in which a crash would show.
 
     Return the status at that time.

@@ -3,16 +3,26 @@
 A `Control` holds only the socket's path. Every request opens its own connection.
 """
 
+from __future__ import annotations
+
 import os
 from _socket import timeout
-from typing import Any, Callable, Iterator, Mapping, Optional
+from typing import TYPE_CHECKING, Any, Callable, Iterator, Mapping, Optional
 
 from sundog import platforms, runtime
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.connection import CONTROL as CONTROL
 from sundog.control.connection import Connection, ConnectionClosed, MalformedReply, ask_for_ids
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.messages import msg, strerror
+
+if TYPE_CHECKING:
+    from sundog.control.replies.common import FenceDeviceStatus
+    from sundog.control.replies.groups import GroupExplanation
+    from sundog.control.replies.history import JournalEntry
+    from sundog.control.replies.quorum import LinkMatrix, QuorumStatus
+    from sundog.control.replies.signatures import RequestFunction
+    from sundog.control.replies.status import ClusterStatus
 
 FENCE_TEST_TIMEOUT_S = 660.0  # the longest timeout of a fence device, plus a margin
 APPLY_TIMEOUT_S = 600.0  # time for every node to read a large configuration and set up its SMF instances
@@ -28,6 +38,11 @@ REMEDY = platforms.SOLARIS.commands.describe_start(True)
 NO_CLUSTER_REMEDY = platforms.SOLARIS.commands.describe_start(False)
 CLUSTER_FILE = "/etc/sundog/cluster.yaml"
 PACEMAKER_FILE = "/etc/sundog/pacemaker.yaml"
+
+
+def typed_by_operation(function: Callable[..., Any]) -> RequestFunction:
+    """Declare that the function returns the reply to the operation in its keyword `op`. It stays unchanged."""
+    return function
 
 
 class NoDaemon(SundogError):
@@ -77,7 +92,9 @@ class ReplyStream:
             raise NoDaemon(msg("{path}: permission denied", path=path), msg("run it as root")) from error
         except OSError as error:
             self.close()
-            raise NoDaemon(msg("{path}: {error}", path=path, error=error.strerror or msg("no answer"))) from error
+            raise NoDaemon(
+                msg("{path}: {error}", path=path, error=strerror(error) if error.strerror else msg("no answer"))
+            ) from error
 
     def next(self, within_s: Optional[float]) -> Optional[dict[str, Any]]:
         """Return the next reply, or None after `within_s` seconds. If `within_s` is None, wait without a limit.
@@ -96,10 +113,14 @@ class ReplyStream:
         except ConnectionClosed as error:
             raise NoDaemon(msg("the coordinator on this host closed the connection during the request")) from error
         except OSError as error:
-            raise NoDaemon(msg("{path}: {error}", path=self.path, error=error.strerror)) from error
+            raise NoDaemon(msg("{path}: {error}", path=self.path, error=strerror(error))) from error
         if answer.get("ok") is False:
             raise Refused.from_answer(answer)
         return answer
+
+    def next_status(self, within_s: Optional[float]) -> Optional[ClusterStatus]:
+        """Like `next`, for the operation `watch`."""
+        return (self.next(within_s) or {}).get("status")
 
     def close(self) -> None:
         if self._connection is not None:
@@ -127,6 +148,7 @@ class Control:
         """Send a request, and return the stream of its replies."""
         return ReplyStream(self.path, request, self.answer_s)
 
+    @typed_by_operation
     def ask(self, **request: Any) -> dict[str, Any]:
         """Send a request, and return its single reply."""
         deadline = runtime.current().monotonic() + self.answer_s
@@ -141,10 +163,10 @@ class Control:
             )
         return reply
 
-    def status(self) -> dict[str, Any]:
-        return dict(self.ask(op="status")["status"])
+    def status(self) -> ClusterStatus:
+        return self.ask(op="status")["status"]
 
-    def running(self) -> Optional[dict[str, Any]]:
+    def running(self) -> Optional[ClusterStatus]:
         """Return the status, or None if no coordinator runs on this host."""
         try:
             return self.status()
@@ -153,18 +175,18 @@ class Control:
                 raise
             return None
 
-    def explain(self, group: str) -> dict[str, Any]:
-        return dict(self.ask(op="explain", group=group)["explain"])
+    def explain(self, group: str) -> GroupExplanation:
+        return self.ask(op="explain", group=group)["explain"]
 
-    def quorum(self) -> dict[str, Any]:
-        return dict(self.ask(op="quorum")["quorum"])
+    def quorum(self) -> QuorumStatus:
+        return self.ask(op="quorum")["quorum"]
 
-    def links(self) -> dict[str, Any]:
-        return dict(self.ask(op="links")["links"])
+    def links(self) -> LinkMatrix:
+        return self.ask(op="links")["links"]
 
     def standbys(self) -> dict[str, str]:
         """Return the running groups that no other node could take over, each with the reason."""
-        return dict(self.ask(op="standbys")["alone"])
+        return self.ask(op="standbys")["alone"]
 
     def request(self, request: str, group: str, node: str) -> str:
         return str(
@@ -188,7 +210,7 @@ class Control:
         """Write a note into this node's journal, and return the text as written."""
         return str(self.ask(op="note", text=text, severity=severity, group=group, by=current_user_label())["text"])
 
-    def fence_test(self, node: str) -> dict[str, Any]:
+    def fence_test(self, node: str) -> dict[str, list[FenceDeviceStatus]]:
         """Test the fence devices, and return each node's fence levels as in the status.
 
         The call lasts as long as the slowest device takes.
@@ -204,17 +226,17 @@ class Control:
         optional = {"comment": comment} if comment else {}
         client = Control(self.path, max(self.answer_s, APPLY_TIMEOUT_S), self.waits)
         reply = client.ask(op="apply", source=source, files=files, by=current_user_label(), **optional)
-        return str(reply.get("text", "")), int(reply.get("version", 0))
+        return str(reply.get("text", "")), reply.get("version") or 0
 
-    def changes(self) -> Iterator[dict[str, Any]]:
+    def changes(self) -> Iterator[ClusterStatus]:
         """Yield the current status, and then the status after every change."""
         with self.open(op="watch") as lines:
             while True:
-                answer = lines.next(None)
-                if answer is not None and "status" in answer:
-                    yield answer["status"]
+                status = lines.next_status(None)
+                if status is not None:
+                    yield status
 
-    def log(self, lines: int, follow: bool) -> Iterator[dict[str, Any]]:
+    def log(self, lines: int, follow: bool) -> Iterator[JournalEntry]:
         """Yield the last `lines` journal entries and then, with `follow`, every new entry."""
         with self.open(op="log", lines=lines, follow=follow) as open_lines:
             while True:

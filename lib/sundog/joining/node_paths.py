@@ -1,7 +1,7 @@
 """The paths of a node's configuration and state, and the check that a host does not already belong to a cluster."""
 
 import os
-from typing import Any, Optional, Protocol
+from typing import Any, Mapping, Optional, Protocol
 
 from sundog import platforms
 from sundog.config.install import DIRECTORY, FILE
@@ -18,10 +18,10 @@ class LocalCoordinator(Protocol):
     Each method raises SundogError if the coordinator does not respond.
     """
 
-    def running(self) -> Optional[dict[str, Any]]:
+    def running(self) -> Optional[Mapping[str, Any]]:
         """Return the coordinator's status, or None if it is not running."""
 
-    def quorum(self) -> dict[str, Any]: ...
+    def quorum(self) -> Mapping[str, Any]: ...
 
     def apply(self, source: str, files: dict[str, str]) -> tuple[str, int]: ...
 

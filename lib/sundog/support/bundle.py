@@ -14,6 +14,7 @@ from contextlib import closing
 from typing import TYPE_CHECKING, Any, Callable, Mapping
 
 from sundog import platforms
+from sundog.control.replies.status import ClusterStatus
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.secret import redaction
@@ -173,7 +174,7 @@ def version_text() -> str:
     return f"sundog {VERSION}, python {platform.python_version()}, {time.strftime('%Y-%m-%d %H:%M:%S %z')}\n"
 
 
-def status_text(status: dict[str, Any]) -> str:
+def status_text(status: ClusterStatus) -> str:
     from sundog.terminal.status_overview import render_overview
 
     return render_overview(status, {}, formatting.TerminalSize()) + "\n"

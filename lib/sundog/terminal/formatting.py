@@ -1,10 +1,12 @@
 """Formats tables, ages and reasons. A terminal gets colours and wrapped lines; a pipe gets plain columns."""
 
+from __future__ import annotations
+
 import re
 import sys
 from datetime import date, datetime
 from functools import lru_cache
-from typing import Any, Iterator, Mapping, NamedTuple, Optional, Sequence
+from typing import TYPE_CHECKING, Any, Iterator, Mapping, NamedTuple, Optional, Sequence, cast
 
 from sundog.durations import format_duration
 from sundog.language import current_language
@@ -16,6 +18,18 @@ from sundog.terminal.colour import coloured
 from sundog.terminal.vocabulary import column_title, word
 from sundog.text import printable as printable
 from sundog.text import shorten
+
+if TYPE_CHECKING:
+    from sundog.control.replies.common import MonitorStatus
+    from sundog.control.replies.groups import GroupPlacement, GroupStatus
+    from sundog.control.replies.history import JournalEntry
+    from sundog.control.replies.status import ClusterStatus, NodeStatus
+
+    class ShownNode(NodeStatus, total=False):
+        """In a status that is limited to some groups, a node has the names of all its groups."""
+
+        groups: list[str]
+
 
 Row = Sequence[str]
 MIN_LAST_COLUMN_WIDTH = 20  # minimum width of a table's last column
@@ -180,7 +194,7 @@ def format_clock_time(instant: Optional[str]) -> str:
     return time.isoformat("seconds") if day == date.today() else f"{day} {time.isoformat('minutes')}"
 
 
-def groups_by_owner(status: Mapping[str, Any]) -> dict[Optional[str], list[str]]:
+def groups_by_owner(status: ClusterStatus) -> dict[Optional[str], list[str]]:
     by_owner: dict[Optional[str], list[str]] = {}
     for name, group in status["groups"].items():
         for node in active_nodes(group):
@@ -188,14 +202,15 @@ def groups_by_owner(status: Mapping[str, Any]) -> dict[Optional[str], list[str]]
     return by_owner
 
 
-def active_nodes(group: Mapping[str, Any]) -> list[str]:
+def active_nodes(group: GroupStatus) -> list[str]:
     """Return the nodes on which the group is active. Only a clone of another cluster manager has several."""
     if group.get("active_on"):
         return list(group["active_on"])
-    return [group["owner"]] if group["state"] != "offline" and group.get("owner") else []
+    owner = group.get("owner")
+    return [owner] if group["state"] != "offline" and owner else []
 
 
-def format_active_nodes(group: Mapping[str, Any]) -> str:
+def format_active_nodes(group: GroupStatus) -> str:
     """Return the group's nodes as one word, such as "n1(promoted),n2"."""
     roles = group.get("active_on") or {}
     return join(
@@ -204,13 +219,13 @@ def format_active_nodes(group: Mapping[str, Any]) -> str:
     )
 
 
-def node_rows(status: Mapping[str, Any]) -> list[Row]:
+def node_rows(status: ClusterStatus) -> list[Row]:
     """Return the rows of the node table, for the columns in `NODE_COLUMNS`."""
     by_owner = groups_by_owner(status)
     rows: list[Row] = []
     for name, node in status["nodes"].items():
         links = ", ".join(f"{link} {translate(word(state))}" for link, state in node.get("links", {}).items()) or "-"
-        groups = " ".join(node.get("groups", by_owner.get(name, ()))) or "-"
+        groups = " ".join(cast("ShownNode", node).get("groups", by_owner.get(name, []))) or "-"
         if is_only_remembered(status):
             groups = "?"
         mark = "*" if name == status.get("leader") else ""
@@ -223,7 +238,7 @@ NODE_COLUMNS = ("NODE", "STATE", "FOR", "LINKS", "GROUPS")
 GROUP_COLUMNS = ("GROUP", "STATE", "FOR", "NODE", "RESOURCES", "WHY")
 
 
-def group_rows(status: Mapping[str, Any], brief: bool = False) -> list[Row]:
+def group_rows(status: ClusterStatus, brief: bool = False) -> list[Row]:
     """Return the rows of the group table. With `brief`, resources are only counted."""
     rows: list[Row] = []
     for name, group in status["groups"].items():
@@ -239,28 +254,28 @@ def group_rows(status: Mapping[str, Any], brief: bool = False) -> list[Row]:
     return rows
 
 
-def _has_only_stopped_resources(group: Mapping[str, Any]) -> bool:
+def _has_only_stopped_resources(group: GroupStatus) -> bool:
     return set((group.get("resources") or {}).values()) == {"disabled"}
 
 
-def is_only_remembered(status: Mapping[str, Any]) -> bool:
+def is_only_remembered(status: ClusterStatus) -> bool:
     """Return whether the agent of another cluster manager only repeats the last state that it could confirm."""
     return "manager" in status and not status["leader"]
 
 
-def is_unconfirmed(group: Mapping[str, Any]) -> bool:
+def is_unconfirmed(group: GroupStatus) -> bool:
     """Return whether only the ledger lists the group as online, while its owner is down or this node has no quorum."""
     return group["state"] == "online" and set((group.get("resources") or {}).values()) == {"unknown"}
 
 
-def format_reason(group: Mapping[str, Any]) -> str:
+def format_reason(group: GroupPlacement) -> str:
     """Return the reason for the group's state, and the time since which it applies."""
     text = localise_reason(str(group.get("why") or ""), group.get("cause"))
     since = format_clock_time(group.get("why_since"))
     return msg("{text} ({since})", text=text, since=since) if text and since and not group.get("why_earlier") else text
 
 
-def summarise_resources(group: Mapping[str, Any], brief: bool = False) -> str:
+def summarise_resources(group: GroupStatus, brief: bool = False) -> str:
     """Return the count of healthy online resources, such as "2/3", and unless `brief` the details of the others."""
     states: dict[str, str] = group.get("resources") or {}
     if not states or group["state"] == "offline" and set(states.values()) <= {"offline", "disabled"}:
@@ -273,7 +288,7 @@ def summarise_resources(group: Mapping[str, Any], brief: bool = False) -> str:
     return msg("{count} ({details})", count=count, details=join(", ", details)) if details else count
 
 
-def abnormal_resources(group: Mapping[str, Any]) -> dict[str, str]:
+def abnormal_resources(group: GroupStatus) -> dict[str, str]:
     """Return a description of each resource that is not online or is unhealthy."""
     states: dict[str, str] = group.get("resources") or {}
     abnormal = {name: f"{name} " + word(state) for name, state in states.items() if state != "online"}
@@ -287,7 +302,7 @@ def abnormal_resources(group: Mapping[str, Any]) -> dict[str, str]:
     return abnormal
 
 
-def health_check_notes(group: Mapping[str, Any], abnormal: Mapping[str, str]) -> Iterator[str]:
+def health_check_notes(group: GroupStatus, abnormal: Mapping[str, str]) -> Iterator[str]:
     """Yield a note for each failed monitor, and for each resource without a health check that is not in `abnormal`."""
     for name, result in (group.get("watch") or {}).items():
         if result["state"] == "off" and name in group["resources"] and name not in abnormal:
@@ -297,7 +312,7 @@ def health_check_notes(group: Mapping[str, Any], abnormal: Mapping[str, str]) ->
             yield msg("monitor {name} failed: {result}", name=name, result=printable(result["said"]))
 
 
-def unverified_monitor_warning(group: str, monitor: str, node: str, row: Mapping[str, Any]) -> str:
+def unverified_monitor_warning(group: str, monitor: str, node: str, row: MonitorStatus) -> str:
     """Return a warning if the monitor is unverified, else "". Such a monitor takes effect at its group's next start."""
     from sundog.core.cause.legacy import is_unverified
 
@@ -316,7 +331,7 @@ def unverified_monitor_warning(group: str, monitor: str, node: str, row: Mapping
     )
 
 
-def stale_pool_lines(name: str, group: Mapping[str, Any]) -> list[str]:
+def stale_pool_lines(name: str, group: GroupPlacement) -> list[str]:
     """Return a line for each pool of the group that has a stale device."""
     rule = msg("the group can start only on a node that sees an up-to-date device")
     if group["state"] == "offline":
@@ -338,7 +353,7 @@ def stale_pool_lines(name: str, group: Mapping[str, Any]) -> list[str]:
     ]
 
 
-def describe_progress(name: str, group: Mapping[str, Any]) -> str:
+def describe_progress(name: str, group: GroupPlacement) -> str:
     """Describe the operation in progress, such as "web is stopping on n1 for 12 s: zone web1 shuts down",
     or return "".
     """
@@ -359,7 +374,7 @@ def describe_progress(name: str, group: Mapping[str, Any]) -> str:
     return text + ": " + printable(group["waits_for"]) if group.get("waits_for") else text
 
 
-def format_journal_entry(entry: Mapping[str, Any]) -> str:
+def format_journal_entry(entry: JournalEntry) -> str:
     """Format one journal entry as a line."""
     about = " ".join(word for word in (entry.get("group"), entry.get("node")) if word)
     about = f"[{entry['host']}] {about:<12}" if entry.get("host") else about

@@ -1,20 +1,24 @@
 """Formats the problems that the coordinator reports, for `sundog status` and `sundog health`."""
 
+from __future__ import annotations
+
 from itertools import groupby
-from typing import Any, Callable, Iterable, Mapping
+from typing import TYPE_CHECKING, Callable, Iterable
 
 from sundog.health.problem import join_names
 from sundog.language.records import localise_problem
 from sundog.messages import join, msg
 from sundog.terminal import formatting
 
-Problem = Mapping[str, Any]
+if TYPE_CHECKING:
+    from sundog.control.replies.status import HealthNotice, HealthProblem
+
 
 #: If more problems have the same code, as when a node with many groups is down, the rest share a line.
 MAX_LINES_PER_CODE = 4
 
 
-def describe(problem: Problem) -> str:
+def describe(problem: HealthProblem) -> str:
     """Return the message with its age and remedy."""
     message, remedy = (formatting.printable(localise_problem(problem, key)) for key in ("message", "remedy"))
     return msg(
@@ -25,12 +29,12 @@ def describe(problem: Problem) -> str:
     )
 
 
-def describe_notice(notice: Problem) -> str:
+def describe_notice(notice: HealthNotice) -> str:
     return join("; ", (formatting.printable(localise_problem(notice, key)) for key in ("message", "remedy")))
 
 
 def format_problems(
-    problems: Iterable[Problem], every: bool, prefix: Callable[[Problem], str] = lambda problem: ""
+    problems: Iterable[HealthProblem], every: bool, prefix: Callable[[HealthProblem], str] = lambda problem: ""
 ) -> list[str]:
     """Return a line for each problem. Problems are sorted worst first, so those with the same code are adjacent."""
     result = []

@@ -1,6 +1,8 @@
 """Formats the state of replicated datasets, for `sundog replica`, `sundog status` and `sundog explain`."""
 
-from typing import Any, Iterable, Mapping, Optional
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Iterable, Mapping, Optional
 
 from sundog.durations import format_seconds
 from sundog.messages import msg
@@ -9,7 +11,9 @@ from sundog.terminal.formatting import Row, TerminalSize
 from sundog.terminal.vocabulary import word
 from sundog.text import format_bytes
 
-Replica = Mapping[str, Any]
+if TYPE_CHECKING:
+    from sundog.control.replies.replicas import CopyHistoryInfo, FullCopyInfo, ReplicaCopyStatus, ReplicaInfo
+
 
 COLUMNS = ("GROUP", "DATASET", "NODE", "ROLE", "LAG", "UNSENT", "STATE")
 KEPT_COLUMNS = ("GROUP", "NODE", "KEPT DATASET", "SIZE", "SINCE")
@@ -23,34 +27,34 @@ _CONDITIONS = {
 }
 
 
-def format_table(replicas: Iterable[Replica], page: Optional[TerminalSize] = None) -> str:
+def format_table(replicas: Iterable[ReplicaInfo], page: Optional[TerminalSize] = None) -> str:
     """Return a table with a row for each copy."""
     rows = [_copy_row(replica, node) for replica in replicas for node in replica["copies"]]
     return formatting.table(COLUMNS, rows, page)
 
 
-def format_standby_table(replicas: Iterable[Replica], page: TerminalSize) -> str:
+def format_standby_table(replicas: Iterable[ReplicaInfo], page: TerminalSize) -> str:
     """Return a table with a row for each copy other than the source, or "" if there is none."""
     rows = [_copy_row(replica, node) for replica in replicas for node in replica["copies"] if node != replica["source"]]
     return formatting.table(COLUMNS, rows, page, cut=True) if rows else ""
 
 
-def is_healthy(replica: Replica) -> bool:
+def is_healthy(replica: ReplicaInfo) -> bool:
     return all(copy["condition"] in ("source", "in-step", "following") for copy in replica["copies"].values())
 
 
-def _copy_row(replica: Replica, node: str) -> Row:
+def _copy_row(replica: ReplicaInfo, node: str) -> Row:
     copy = replica["copies"][node]
     state = describe_copy(replica, copy)
     lag = format_lag(copy["lag_s"])
     return (replica["group"], replica["dataset"], node, word(copy["role"]), lag, format_size(copy["lag_bytes"]), state)
 
 
-def describe_copy(replica: Replica, copy: Mapping[str, Any]) -> str:
+def describe_copy(replica: ReplicaInfo, copy: ReplicaCopyStatus) -> str:
     condition = copy["condition"]
-    if condition == "failing":
+    if condition == "failing" and copy["cause"]:
         return msg("failing: {detail}", detail=copy["cause"]["detail"] or copy["cause"]["code"])
-    if condition == "copying":
+    if condition == "copying" and copy["full_copy"]:
         return msg("full copy {progress}", progress=describe_full_copy(copy["full_copy"]))
     if condition == "source":
         state = msg("in use") if replica["active"] else msg("not in use")
@@ -60,7 +64,7 @@ def describe_copy(replica: Replica, copy: Mapping[str, Any]) -> str:
     return _CONDITIONS.get(condition, word(condition))
 
 
-def describe_full_copy(progress: Mapping[str, Any], has_bar: bool = True) -> str:
+def describe_full_copy(progress: FullCopyInfo, has_bar: bool = True) -> str:
     """Return the progress of a full copy. The total is an estimate, so 100 % is never shown."""
     sent = progress["sent_bytes"]
     total = progress["total_bytes"]
@@ -79,7 +83,7 @@ def format_size(count: Optional[int]) -> str:
     return "-" if count is None else format_bytes(count)
 
 
-def remedy_lines(replicas: Iterable[Replica]) -> list[str]:
+def remedy_lines(replicas: Iterable[ReplicaInfo]) -> list[str]:
     """Return the next step for each copy that is failing."""
     return [
         formatting.printable(
@@ -91,7 +95,7 @@ def remedy_lines(replicas: Iterable[Replica]) -> list[str]:
     ]
 
 
-def history_lines(replicas: Iterable[Replica]) -> list[str]:
+def history_lines(replicas: Iterable[ReplicaInfo]) -> list[str]:
     """Return a table that compares the copies of each group without a source, or no lines."""
     return comparison_lines(
         {
@@ -101,7 +105,7 @@ def history_lines(replicas: Iterable[Replica]) -> list[str]:
     )
 
 
-def comparison_lines(histories: Mapping[str, Mapping[str, Any]]) -> list[str]:
+def comparison_lines(histories: Mapping[str, Mapping[str, CopyHistoryInfo]]) -> list[str]:
     """Return a table of the histories, which are given by group and node, or no lines."""
     rows = [
         (
@@ -118,7 +122,7 @@ def comparison_lines(histories: Mapping[str, Mapping[str, Any]]) -> list[str]:
     return [formatting.table(HISTORY_COLUMNS, rows)] if rows else []
 
 
-def kept_lines(replicas: Iterable[Replica]) -> list[str]:
+def kept_lines(replicas: Iterable[ReplicaInfo]) -> list[str]:
     """Return a table of the data that was set aside, and what to do with it. Return no lines if there is none."""
     rows = [
         (

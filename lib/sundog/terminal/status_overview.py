@@ -7,7 +7,7 @@ The coordinator reports the problems. A coordinator of an earlier version sends 
 from __future__ import annotations
 
 from datetime import datetime, timezone
-from typing import TYPE_CHECKING, Any, Collection, Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING, Collection, Iterable, Mapping, Sequence, Union
 
 from sundog import platforms
 from sundog.control.maintenance_scope import is_about, scope_of
@@ -19,9 +19,10 @@ from sundog.terminal.formatting import TerminalSize, printable
 from sundog.terminal.vocabulary import word
 
 if TYPE_CHECKING:
-    from sundog.control.replies.status import MaintenanceEntry
+    from sundog.control.replies.configuration import ApplyReply
+    from sundog.control.replies.groups import GroupStatus
+    from sundog.control.replies.status import ClusterStatus, MaintenanceEntry
 
-Status = Mapping[str, Any]
 #: For each group without a ready standby, the reason why no other node can run it.
 StandbyProblems = Mapping[str, str]
 #: Terminal lines that the output cannot use: the command line and the next prompt.
@@ -33,7 +34,11 @@ _HEALTH_COLOURS = {"ok": "green", "critical": "red"}
 
 
 def render_overview(
-    status: Status, without_standby: StandbyProblems, page: TerminalSize, every: bool = False, remote: bool = False
+    status: ClusterStatus,
+    without_standby: StandbyProblems,
+    page: TerminalSize,
+    every: bool = False,
+    remote: bool = False,
 ) -> str:
     """Render the status.
 
@@ -76,7 +81,7 @@ def render_overview(
     return "\n".join(map(translate, [*lines, "", *table, *end]))
 
 
-def _headline(status: Status, remote: bool) -> str:
+def _headline(status: ClusterStatus, remote: bool) -> str:
     if status.get("mode") == "single":
         return msg(
             "single host {node}, configuration {config_version}",
@@ -101,7 +106,7 @@ def _headline(status: Status, remote: bool) -> str:
     )
 
 
-def replica_lines(status: Status, page: TerminalSize, every: bool) -> list[str]:
+def replica_lines(status: ClusterStatus, page: TerminalSize, every: bool) -> list[str]:
     """Return the table of standbys. If it would fill a terminal, the healthy replicas are only counted."""
     shown = [group["replica"] for group in status["groups"].values() if "replica" in group]
     count = len(shown)
@@ -113,7 +118,7 @@ def replica_lines(status: Status, page: TerminalSize, every: bool) -> list[str]:
     return ["", *lines] if lines else []
 
 
-def health_lines(status: Status, page: TerminalSize, every: bool) -> list[str]:
+def health_lines(status: ClusterStatus, page: TerminalSize, every: bool) -> list[str]:
     """Return the health line, and the problems that no other section shows."""
     health = status["health"]
     moving = {name for name, group in status["groups"].items() if formatting.describe_progress(name, group)}
@@ -143,7 +148,7 @@ def render_section(head: str, items: Sequence[str], page: TerminalSize, colour: 
     return ["", coloured(translate(head), f"bold {colour}") if page.width else translate(head), *lines] if lines else []
 
 
-def _describe_maintenance(entry: Mapping[str, Any]) -> str:
+def _describe_maintenance(entry: MaintenanceEntry) -> str:
     period = msg("until {time}", time=format_time(entry["until"])) if entry["until"] else msg("until it is resumed")
     subject = entry["what"]
     if "factor" in entry:
@@ -154,7 +159,7 @@ def _describe_maintenance(entry: Mapping[str, Any]) -> str:
     return msg("{subject} is {state} {period}", subject=subject, state=state, period=period)
 
 
-def maintenance_lines(status: Status) -> list[str]:
+def maintenance_lines(status: ClusterStatus) -> list[str]:
     return describe_records(status.get("maintenance") or ())
 
 
@@ -172,7 +177,7 @@ def describe_records(records: Iterable[MaintenanceEntry]) -> list[str]:
     ]
 
 
-def detached_node_lines(status: Status) -> list[str]:
+def detached_node_lines(status: ClusterStatus) -> list[str]:
     return [
         msg(
             "{name} runs its groups without a coordinator, so they have no health checks and no failover: "
@@ -185,7 +190,7 @@ def detached_node_lines(status: Status) -> list[str]:
     ]
 
 
-def version_lines(status: Status) -> list[str]:
+def version_lines(status: ClusterStatus) -> list[str]:
     """Return one line with the Sundog version of each node. The nodes of another cluster manager have none."""
     if "manager" in status:
         return []
@@ -205,7 +210,7 @@ def format_time(seconds: float) -> str:
     return formatting.format_clock_time(datetime.fromtimestamp(seconds, timezone.utc).isoformat())
 
 
-def node_table_rows(status: Status, on: TerminalSize) -> list[formatting.Row]:
+def node_table_rows(status: ClusterStatus, on: TerminalSize) -> list[formatting.Row]:
     """Return the rows of the node table. If the links would take too much width, those that are up are only counted."""
     rows = formatting.node_rows(status)
     if on.width and any(len(row[3]) > on.width // 3 for row in rows):
@@ -222,7 +227,7 @@ def summarise_links(states: Mapping[str, str]) -> str:
     return ", ".join([*others, f"{up} {translate(word('up'))}"] if up else others) or "-"
 
 
-def group_table(status: Status, troubled: Collection[str], page: TerminalSize, max_lines: int) -> list[str]:
+def group_table(status: ClusterStatus, troubled: Collection[str], page: TerminalSize, max_lines: int) -> list[str]:
     """Return the table of groups.
 
     If it needs more than `max_lines` lines, healthy groups are only counted; 0 means no limit.
@@ -244,14 +249,15 @@ def group_table(status: Status, troubled: Collection[str], page: TerminalSize, m
     ]
 
 
-def is_settled(group: Mapping[str, Any]) -> bool:
+def is_settled(group: GroupStatus) -> bool:
     return bool(group["state"] == "online" and not group.get("doing"))
 
 
-def derive_problems(status: Status, troubles: Mapping[str, str], without_standby: StandbyProblems) -> list[str]:
+def derive_problems(status: ClusterStatus, troubles: Mapping[str, str], without_standby: StandbyProblems) -> list[str]:
     """Derive the problems, worst first, from the status of a coordinator that does not report them."""
     of_groups = status["groups"].items()
-    outside = status["nodes"].get(status["node"], {}).get("state") == "out"
+    here = status["nodes"].get(status["node"])
+    outside = here is not None and here["state"] == "out"
     lost = (
         []
         if status.get("leader")
@@ -291,7 +297,7 @@ def derive_problems(status: Status, troubles: Mapping[str, str], without_standby
         *merge_by_text(
             (name, msg("no other node can run it: {reason}", reason=reason))
             for name, reason in without_standby.items()
-            if not status["groups"].get(name, {}).get("strays")
+            if name not in status["groups"] or not status["groups"][name].get("strays")
         ),
         *merge_by_text(
             (name, msg("{misplaced}; see 'sundog balance'", misplaced=group["misplaced"]))
@@ -305,7 +311,7 @@ def derive_problems(status: Status, troubles: Mapping[str, str], without_standby
     ]
 
 
-def stray_lines(status: Status, troubles: Mapping[str, str]) -> list[str]:
+def stray_lines(status: ClusterStatus, troubles: Mapping[str, str]) -> list[str]:
     """Return a line for each resource that is active without a permit, unless the group's own line mentions it."""
     return [
         msg("{name}: {text}; it starts on no other node meanwhile", name=name, text=stray["text"])
@@ -315,7 +321,7 @@ def stray_lines(status: Status, troubles: Mapping[str, str]) -> list[str]:
     ]
 
 
-def smf_setup_failure_lines(answer: Mapping[str, Any]) -> list[str]:
+def smf_setup_failure_lines(answer: Union[ClusterStatus, ApplyReply]) -> list[str]:
     """Describe the SMF setup failures in a status or an apply reply.
 
     Groups with the same node and cause share a line.
@@ -338,7 +344,7 @@ def smf_setup_failure_lines(answer: Mapping[str, Any]) -> list[str]:
     ]
 
 
-def unverified_monitor_lines(status: Status) -> list[str]:
+def unverified_monitor_lines(status: ClusterStatus) -> list[str]:
     """Return a warning for each unverified monitor of this node's groups. Only the owner has the check results."""
     records = status.get("maintenance") or ()
     lines = (
@@ -350,7 +356,7 @@ def unverified_monitor_lines(status: Status) -> list[str]:
     return [line for line in lines if line]
 
 
-def incomplete_drain_lines(status: Status) -> list[str]:
+def incomplete_drain_lines(status: ClusterStatus) -> list[str]:
     """List the groups that still run on a drained node, so that an operator does not reboot it under them."""
     drained = {scope_of(entry)["node"] for entry in status.get("maintenance") or () if entry["done"] == "drained"}
     return merge_by_text(
@@ -360,23 +366,23 @@ def incomplete_drain_lines(status: Status) -> list[str]:
     )
 
 
-def move_blocking_maintenance_lines(status: Status) -> list[str]:
+def move_blocking_maintenance_lines(status: ClusterStatus) -> list[str]:
     """Return the maintenance records that keep groups from moving."""
     records = status.get("maintenance") or ()
     return describe_records(entry for entry in records if "factor" not in entry and not scope_of(entry)["name"])
 
 
-def owner_down_warning(status: Status, group: Mapping[str, Any]) -> str:
+def owner_down_warning(status: ClusterStatus, group: GroupStatus) -> str:
     """Return a warning if the group's owner is down, else "".
 
     The ledger lists the group as online until the failover, which a timeout multiplier or fencing can delay for long.
     """
-    owner = status["nodes"].get(group.get("owner"), {})
-    silent = group["state"] == "online" and owner.get("state") == "down" and not owner.get("detached")
+    owner = status["nodes"].get(group.get("owner") or "")
+    silent = group["state"] == "online" and owner and owner["state"] == "down" and not owner.get("detached")
     return msg("may not be serving: {owner} is down", owner=group["owner"]) if silent else ""
 
 
-def describe_outage(group: Mapping[str, Any]) -> str:
+def describe_outage(group: GroupStatus) -> str:
     """Return why the group is fully or partly out of service, or ""."""
     if group["state"] == "stop-failed":
         return msg("blocked on {owner}: {reason}", owner=group["owner"], reason=formatting.format_reason(group))
@@ -411,7 +417,7 @@ def abbreviate_names(names: Sequence[str]) -> str:
     return msg("{names} and {count} more", names=", ".join(names[: MAX_NAMES - 1]), count=len(names) - MAX_NAMES + 1)
 
 
-def failure_lines(status: Status) -> list[str]:
+def failure_lines(status: ClusterStatus) -> list[str]:
     return [
         msg_plural(
             "{group} failed on {node}: {reason}; to clear the failure, run 'sundog group clear {group}'",
@@ -426,7 +432,7 @@ def failure_lines(status: Status) -> list[str]:
     ]
 
 
-def warning_lines(status: Status) -> list[str]:
+def warning_lines(status: ClusterStatus) -> list[str]:
     """Return the warnings of health checks, and a line if the checks are not running."""
     lines = [
         msg("{name}: {check}: {warning}", name=name, check=check, warning=printable(result["warning"]))
@@ -452,7 +458,7 @@ def warning_lines(status: Status) -> list[str]:
     ]
 
 
-def untrusted_probe_lines(status: Status) -> list[str]:
+def untrusted_probe_lines(status: ClusterStatus) -> list[str]:
     return [
         msg(
             "{name}: {resource}: its probe succeeds even where it is stopped, so a second copy would go unnoticed",
@@ -464,7 +470,7 @@ def untrusted_probe_lines(status: Status) -> list[str]:
     ]
 
 
-def tie_breaker_lines(status: Status) -> list[str]:
+def tie_breaker_lines(status: ClusterStatus) -> list[str]:
     """Return the state of the tie-breaker's ping targets, as seen from this node."""
     targets = (status.get("arbiter") or {}).get("targets") or {}
     states = join(
@@ -487,26 +493,26 @@ def tie_breaker_lines(status: Status) -> list[str]:
     )
 
 
-def host_problem_lines(status: Status) -> list[str]:
+def host_problem_lines(status: ClusterStatus) -> list[str]:
     """Return the failed health checks of this host, and a failing hardware watchdog."""
     host = dict(status.get("host") or {})
-    failfast = host.pop("failfast", None) or {}
+    failfast = host.pop("failfast", None)
     lines = [
         msg("{node} is unhealthy: {text}", node=status["node"], text=printable(text))
         for text in host.values()
-        if text != "well"
+        if isinstance(text, str) and text != "well"
     ]
     lines += [
         msg("{node}: monitor {name} failed: {result}", node=status["node"], name=name, result=printable(result["said"]))
         for name, result in (status.get("monitors") or {}).items()
         if result["state"] == "bad"
     ]
-    if failfast.get("watchdog") == "failing":
+    if isinstance(failfast, dict) and failfast.get("watchdog") == "failing":
         lines.append(msg("{node}: the hardware watchdog does not accept commands", node=status["node"]))
     return lines
 
 
-def fence_problem_lines(status: Status) -> list[str]:
+def fence_problem_lines(status: ClusterStatus) -> list[str]:
     return [
         msg(
             "fence device {device} of {node} does not work: {error}",
@@ -520,7 +526,7 @@ def fence_problem_lines(status: Status) -> list[str]:
     ]
 
 
-def dropped_frame_lines(status: Status) -> list[str]:
+def dropped_frame_lines(status: ClusterStatus) -> list[str]:
     counts = (status.get("counters") or {}).get("dropped") or {}
     reasons = (
         ("key", msg("{count} frames dropped with a wrong key (another cluster on this network, or another key file)")),

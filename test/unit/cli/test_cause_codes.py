@@ -82,5 +82,5 @@ def test_the_code_of_an_earlier_refusal_is_derived(text, code):
 
 
 def test_the_codes_of_the_commands_are_those_of_the_core():
-    known = {name: value for name, value in vars(cause_codes).items() if name.isupper()}
+    known = {name: value for name, value in vars(cause_codes).items() if name.isupper() and name != "TYPE_CHECKING"}
     assert known and known == {name: getattr(codes, name) for name in known}

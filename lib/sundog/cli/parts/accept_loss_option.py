@@ -1,7 +1,9 @@
 """The request and the messages of `sundog group online --accept-loss`."""
 
+from __future__ import annotations
+
 from datetime import datetime
-from typing import Any, Mapping, NamedTuple, Optional
+from typing import TYPE_CHECKING, NamedTuple, Optional
 
 from sundog import runtime
 from sundog.cli.parts.command_context import Session
@@ -11,6 +13,9 @@ from sundog.durations import format_seconds
 from sundog.messages import msg
 from sundog.terminal import formatting, replicas
 
+if TYPE_CHECKING:
+    from sundog.control.replies.groups import ReplicaLoss, StaleDevices
+
 #: The request is slow because every node reads the labels of all its disks.
 REPLY_TIMEOUT_S = 180.0
 
@@ -19,8 +24,8 @@ class DataLoss(NamedTuple):
     """The pools of which `node` sees only stale devices, and its outdated replica. Both are empty without a loss."""
 
     node: str
-    stale: list[Mapping[str, Any]]
-    replica: Optional[Mapping[str, Any]] = None
+    stale: list[StaleDevices]
+    replica: Optional[ReplicaLoss] = None
 
 
 def accept(session: Session, group: str, node: str, dry_run: bool) -> DataLoss:
@@ -68,7 +73,7 @@ def describe(group: str, loss: DataLoss, dry_run: bool) -> list[str]:
     return lines
 
 
-def _describe_replica(replica: Mapping[str, Any]) -> str:
+def _describe_replica(replica: ReplicaLoss) -> str:
     at_most_s = replica["at_most_s"]
     if at_most_s is None:
         return msg(

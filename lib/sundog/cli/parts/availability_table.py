@@ -1,17 +1,22 @@
 """Renders the availability of groups as a table."""
 
+from __future__ import annotations
+
 import math
 import time
-from typing import Any, Mapping, Optional, Sequence
+from typing import TYPE_CHECKING, Optional, Sequence
 
 from sundog.incident.render import format_duration
 from sundog.messages import join, msg
 from sundog.terminal import formatting
 
+if TYPE_CHECKING:
+    from sundog.control.replies.availability import GroupAvailability, GroupStandbys
+
 COLUMNS = ("GROUP", "SINCE", "AVAILABILITY", "UNPLANNED", "PLANNED", "FAILOVERS", "STANDBYS")
 
 
-def render_availability(groups: Sequence[Mapping[str, Any]]) -> str:
+def render_availability(groups: Sequence[GroupAvailability]) -> str:
     """Return the table, and below it a line for each standby that is not ready."""
     rows = [
         (
@@ -28,7 +33,8 @@ def render_availability(groups: Sequence[Mapping[str, Any]]) -> str:
     reasons = [
         (msg("{group} cannot run on {node}: {reason}", group=group["group"], node=node, reason=reason))
         for group in groups
-        for node, reason in (group["standbys"] or {}).get("not_ready", {}).items()
+        if group["standbys"]
+        for node, reason in group["standbys"]["not_ready"].items()
     ]
     return join("\n\n", filter(None, [formatting.table(COLUMNS, rows), join("\n", reasons)]))
 
@@ -43,7 +49,7 @@ def _format_downtime(seconds: float, is_lower_bound: bool) -> str:
     return msg("at least {age}", age=age) if is_lower_bound else age
 
 
-def _count_ready(standbys: Optional[Mapping[str, Any]]) -> str:
+def _count_ready(standbys: Optional[GroupStandbys]) -> str:
     if standbys is None:
         return msg("unknown")
     return f"{len(standbys['ready'])}/{len(standbys['ready']) + len(standbys['not_ready'])}"

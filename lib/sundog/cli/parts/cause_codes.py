@@ -3,10 +3,17 @@
 A coordinator of an earlier version sends only sentences, from which core/cause/legacy.py derives the codes.
 """
 
-from typing import Any, Mapping
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, cast
 
 from sundog.control.client import Refused
 from sundog.errors import SundogError
+
+if TYPE_CHECKING:
+    from sundog.control.replies.common import StateCause
+    from sundog.control.replies.groups import GroupStatus
+    from sundog.control.replies.status import ClusterStatus
 
 # Copied from core/cause/codes.py, so that a command can start without importing the core.
 UNKNOWN_OP = "unknown-op"
@@ -21,15 +28,15 @@ UNHEALTHY = "unhealthy"
 WAITS_FOR_FENCE = "waits-for-fence"
 
 
-def cause_of(group: Mapping[str, Any]) -> Mapping[str, str]:
+def cause_of(group: GroupStatus) -> StateCause:
     """Return the cause of a group in the status: its `code`, and those of its fields that are set."""
-    cause: Mapping[str, str] = group.get("cause") or {}
+    cause = group.get("cause")
     if cause:
         return cause
     from sundog.core.cause import legacy
 
     online_on = group.get("owner") or "" if group["state"] == "online" else ""
-    return legacy.causes_of(group.get("why") or "", online_on)[0].as_json()
+    return cast("StateCause", legacy.causes_of(group.get("why") or "", online_on)[0].as_json())
 
 
 def code_of(refused: SundogError) -> str:
@@ -43,7 +50,7 @@ def is_unknown_operation(refused: SundogError) -> bool:
     return code_of(refused) == UNKNOWN_OP
 
 
-def require_supported(status: Mapping[str, Any], key: str) -> None:
+def require_supported(status: ClusterStatus, key: str) -> None:
     """Raise Refused if the status lists `key` under `unsupported`, so that a command does not begin in vain."""
     refusal = status.get("unsupported", {}).get(key)
     if refusal:

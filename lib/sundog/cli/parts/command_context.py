@@ -7,7 +7,7 @@ import click
 
 from sundog.cli.parts import dialogue
 from sundog.cli.parts.progress import Progress
-from sundog.control.client import CONTROL, Control
+from sundog.control.client import CONTROL, Control, typed_by_operation
 from sundog.errors import SundogError
 from sundog.messages import msg
 
@@ -46,7 +46,8 @@ class Session:
     def control(self) -> Control:
         return Control(self.path, waits=self._show_waiting)
 
-    def ask(self, within_s: float, **request: Any) -> dict[str, Any]:
+    @typed_by_operation
+    def ask(self, within_s: float, **request: Any) -> Any:
         """Send an operation that may take longer than the usual timeout, and return the reply."""
         control = self.control
         control.answer_s = within_s

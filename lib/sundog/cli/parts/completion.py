@@ -1,48 +1,56 @@
 """Shell completion of groups, nodes, resources and monitors, and the expansion of an exported directory to its file."""
 
+from __future__ import annotations
+
 import os
-from typing import Any, Iterable, Mapping, Optional
+from typing import TYPE_CHECKING, Any, Iterable, Literal, Mapping, Optional
 
 import click
 
 from sundog.control.client import CONTROL, Control
 from sundog.errors import SundogError
 
+if TYPE_CHECKING:
+    from sundog.control.replies.groups import GroupStatus
+    from sundog.control.replies.status import ClusterStatus, NodeStatus
+
 #: Completion gives up after this time, so that the TAB key never hangs.
 TIMEOUT_S = 1.0
 
 
 def complete_groups(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
-    return _with_prefix(_fetch_status(context).get("groups", ()), prefix)
+    return _with_prefix(_fetch_groups(context), prefix)
 
 
 def complete_replicated_groups(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
-    groups = _fetch_status(context).get("groups", {})
+    groups = _fetch_groups(context)
     return _with_prefix([name for name, group in groups.items() if "replica" in group], prefix)
 
 
 def complete_kept_datasets(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
-    group = _fetch_status(context).get("groups", {}).get(context.params.get("group"), {})
-    copies = group.get("replica", {}).get("copies", {}).values()
+    group = _fetch_groups(context).get(context.params.get("group", ""))
+    copies = group["replica"]["copies"].values() if group and "replica" in group else ()
     return _with_prefix(sorted({kept["name"] for copy in copies for kept in copy["kept"]}), prefix)
 
 
 def complete_nodes(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
-    return _with_prefix(_fetch_status(context).get("nodes", ()), prefix)
+    return _with_prefix(_fetch_nodes(context), prefix)
 
 
 def complete_sites(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
-    nodes = _fetch_status(context).get("nodes", {}).values()
+    nodes = _fetch_nodes(context).values()
     return _with_prefix(sorted({node["site"] for node in nodes if node.get("site")}), prefix)
 
 
 def complete_resources(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
-    return _with_prefix(_qualified_names(_fetch_status(context), "resources"), prefix)
+    return _with_prefix(_qualified_names(_fetch_groups(context), "resources"), prefix)
 
 
 def complete_monitors(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
     status = _fetch_status(context)
-    return _with_prefix([*_qualified_names(status, "monitors"), *status.get("monitors", ())], prefix)
+    if status is None:
+        return []
+    return _with_prefix([*_qualified_names(status["groups"], "monitors"), *status.get("monitors", ())], prefix)
 
 
 def complete_files(context: click.Context, parameter: click.Parameter, prefix: str) -> list[Any]:
@@ -54,15 +62,25 @@ def resolve_config_path(context: click.Context, parameter: click.Parameter, path
     return os.path.join(path, "cluster.yaml") if path and os.path.isdir(path) else path
 
 
-def _qualified_names(status: Mapping[str, Any], kind: str) -> list[str]:
-    return [f"{name}.{member}" for name, group in status.get("groups", {}).items() for member in group.get(kind, ())]
+def _qualified_names(groups: Mapping[str, GroupStatus], kind: Literal["resources", "monitors"]) -> list[str]:
+    return [f"{name}.{member}" for name, group in groups.items() for member in group.get(kind, ())]
 
 
-def _fetch_status(context: click.Context) -> Mapping[str, Any]:
+def _fetch_groups(context: click.Context) -> dict[str, GroupStatus]:
+    status = _fetch_status(context)
+    return status["groups"] if status else {}
+
+
+def _fetch_nodes(context: click.Context) -> dict[str, NodeStatus]:
+    status = _fetch_status(context)
+    return status["nodes"] if status else {}
+
+
+def _fetch_status(context: click.Context) -> Optional[ClusterStatus]:
     try:
         return Control(str(context.find_root().params.get("control") or CONTROL), TIMEOUT_S).status()
     except SundogError:
-        return {}
+        return None
 
 
 def _with_prefix(known: Iterable[str], prefix: str) -> list[str]:

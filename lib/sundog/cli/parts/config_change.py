@@ -1,12 +1,14 @@
 """Previews, confirms and applies a configuration change, for `sundog diff`, `apply` and `rollback`."""
 
+from __future__ import annotations
+
 import sys
 from dataclasses import replace
-from typing import Any, Callable, Mapping, Optional
+from typing import TYPE_CHECKING, Any, Callable, Mapping, Optional
 
 import click
 
-from sundog import runtime
+from sundog import polling
 from sundog.cli.parts import dialogue, export_version_comment
 from sundog.cli.parts.command_context import FAILED, Failed, Session, TimedOut
 from sundog.cli.parts.dry_run import format_estimate
@@ -23,6 +25,10 @@ from sundog.messages import join, msg
 from sundog.terminal import formatting
 from sundog.terminal.status_overview import smf_setup_failure_lines
 from sundog.terminal.vocabulary import word
+
+if TYPE_CHECKING:
+    from sundog.control.replies.configuration import ApplyReply, ConfigurationDiff, GroupImpact
+    from sundog.control.replies.groups import MethodLog
 
 _POLL_S = 0.2
 _MAX_REASONS = 3
@@ -67,12 +73,12 @@ def source_texts(cluster: Cluster) -> Plain:
     return {"source": cluster.source, "files": dict(cluster.files)}
 
 
-def request_preview(session: Session, **params: Any) -> Plain:
+def request_preview(session: Session, **params: Any) -> ConfigurationDiff:
     """Ask the coordinator for the effects of a change, without applying it."""
-    return dict(session.ask(_PREVIEW_TIMEOUT_S, op="diff", **params)["diff"])
+    return session.ask(_PREVIEW_TIMEOUT_S, op="diff", **params)["diff"]
 
 
-def print_preview(session: Session, change: Mapping[str, Any], unified: bool) -> int:
+def print_preview(session: Session, change: ConfigurationDiff, unified: bool) -> int:
     """Print the preview of a change. Return the exit status, which is 1 if the change would be refused."""
     refusal = [msg("it would be refused: {refusal}", refusal=change["refusal"])] if change["refusal"] else []
     session.print_result(
@@ -82,7 +88,7 @@ def print_preview(session: Session, change: Mapping[str, Any], unified: bool) ->
     return FAILED if refusal else 0
 
 
-def format_change(change: Mapping[str, Any]) -> str:
+def format_change(change: ConfigurationDiff) -> str:
     if change["same"]:
         return msg("this is configuration {version}, which is already active", version=change["version"])
     rows = [
@@ -115,7 +121,7 @@ def format_change(change: Mapping[str, Any]) -> str:
     )
 
 
-def _partial_restart(impact: Mapping[str, Any]) -> str:
+def _partial_restart(impact: GroupImpact) -> str:
     stops = impact["stops"]
     starts = impact["starts"]
     parts = {
@@ -127,7 +133,7 @@ def _partial_restart(impact: Mapping[str, Any]) -> str:
     return join("; ", (action.format(resources=", ".join(names)) for action, names in parts.items() if names))
 
 
-def node_warnings(change: Mapping[str, Any]) -> list[str]:
+def node_warnings(change: ConfigurationDiff) -> list[str]:
     return [
         msg("{node}: warning: {text}", node=node, text=text)
         for node, result in change["hosts"].items()
@@ -139,7 +145,7 @@ def is_interactive(session: Session) -> bool:
     return not session.json and sys.stdin.isatty()
 
 
-def confirm_change(session: Session, change: Mapping[str, Any], name: str, yes: bool) -> bool:
+def confirm_change(session: Session, change: ConfigurationDiff, name: str, yes: bool) -> bool:
     """Get the operator's confirmation for the configuration `name`, and return whether groups may be stopped.
 
     Raises Failed if the change must not be applied.
@@ -177,21 +183,21 @@ def confirm_change(session: Session, change: Mapping[str, Any], name: str, yes: 
     return yes or should_ask and bool(change["interrupts"])
 
 
-def _describe_disruption(change: Mapping[str, Any]) -> str:
+def _describe_disruption(change: ConfigurationDiff) -> str:
     removals = [msg("remove {node} from the cluster", node=node) for node in change["nodes_removed"]]
     return join(
         ", ", removals + [_interruption(impact) for impact in change["groups"] if impact["action"] in _INTERRUPTIONS]
     )
 
 
-def _interruption(impact: Mapping[str, Any]) -> str:
+def _interruption(impact: GroupImpact) -> str:
     action = _INTERRUPTIONS[impact["action"]].format(group=impact["group"])
     if impact.get("keeps"):
         return msg("{action} (only {resources})", action=action, resources=", ".join(impact["stops"]))
     return action
 
 
-def submit_change(session: Session, **request: Any) -> Plain:
+def submit_change(session: Session, **request: Any) -> ApplyReply:
     """Send an apply or rollback request, and return the reply.
 
     A coordinator of this version finishes the removal of a node on its own, and replies with `leaving` only when its
@@ -204,7 +210,7 @@ def submit_change(session: Session, **request: Any) -> Plain:
     require_coordinator_accepts(request.get("source", ""), request.get("files", {}), session.control.quorum)
     for _ in polling.attempts(_NODE_REMOVAL_TIMEOUT_S, _POLL_S):
         try:
-            answer = session.ask(_APPLY_TIMEOUT_S, by=current_user_label(), **request)
+            answer: ApplyReply = session.ask(_APPLY_TIMEOUT_S, by=current_user_label(), **request)
         except KeyboardInterrupt:
             raise Failed(
                 msg("the change continues in the background"), msg("follow it with 'sundog status --watch'")
@@ -219,7 +225,7 @@ def submit_change(session: Session, **request: Any) -> Plain:
     )
 
 
-def report_result(session: Session, answer: Plain) -> None:
+def report_result(session: Session, answer: ApplyReply) -> None:
     """Print the result of a change. Raises Failed if it was rolled back, or is active but a group has failed."""
     session.record_change(answer["version"] != session.facts.get("diff", {}).get("version"))
     failed = answer.get("failed")
@@ -262,7 +268,7 @@ def report_result(session: Session, answer: Plain) -> None:
     session.print_result(answer["text"], {**answer, "hosts": session.facts.get("diff", {}).get("hosts", {})})
 
 
-def _report_output(session: Session, output: Mapping[str, list[Plain]]) -> None:
+def _report_output(session: Session, output: Mapping[str, list[MethodLog]]) -> None:
     """Show what the failed resources have printed."""
     if output:
         session.facts["output"] = output
@@ -273,7 +279,7 @@ def _report_output(session: Session, output: Mapping[str, list[Plain]]) -> None:
                 dialogue.echo(format_excerpt({**log, "resource": f"{group}.{log['resource']}"}, translate), err=True)
 
 
-def _rollback_error(session: Session, answer: Plain) -> Failed:
+def _rollback_error(session: Session, answer: ApplyReply) -> Failed:
     """Return the error for a change that the coordinator rolled back, or tried to roll back."""
     session.facts.update(
         {key: answer[key] for key in ("version", "failed", "rolled_back", "not_rolled_back") if key in answer}

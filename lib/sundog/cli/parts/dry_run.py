@@ -1,7 +1,9 @@
 """Prints the `--dry-run` preview of a switchover, start, stop or drain, and the warnings that precede a real one."""
 
+from __future__ import annotations
+
 from contextlib import suppress
-from typing import Any, Collection, Iterator, Mapping, Optional, Sequence
+from typing import TYPE_CHECKING, Collection, Iterator, Optional, Sequence, cast
 
 import click
 
@@ -13,6 +15,10 @@ from sundog.durations import format_seconds
 from sundog.errors import SundogError
 from sundog.messages import join, msg
 from sundog.terminal import formatting
+
+if TYPE_CHECKING:
+    from sundog.control.replies.forecasts import GroupChange, GroupPreview, RequestPreview
+    from sundog.control.replies.status import ClusterStatus
 
 _PREVIEW_TIMEOUT_S = 120.0
 #: A warning is omitted if its query takes longer than this.
@@ -45,10 +51,10 @@ def show_drain(session: Session, node: str) -> None:
     _show(session, session.ask(_PREVIEW_TIMEOUT_S, op="preview-drain", node=node)["previews"])
 
 
-def _show(session: Session, previews: Sequence[Mapping[str, Any]]) -> None:
+def _show(session: Session, previews: Sequence[GroupChange]) -> None:
     """Print the previews. Exit with status 1 if a request would be refused or blocked."""
     ok = not any(
-        preview["refusal"] or preview["obstacles"] for first in previews for preview in (first, *first["others"])
+        preview["refusal"] or preview["obstacles"] for first in previews for preview in (first, *_others(first))
     )
     warn_of_unverified_monitors(session, _groups_to_stop(previews))
     session.print_result(
@@ -59,16 +65,21 @@ def _show(session: Session, previews: Sequence[Mapping[str, Any]]) -> None:
         raise click.exceptions.Exit(FAILED)
 
 
-def _groups_to_stop(previews: Sequence[Mapping[str, Any]]) -> set[str]:
+def _others(preview: GroupChange) -> list[GroupPreview]:
+    """Return the groups that would stop, start or move with this one. The list is empty except for a request."""
+    return cast("RequestPreview", preview)["others"]
+
+
+def _groups_to_stop(previews: Sequence[GroupChange]) -> set[str]:
     return {
         preview["group"]
         for first in previews
-        for preview in (first, *first["others"])
+        for preview in (first, *_others(first))
         if not preview["refusal"] and preview["from"] != preview["to"]
     }
 
 
-def find_unverified_monitors(session: Session, status: Mapping[str, Any]) -> dict[str, list[str]]:
+def find_unverified_monitors(session: Session, status: ClusterStatus) -> dict[str, list[str]]:
     """Return, by group, a warning for each unverified monitor. The nodes that run the groups are queried."""
     warnings: dict[str, list[str]] = {}
     if any(group["state"] == "online" and group.get("monitors") for group in status["groups"].values()):
@@ -79,7 +90,7 @@ def find_unverified_monitors(session: Session, status: Mapping[str, Any]) -> dic
                     and not monitor["frozen"]
                     and (
                         line := formatting.unverified_monitor_warning(
-                            monitor["group"], monitor["monitor"], monitor["node"], monitor
+                            monitor["group"], monitor["monitor"], monitor["node"] or "", monitor
                         )
                     )
                 ):
@@ -114,7 +125,7 @@ def warn_of_unverified_monitors(session: Session, groups: Collection[str], reque
         )
 
 
-def format_preview(preview: Mapping[str, Any]) -> Iterator[str]:
+def format_preview(preview: GroupChange) -> Iterator[str]:
     group = preview["group"]
     source = preview["from"]
     target = preview["to"]
@@ -149,5 +160,5 @@ def format_preview(preview: Mapping[str, Any]) -> Iterator[str]:
             estimate=format_estimate(preview["start_s"]),
         )
     yield from ("  " + msg("blocked: {text}", text=text) for text in preview["obstacles"])
-    for other in preview["others"]:
+    for other in _others(preview):
         yield "  " + msg("with it, {preview}", preview=join("\n  ", format_preview(other)))

@@ -1,11 +1,16 @@
 """Parses durations on the command line, which are written as in the configuration."""
 
-from typing import Any, Iterable, Mapping
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Iterable
 
 import click
 from click.core import ParameterSource
 
 from sundog.config.fields import BadValue, Duration
+
+if TYPE_CHECKING:
+    from sundog.control.replies.groups import GroupStatus
 
 
 def parse_seconds(context: click.Context, option: click.Parameter, value: str) -> float:
@@ -16,7 +21,7 @@ def parse_seconds(context: click.Context, option: click.Parameter, value: str) -
         raise click.BadParameter(str(error), context, option) from error
 
 
-def timeout_extension_s(groups: Iterable[Mapping[str, Any]]) -> float:
+def timeout_extension_s(groups: Iterable[GroupStatus]) -> float:
     """Return the seconds to add to the default --timeout: the longest total of resource timeouts among these groups.
 
     An explicit --timeout is not extended.

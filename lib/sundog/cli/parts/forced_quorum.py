@@ -1,16 +1,20 @@
 """The steps and messages of `sundog quorum force`."""
 
-import sys
-from typing import Any, Optional
+from __future__ import annotations
 
-from sundog import runtime
+import sys
+from typing import TYPE_CHECKING, Optional
+
+from sundog import polling, runtime
 from sundog.cli.parts import dialogue
 from sundog.cli.parts.command_context import Failed, Session, TimedOut
 from sundog.control.audit_user_name import current_user_label
 from sundog.messages import join, msg
 from sundog.terminal import formatting
 
-ForcedQuorumPlan = dict[str, Any]
+if TYPE_CHECKING:
+    from sundog.control.replies.quorum import ForcePlan
+
 
 _POLL_S = 0.2
 _ELECTION_S = 30.0  # in addition to the cluster's timeouts
@@ -26,7 +30,7 @@ _OUTCOMES = {
 }
 
 
-def request_plan(session: Session, dry_run: bool, lost: Optional[list[str]] = None) -> ForcedQuorumPlan:
+def request_plan(session: Session, dry_run: bool, lost: Optional[list[str]] = None) -> ForcePlan:
     """Repeat the request until the survivors have listened for the other nodes long enough, and return the plan.
 
     `lost` lists the nodes that the operator has confirmed as lost.
@@ -35,13 +39,12 @@ def request_plan(session: Session, dry_run: bool, lost: Optional[list[str]] = No
         answer = session.control.ask(op="quorum-force", dry_run=dry_run, lost=lost, by=current_user_label())
         session.record_change(answer["changed"])
         if "force" in answer:
-            plan: ForcedQuorumPlan = answer["force"]
-            return plan
+            return answer["force"]
         session.step(msg("listening for the other nodes for {wait_s:.0f} s more", wait_s=answer["wait_s"]))
         runtime.current().sleep(min(answer["wait_s"], 1.0))
 
 
-def confirm(session: Session, plan: ForcedQuorumPlan) -> None:
+def confirm(session: Session, plan: ForcePlan) -> None:
     """Show the plan and ask for confirmation. Raises Failed if it is not given."""
     if session.json or not sys.stdin.isatty():
         raise Failed(
@@ -57,7 +60,7 @@ def confirm(session: Session, plan: ForcedQuorumPlan) -> None:
         raise Failed(msg("quorum was not forced"))
 
 
-def wait_for_leader(session: Session, plan: ForcedQuorumPlan) -> str:
+def wait_for_leader(session: Session, plan: ForcePlan) -> str:
     """Wait until the survivors have elected a leader, and return its name. Raises TimedOut."""
     for _ in polling.attempts(_ELECTION_S + 2 * plan["wait_s"], _POLL_S):
         leader = session.control.status()["leader"]
@@ -70,7 +73,7 @@ def wait_for_leader(session: Session, plan: ForcedQuorumPlan) -> str:
     )
 
 
-def format_plan(plan: ForcedQuorumPlan) -> str:
+def format_plan(plan: ForcePlan) -> str:
     """Describe the lost voters, the outcome for each group, and the risks."""
     source = (
         msg("version {ledger}, from {ledger_of}", ledger=plan["ledger"], ledger_of=plan["ledger_of"])
@@ -90,7 +93,7 @@ def format_plan(plan: ForcedQuorumPlan) -> str:
     return join("\n", [*lines, *(msg("risk: {risk}", risk=risk) for risk in describe_risks(plan))])
 
 
-def describe_risks(plan: ForcedQuorumPlan) -> list[str]:
+def describe_risks(plan: ForcePlan) -> list[str]:
     lost = ", ".join(plan["lost_nodes"])
     warnings = []
     if lost:

@@ -1,7 +1,9 @@
 """Shows the progress of a group's full copies while a command waits: a bar at a terminal, otherwise plain lines."""
 
+from __future__ import annotations
+
 import sys
-from typing import Any, Mapping, Optional
+from typing import TYPE_CHECKING, Optional
 
 from sundog import runtime
 from sundog.cli.parts import dialogue
@@ -11,6 +13,9 @@ from sundog.errors import SundogError
 from sundog.messages import join, msg
 from sundog.terminal import formatting, replicas
 from sundog.text import format_bytes
+
+if TYPE_CHECKING:
+    from sundog.control.replies.replicas import FullCopyInfo
 
 #: Without a terminal, a line is printed at this interval.
 LINE_INTERVAL_S = 10.0
@@ -44,7 +49,7 @@ class FullCopyDisplay:
                 join("\n", (formatting.printable(msg("full copy to {text}", text=text)) for text in texts)), err=True
             )
 
-    def _fetch(self) -> dict[str, Mapping[str, Any]]:
+    def _fetch(self) -> dict[str, FullCopyInfo]:
         try:
             (replica,) = Control(self._session.path, _STATUS_TIMEOUT_S).ask(op="replicas", group=self._group)[
                 "replicas"
@@ -57,7 +62,7 @@ class FullCopyDisplay:
             if copy["full_copy"] and self._node in ("", node)
         }
 
-    def _describe(self, node: str, progress: Mapping[str, Any], now: float, has_bar: bool) -> str:
+    def _describe(self, node: str, progress: FullCopyInfo, now: float, has_bar: bool) -> str:
         text = msg("{node}: {full_copy}", node=node, full_copy=replicas.describe_full_copy(progress, has_bar))
         rate = self._measure_rate(node, progress["sent_bytes"], now)
         return text if rate is None else text + f", {format_bytes(rate)}/s"

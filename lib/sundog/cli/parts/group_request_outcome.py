@@ -3,14 +3,23 @@
 The functions are pure: they compare the group's status before the request with its current status.
 """
 
-from typing import Any, Mapping, NamedTuple, Optional
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, NamedTuple, Optional
 
 from sundog.cli.parts import cause_codes
 from sundog.cli.parts.cause_codes import cause_of
 from sundog.messages import join, msg
 from sundog.terminal.formatting import is_unconfirmed
 
-Entry = Mapping[str, Any]  # a group in the status; see docs/reference/control.md
+if TYPE_CHECKING:
+    from sundog.control.replies.groups import GroupExplanation, GroupStatus
+    from sundog.control.replies.status import ClusterStatus
+
+    class OwnedGroup(GroupStatus):
+        owner_lost: bool
+
+
 #: Only the Pacemaker agent reports this cause.
 PARTLY_ACTIVE = "partly-active"
 
@@ -21,7 +30,7 @@ class GroupGoal(NamedTuple):
     request: str  # online | offline | move | restart
     group: str
     node: str  # empty: wherever the cluster places it
-    before: Entry
+    before: GroupStatus
 
 
 class GoalOutcome(NamedTuple):
@@ -33,29 +42,29 @@ class GoalOutcome(NamedTuple):
     code: str = ""  # the error code
 
 
-def is_restarting(entry: Entry) -> bool:
+def is_restarting(entry: GroupStatus) -> bool:
     return cause_of(entry)["code"] == cause_codes.RESTART_REQUESTED
 
 
-def is_in_use(entry: Entry) -> bool:
+def is_in_use(entry: GroupStatus) -> bool:
     """Return whether the group's graceful stop was aborted because of blocking processes."""
     return cause_of(entry)["code"] == cause_codes.STOP_ABORTED
 
 
-def is_partly_active(entry: Entry) -> bool:
+def is_partly_active(entry: GroupStatus) -> bool:
     """Return whether Pacemaker runs some resources of the group, and will not start the others."""
     return cause_of(entry)["code"] == PARTLY_ACTIVE
 
 
-def with_owner(status: Mapping[str, Any], entry: Entry) -> Entry:
+def with_owner(status: ClusterStatus, entry: GroupStatus) -> OwnedGroup:
     """Return a group of the status with `owner_lost`: whether its owner is down, or this node cannot know."""
-    owner = status["nodes"].get(entry.get("owner"), {})
+    owner = status["nodes"].get(entry.get("owner") or "")
     # On a detached node, a group keeps running without a coordinator.
-    is_down = owner.get("state", "up") != "up" and not owner.get("detached")
+    is_down = owner is not None and owner.get("state", "up") != "up" and not owner.get("detached")
     return {**entry, "owner_lost": is_down or not status.get("leader", True)}
 
 
-def has_lost_owner(entry: Entry) -> bool:
+def has_lost_owner(entry: GroupStatus) -> bool:
     """Return whether the group's owner is down or unknown.
 
     The ledger lists the group as online until the dead owner is fenced, or until its lease has expired.
@@ -65,7 +74,7 @@ def has_lost_owner(entry: Entry) -> bool:
     )
 
 
-def is_online(entry: Entry) -> bool:
+def is_online(entry: GroupStatus) -> bool:
     return entry["state"] == "online" and not has_lost_owner(entry) and not is_unconfirmed(entry)
 
 
@@ -83,7 +92,7 @@ def is_change(goal: GroupGoal, anyway: bool = False) -> bool:
     return bool(before["wanted"] != "online" or goal.node and is_elsewhere)
 
 
-def find_outcome(goal: GroupGoal, now: Optional[Entry]) -> Optional[GoalOutcome]:
+def find_outcome(goal: GroupGoal, now: Optional[GroupStatus]) -> Optional[GoalOutcome]:
     """Return the outcome of the request, or None while it is in progress."""
     if now is None:
         return GoalOutcome(False, msg("group {group} is not in the configuration any more", group=goal.group))
@@ -122,7 +131,7 @@ def find_outcome(goal: GroupGoal, now: Optional[Entry]) -> Optional[GoalOutcome]
     return aborted_stop(goal, now) if has_new_reason else None
 
 
-def fencing_failure(goal: GroupGoal, now: Entry) -> Optional[GoalOutcome]:
+def fencing_failure(goal: GroupGoal, now: GroupStatus) -> Optional[GoalOutcome]:
     """Return a failure if the group's owner is down and could not be fenced, else None.
 
     Such a group cannot start anywhere while the fence devices keep failing.
@@ -148,19 +157,19 @@ def fencing_failure(goal: GroupGoal, now: Entry) -> Optional[GoalOutcome]:
     )
 
 
-def significant_fields(entry: Entry) -> tuple[Any, ...]:
+def significant_fields(entry: GroupStatus) -> tuple[Any, ...]:
     """Return the fields that a request can change. Ages and the check results of resources are ignored."""
     return tuple(entry.get(key) for key in ("state", "owner", "epoch", "wanted", "why", "since"))
 
 
-def has_progressed(before: Optional[Entry], now: Optional[Entry]) -> bool:
+def has_progressed(before: Optional[GroupStatus], now: Optional[GroupStatus]) -> bool:
     """Return whether the group or its replica has changed. In a busy cluster, every status has new ages."""
     if before is None or now is None:
         return before is not now
     return significant_fields(before) != significant_fields(now) or before.get("replica") != now.get("replica")
 
 
-def aborted_stop(goal: GroupGoal, now: Optional[Entry]) -> Optional[GoalOutcome]:
+def aborted_stop(goal: GroupGoal, now: Optional[GroupStatus]) -> Optional[GoalOutcome]:
     """Return a failure if the group stayed online because blocking processes aborted its stop, else None."""
     if now is None or now["state"] != "online" or now["epoch"] != goal.before["epoch"] or not is_in_use(now):
         return None
@@ -185,7 +194,7 @@ def aborted_stop(goal: GroupGoal, now: Optional[Entry]) -> Optional[GoalOutcome]
     )
 
 
-def is_reached(goal: GroupGoal, now: Entry) -> bool:
+def is_reached(goal: GroupGoal, now: GroupStatus) -> bool:
     if goal.request == "offline":
         return bool(now["state"] == "offline" and now["wanted"] in ("offline", "stopped"))
     if not is_online(now) or now["wanted"] != "online" or is_partly_active(now):
@@ -197,7 +206,7 @@ def is_reached(goal: GroupGoal, now: Entry) -> bool:
     return goal.request == "online" or bool(now["owner"] != goal.before["owner"])
 
 
-def awaits_replica_reports(entry: Optional[Entry]) -> bool:
+def awaits_replica_reports(entry: Optional[GroupStatus]) -> bool:
     """Return whether the group's source is about to be chosen, when all reports on its copies have arrived."""
     replica = entry.get("replica") if entry else None
     if not replica or replica["source"]:
@@ -209,9 +218,9 @@ def awaits_replica_reports(entry: Optional[Entry]) -> bool:
     return msg("unknown") in states or states == ["foreign"]
 
 
-def placement_failure(explanation: Mapping[str, Any]) -> Optional[GoalOutcome]:
+def placement_failure(explanation: GroupExplanation) -> Optional[GoalOutcome]:
     """Return a failure, with the reason for each node, if no node can run an offline group. Otherwise return None."""
-    candidates: list[Mapping[str, str]] = explanation["candidates"]
+    candidates = explanation["candidates"]
     if explanation["state"] != "offline" or any(candidate["verdict"] in ("chosen", "fits") for candidate in candidates):
         return None
     reasons = join(

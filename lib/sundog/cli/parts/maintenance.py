@@ -1,6 +1,8 @@
 """The options and requests of `suspend`, `resume`, `node drain` and related commands, and the wait for a drain."""
 
-from typing import Any, Callable, Iterable, Mapping, NamedTuple, Optional
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Callable, Iterable, Mapping, NamedTuple, Optional
 
 import click
 
@@ -17,6 +19,10 @@ from sundog.errors import SundogError
 from sundog.messages import join, msg
 from sundog.terminal.formatting import active_nodes, describe_progress, format_age
 from sundog.terminal.vocabulary import word
+
+if TYPE_CHECKING:
+    from sundog.control.replies.groups import GroupStatus
+    from sundog.control.replies.status import ClusterStatus, MaintenanceEntry
 
 QUIET_S = 3.0  # after this long without a move, check whether the remaining groups can move at all
 _MAX_DURATION_S = 366 * 86400
@@ -92,7 +98,7 @@ def has_maintenance_to_end(session: Session, group: str, node: str = "") -> bool
     return session.json and find_maintenance(session.control.status(), group, node) is not None
 
 
-def find_maintenance(status: Mapping[str, Any], group: str, node: str) -> Optional[Mapping[str, Any]]:
+def find_maintenance(status: ClusterStatus, group: str, node: str) -> Optional[MaintenanceEntry]:
     """Return the maintenance record of the node, else of the group, else of the cluster."""
     group, _, name = ("" if node else group).partition(".")
     return next((entry for entry in status.get("maintenance") or () if is_about(entry, node, group, name)), None)
@@ -153,10 +159,8 @@ def drain(session: Session, node: str, reason: str, for_s: int, timeout: "float 
                         drain_remedy(session.control.status(), node, remaining),
                     )
                 quiet_since = now
-            answer = lines.next(0.5)
-            remaining = (
-                remaining_groups(answer["status"], node, initial_groups) if answer and "status" in answer else remaining
-            )
+            latest = lines.next_status(0.5)
+            remaining = remaining_groups(latest, node, initial_groups) if latest else remaining
             if remaining != before:
                 before = remaining
                 quiet_since = runtime.current().monotonic()
@@ -197,7 +201,7 @@ def check_switch_off(session: Session, node: str) -> tuple[list[str], dict[str, 
     }
 
 
-def drain_remedy(status: Mapping[str, Any], node: str, remaining: Mapping[str, RemainingGroup]) -> str:
+def drain_remedy(status: ClusterStatus, node: str, remaining: Mapping[str, RemainingGroup]) -> str:
     """Return the remedy for a drain that has left groups behind."""
     in_use = any(group.is_in_use for group in remaining.values())
     return join(
@@ -213,7 +217,7 @@ def drain_remedy(status: Mapping[str, Any], node: str, remaining: Mapping[str, R
     )
 
 
-def resume_remedy(status: Mapping[str, Any], groups: Iterable[str], node: str = "") -> str:
+def resume_remedy(status: ClusterStatus, groups: Iterable[str], node: str = "") -> str:
     """Return the commands that end the maintenance of these groups or this node, as a remedy, or "" if
     there is none.
     """
@@ -230,11 +234,11 @@ def resume_remedy(status: Mapping[str, Any], groups: Iterable[str], node: str = 
     return msg("the maintenance ends with {commands}", commands=join(msg(" and "), due)) if due else ""
 
 
-def is_on_node(group: Mapping[str, Any], node: str) -> bool:
+def is_on_node(group: GroupStatus, node: str) -> bool:
     return node in active_nodes(group)
 
 
-def remaining_groups(status: Mapping[str, Any], node: str, initial_groups: set[str]) -> dict[str, RemainingGroup]:
+def remaining_groups(status: ClusterStatus, node: str, initial_groups: set[str]) -> dict[str, RemainingGroup]:
     """Return the groups that are still on the node, or were among `initial_groups` and are not yet online elsewhere."""
     return {
         name: RemainingGroup(group["state"], str(group.get("why") or ""), is_in_use(group))

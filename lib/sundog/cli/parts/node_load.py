@@ -1,12 +1,17 @@
 """Formats the load of a node, for `sundog balance` and `sundog simulate`."""
 
-from typing import Any, Mapping
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
 
 from sundog.config.sections.placement import format_amount
 from sundog.messages import join, msg_plural
 
+if TYPE_CHECKING:
+    from sundog.control.replies.forecasts import NodeLoad
 
-def format_load(node: Mapping[str, Any]) -> str:
+
+def format_load(node: NodeLoad) -> str:
     """Return a text such as "2 groups, memory 24G/64G"."""
     count = len(node["groups"])
     used = node["used"]

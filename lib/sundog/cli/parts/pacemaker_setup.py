@@ -10,7 +10,7 @@ from sundog.control.client import CLUSTER_FILE, PACEMAKER_FILE
 from sundog.errors import SundogError
 from sundog.linux import installation
 from sundog.linux.service_units import CONSOLE, ServiceUnit
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.pacemaker.cib import CibDocument
 from sundog.pacemaker.settings import load_settings
 from sundog.pacemaker.tools import PacemakerTools
@@ -93,6 +93,6 @@ def _write_settings(name: str) -> None:
             file.write(_FIRST_SETTINGS.format(name=name))
     except OSError as error:
         raise SundogError(
-            msg("{file}: {error}", file=PACEMAKER_FILE, error=error.strerror),
+            msg("{file}: {error}", file=PACEMAKER_FILE, error=strerror(error)),
             msg("correct that, then repeat the command"),
         ) from None

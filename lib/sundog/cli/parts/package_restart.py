@@ -5,11 +5,13 @@ twice as long as a restart on an idle host, so a timeout multiplier is set for t
 even if that fails, because they must not keep running with the files of another release.
 """
 
+from __future__ import annotations
+
 import math
 from contextlib import suppress
-from typing import Any, Callable, Mapping, Optional
+from typing import TYPE_CHECKING, Callable, Optional
 
-from sundog import runtime
+from sundog import polling, runtime
 from sundog.cli.parts.command_context import Session
 from sundog.cli.parts.timeout_multiplier import find_multiplier, set_multiplier, timeouts_of
 from sundog.core.ledger.timeouts import MAX_MULTIPLIER
@@ -18,8 +20,9 @@ from sundog.solaris import smf
 from sundog.system.log import log
 from sundog.system.run import run
 
-Status = Mapping[str, Any]
-Stretch = Mapping[str, Any]
+if TYPE_CHECKING:
+    from sundog.control.replies.status import ClusterStatus, MaintenanceEntry
+
 
 SERVICES = ("coordinator", "failfast", "monitor", "replication", "witness", "console")
 #: The shortest lease with which the daemons are restarted.
@@ -58,17 +61,18 @@ def restart_with_long_leases(session: Session, restart: Callable[[], None]) -> N
     """Call `restart` under a timeout multiplier, and remove the multiplier when the new coordinator has a lease."""
     own_stretch = None
     try:
-        before = session.control.running() or {}
-        own_stretch = _lengthen_leases(session, before)
+        before = session.control.running()
+        own_stretch = _lengthen_leases(session, before) if before else None
     except SundogError as error:
         log(f"sundog-upgrade: the timeout multiplier was not set for the restart: {error.what}")
     finally:
         restart()
-    if own_stretch is None:
+    if own_stretch is None or before is None:
         return
+    old_run_id = _coordinator_run_id(before)
     after = _wait_for(
         session,
-        lambda status: _coordinator_run_id(status) != _coordinator_run_id(before) and bool(status["lease_s"]),
+        lambda status: _coordinator_run_id(status) != old_run_id and bool(status["lease_s"]),
         MULTIPLIER_DURATION_S,
     )
     if after is not None and find_multiplier(after) == own_stretch:
@@ -76,7 +80,7 @@ def restart_with_long_leases(session: Session, restart: Callable[[], None]) -> N
             set_multiplier(session, 1, 0)
 
 
-def _lengthen_leases(session: Session, status: Status) -> Optional[Stretch]:
+def _lengthen_leases(session: Session, status: ClusterStatus) -> Optional[MaintenanceEntry]:
     """Set a timeout multiplier if one is needed. Return it if it may be removed after the restart.
 
     An existing multiplier is never cut short. One that is about to expire is renewed, and then left to expire.
@@ -86,10 +90,10 @@ def _lengthen_leases(session: Session, status: Status) -> Optional[Stretch]:
     timeout_s = timeouts_of(status)["timeout_s"]
     earlier = find_multiplier(status)
     if timeout_s >= LEASE_S or (
-        earlier is not None and earlier["until"] > runtime.current().time() + MULTIPLIER_DURATION_S
+        earlier is not None and (earlier["until"] or math.inf) > runtime.current().time() + MULTIPLIER_DURATION_S
     ):
         return None
-    factor = min(math.ceil(LEASE_S / timeout_s), MAX_MULTIPLIER)
+    factor: float = min(math.ceil(LEASE_S / timeout_s), MAX_MULTIPLIER)
     if earlier is not None:
         factor = max(factor, earlier["factor"])
     set_multiplier(session, factor, MULTIPLIER_DURATION_S, reason=f"package upgrade on {status['node']}")
@@ -97,12 +101,12 @@ def _lengthen_leases(session: Session, status: Status) -> Optional[Stretch]:
     return find_multiplier(renewed) if renewed is not None and earlier is None else None
 
 
-def _coordinator_run_id(status: Status) -> Any:
+def _coordinator_run_id(status: ClusterStatus) -> Optional[int]:
     """Return a value that changes with every start of this node's coordinator."""
     return status["nodes"][status["node"]]["run"]
 
 
-def _wait_for(session: Session, condition: Callable[[Status], bool], within_s: float) -> Optional[Status]:
+def _wait_for(session: Session, condition: Callable[[ClusterStatus], bool], within_s: float) -> Optional[ClusterStatus]:
     """Return the first status that meets the condition, or None if there is none in time."""
     for _ in polling.attempts(within_s, _POLL_S):
         with suppress(SundogError):

@@ -5,7 +5,7 @@ from typing import Optional
 
 from sundog.cli.parts import dialogue
 from sundog.errors import ConfigProblem
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.secret.validation import MAX_BYTES, normalise
 
 #: For each kind of secret: its name in a sentence, and the prompt.
@@ -29,7 +29,7 @@ def read_hidden(file: Optional[str], what: str, twice: bool) -> str:
                 return normalise(source.read(MAX_BYTES + 1), msg("the {kind} in {file}", kind=what, file=file))
         except OSError as error:
             raise ConfigProblem(
-                msg("{file}: {error}", file=file, error=error.strerror),
+                msg("{file}: {error}", file=file, error=strerror(error)),
                 msg("name a file that holds the {kind}", kind=what),
             ) from None
     if is_interactive():

@@ -47,11 +47,12 @@ def resolve_name(wanted: str, parts: Sequence[QualifiedName], kind: str, where: 
 def resolve_active_name(session: Session, kind: str, wanted: str) -> QualifiedName:
     """Resolve a name in the active configuration. `kind` is "monitor" or "resource"."""
     status = session.control.status()
-    parts = [
-        (group, name)
-        for group, entry in {**status["groups"], "": status}.items()
-        for name in entry.get(f"{kind}s") or ()
-    ]
+    groups = status["groups"].items()
+    if kind == "monitor":
+        parts = [(group, name) for group, entry in groups for name in entry.get("monitors") or ()]
+        parts += [("", name) for name in status.get("monitors") or ()]
+    else:
+        parts = [(group, name) for group, entry in groups for name in entry.get("resources") or ()]
     return resolve_name(wanted, parts, kind, msg("cluster {cluster}", cluster=status["cluster"]))
 
 

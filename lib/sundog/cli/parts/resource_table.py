@@ -1,24 +1,32 @@
 """Queries resources from the coordinator, and formats them as a table."""
 
-from typing import Any, Mapping, Sequence
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Sequence
 
 from sundog.cli.parts.cause_codes import is_unknown_operation
 from sundog.cli.parts.command_context import Failed, Session
-from sundog.control.client import REPLY_TIMEOUT_S, Refused
+from sundog.control.client import REPLY_TIMEOUT_S, Refused, typed_by_operation
 from sundog.messages import join, msg
 from sundog.terminal import formatting
 from sundog.terminal.vocabulary import word
 
+if TYPE_CHECKING:
+    from sundog.control.replies.groups import ResourceRow, ResourcesReply
+
 COLUMNS = ("RESOURCE", "TYPE", "STATE", "NODE", "HEALTH")
 
 
-def send_request(session: Session, instead: str, wait_s: float = 0, **request: Any) -> dict[str, Any]:
+@typed_by_operation
+def send_request(session: Session, instead: str, wait_s: float = 0, **request: Any) -> Any:
     """Send an operation on resources. Raises Failed if the coordinator's version does not have it.
 
     `instead` is a command that works with an earlier version. `wait_s` is how long the operation itself waits.
     """
+    if wait_s:
+        request["wait_s"] = wait_s
     try:
-        return session.ask(wait_s + REPLY_TIMEOUT_S, **request, **({"wait_s": wait_s} if wait_s else {}))
+        return session.ask(wait_s + REPLY_TIMEOUT_S, **request)
     except Refused as refused:
         if not is_unknown_operation(refused):
             raise
@@ -28,14 +36,14 @@ def send_request(session: Session, instead: str, wait_s: float = 0, **request: A
         ) from refused
 
 
-def fetch_resources(session: Session, groups: Sequence[str]) -> dict[str, Any]:
+def fetch_resources(session: Session, groups: Sequence[str]) -> ResourcesReply:
     """Return the resources of these groups, or of all groups if none is named."""
     answer = send_request(session, "sundog status", op="resources", group=groups[0] if len(groups) == 1 else "")
     wanted = set(groups)
     return {**answer, "resources": [row for row in answer["resources"] if not wanted or row["group"] in wanted]}
 
 
-def format_table(answer: Mapping[str, Any]) -> str:
+def format_table(answer: ResourcesReply) -> str:
     rows = [
         (f"{row['group']}.{row['resource']}", row["type"], row["state"], row["node"] or "-", format_health(row))
         for row in answer["resources"]
@@ -47,6 +55,6 @@ def format_table(answer: Mapping[str, Any]) -> str:
     return join("\n", [formatting.table(COLUMNS, rows) if rows else msg("no resources are configured"), *unreached])
 
 
-def format_health(row: Mapping[str, Any]) -> str:
+def format_health(row: ResourceRow) -> str:
     result = join(": ", filter(None, (word(row["health"] or ""), row["said"])))
     return join("; ", filter(None, (result, word("suspended") if row["suspended"] else ""))) or "-"

@@ -6,7 +6,7 @@ from typing import Any, Mapping, Optional, Sequence
 
 import click
 
-from sundog import platforms, runtime
+from sundog import platforms, polling
 from sundog.cli.parts.command_context import Session, TimedOut
 from sundog.config import witness_config
 from sundog.config.fields import BadValue
@@ -15,7 +15,7 @@ from sundog.errors import SundogError
 from sundog.joining import witness_init
 from sundog.joining.node_paths import NodePaths
 from sundog.joining.single_init import ensure_single_config
-from sundog.messages import join, msg
+from sundog.messages import join, msg, strerror
 from sundog.net.key_files import load_key
 from sundog.platforms.installation import ServiceChanges
 from sundog.resource.parts.platform_limits import require_supported
@@ -56,11 +56,11 @@ def set_up_single(session: Session, places: NodePaths, name: Optional[str], with
 def _wait_for_coordinator(session: Session) -> None:
     for _ in polling.attempts(_START_TIMEOUT_S, _POLL_S):
         try:
-            status = session.control.status()
+            leader = session.control.status().get("leader")
         except NoDaemon:
-            status = {}
+            leader = None
         platforms.current().installation.require_node_running(run)
-        if status.get("leader"):
+        if leader:
             return
         session.step(msg("waiting for the coordinator"))
     raise TimedOut(
@@ -101,7 +101,7 @@ def set_up_witness(
         changes = installation.install_witness(run, path, settings.directory, key_files)
     except OSError as error:
         raise SundogError(
-            msg("{file}: {error}", file=error.filename, error=error.strerror),
+            msg("{file}: {error}", file=error.filename, error=strerror(error)),
             msg("correct that, then repeat the command"),
         ) from None
     served = list(settings.key_files)

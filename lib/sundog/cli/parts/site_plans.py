@@ -1,16 +1,25 @@
 """Fetches, shows and confirms the plan of `sundog site switchover` or `sundog site takeover`."""
 
+from __future__ import annotations
+
 import sys
-from typing import Any, Sequence
+from typing import TYPE_CHECKING, Any, Sequence, cast
 
 from sundog.cli.parts import dialogue
 from sundog.cli.parts.command_context import Failed, Session
-from sundog.control.client import Control
+from sundog.control.client import Control, typed_by_operation
 from sundog.messages import join, msg
 from sundog.terminal import formatting
 
-Plan = dict[str, Any]  # a SitePlan of control/replies/sites.py
-PlanRow = dict[str, Any]
+if TYPE_CHECKING:
+    from sundog.control.replies.sites import SiteGroupPlan, SitePlan
+
+    class PlanRow(SiteGroupPlan, total=False):
+        """The plan for a group, to which the command adds the outcome."""
+
+        ok: bool
+        text: str
+
 
 #: A plan waits for the preflight of every node at the site, or for the eviction of lost nodes.
 PLAN_TIMEOUT_S = 600.0
@@ -25,17 +34,18 @@ _ACTIONS = {
 }
 
 
-def ask_with_progress(session: Session, step: str, **request: Any) -> dict[str, Any]:
+@typed_by_operation
+def ask_with_progress(session: Session, step: str, **request: Any) -> Any:
     return Control(session.path, PLAN_TIMEOUT_S, lambda: session.step(step)).ask(**request)
 
 
-def fetch_plan(session: Session, site: str, request: str) -> Plan:
+def fetch_plan(session: Session, site: str, request: str) -> SitePlan:
     reply = ask_with_progress(session, msg("checking the nodes and groups"), op="site-plan", site=site, request=request)
-    return dict(reply["plan"])
+    return reply["plan"]
 
 
-def rows_with(plan: Plan, *actions: str) -> list[PlanRow]:
-    return [row for row in plan["groups"] if row["action"] in actions]
+def rows_with(plan: SitePlan, *actions: str) -> list[PlanRow]:
+    return [cast("PlanRow", row) for row in plan["groups"] if row["action"] in actions]
 
 
 def print_line(session: Session, text: str) -> None:
@@ -43,7 +53,7 @@ def print_line(session: Session, text: str) -> None:
         session.print_result(text, None)
 
 
-def announce(session: Session, plan: Plan, risks: Sequence[str] = ()) -> None:
+def announce(session: Session, plan: SitePlan, risks: Sequence[str] = ()) -> None:
     """Print the plan, or add it to the JSON output."""
     session.facts.update(plan, risks=list(risks))
     rows = [
@@ -65,7 +75,7 @@ def announce(session: Session, plan: Plan, risks: Sequence[str] = ()) -> None:
         print_line(session, join("\n", [*notes, ""]))
 
 
-def describe_switchover_risks(plan: Plan) -> list[str]:
+def describe_switchover_risks(plan: SitePlan) -> list[str]:
     if not plan["needs_wan"] or not rows_with(plan, "move", "start"):
         return []
     return [
@@ -77,7 +87,7 @@ def describe_switchover_risks(plan: Plan) -> list[str]:
     ]
 
 
-def describe_loss(row: PlanRow) -> str:
+def describe_loss(row: SiteGroupPlan) -> str:
     loss = row["loss"]
     if loss is None:
         return msg("none") if row["replicated"] else msg("not replicated")
@@ -92,7 +102,7 @@ def describe_loss(row: PlanRow) -> str:
     )
 
 
-def require_no_blocked_group(plan: Plan) -> None:
+def require_no_blocked_group(plan: SitePlan) -> None:
     blocked = [row["group"] for row in rows_with(plan, "blocked")]
     if blocked:
         raise Failed(

@@ -1,14 +1,19 @@
 """Sets a timeout multiplier, and waits until the nodes have the longer leases."""
 
-from typing import Any, Mapping, Optional
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Optional
 
 import click
 
-from sundog import platforms, runtime
+from sundog import platforms, polling, runtime
 from sundog.cli.parts.cause_codes import require_supported
 from sundog.cli.parts.command_context import Failed, Session, TimedOut
 from sundog.core.ledger.timeouts import MAX_MULTIPLIER
 from sundog.messages import msg
+
+if TYPE_CHECKING:
+    from sundog.control.replies.status import ActiveTimeouts, ClusterStatus, MaintenanceEntry
 
 FACTOR = click.FloatRange(1, MAX_MULTIPLIER)
 _ACTIVATION_TIMEOUT_S = 20.0
@@ -16,7 +21,7 @@ _POLL_S = 0.05
 _RENEWED_AFTER = 0.3  # fraction of `timing.timeout`, in which every node sends three heartbeats
 
 
-def timeouts_of(status: Mapping[str, Any]) -> Mapping[str, float]:
+def timeouts_of(status: ClusterStatus) -> ActiveTimeouts:
     """Return the timeouts in the status. Raises Failed if the coordinator is too old to report them, and Refused
     if the cluster has no timeouts of Sundog.
     """
@@ -25,10 +30,10 @@ def timeouts_of(status: Mapping[str, Any]) -> Mapping[str, float]:
         commands = platforms.current().commands
         restart = commands.restart(commands.short_daemon_name("coordinator"))
         raise Failed(msg("the coordinator that runs here is of an earlier version"), restart)
-    return dict(status["timeouts"])
+    return status["timeouts"]
 
 
-def find_multiplier(status: Mapping[str, Any], group: str = "") -> Optional[Mapping[str, Any]]:
+def find_multiplier(status: ClusterStatus, group: str = "") -> Optional[MaintenanceEntry]:
     """Return the multiplier that is set for the group or, without a group, for the cluster."""
     return next(
         (entry for entry in status.get("maintenance", ()) if "factor" in entry and entry["group"] == group), None
@@ -46,6 +51,4 @@ def set_multiplier(session: Session, factor: float, for_s: int, group: str = "",
             runtime.current().sleep(_RENEWED_AFTER * now["timeout_s"])
             return text
         session.step(msg("leases are not longer yet"))
-    raise TimedOut(
-        msg("the timeout multiplier is accepted, but leases are not longer yet"), "sundog timeouts show"
-    )
+    raise TimedOut(msg("the timeout multiplier is accepted, but leases are not longer yet"), "sundog timeouts show")

@@ -126,7 +126,7 @@ def _start_coordinator(control: Control) -> None:
     if not result.ok:
         raise CommandFailed(result)
     deadline = runtime.current().monotonic() + _JOIN_TIMEOUT_S
-    while not (control.running() or {}).get("leader"):
+    while not dict(control.running() or {}).get("leader"):
         if runtime.current().monotonic() >= deadline:
             raise SundogError(
                 msg("the coordinator has no quorum yet"),
