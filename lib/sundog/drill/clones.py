@@ -127,7 +127,7 @@ def clone_last_round(site: DrillSite, space: int, zonepaths: Collection[str], ma
     for place, name in [("", site.top), *sorted(mounts.items())]:
         if not is_within(os.path.realpath(site.directory + place), site.directory):
             raise SundogError(msg("a symbolic link leads the mount point {place} out of the clone", place=place))
-        call_zfs("mount", name, "mount", name, harmless=(msg("already mounted"),))
+        call_zfs("mount", name, "mount", name, harmless=("already mounted",))
     return places
 
 
@@ -146,9 +146,7 @@ def _create_clones(site: DrillSite, space: int, managed: Collection[str]) -> lis
         off = dict.fromkeys(("readonly", "sharenfs", "sharesmb"), "off")
         _create(site.top, {**off, "mountpoint": site.directory, "quota": str(space)})
         for clone in planned:
-            call_zfs(
-                msg("create the clone"), clone.name, "clone", *_options(clone.properties), clone.origin, clone.name
-            )
+            call_zfs("create the clone", clone.name, "clone", *_options(clone.properties), clone.origin, clone.name)
     return planned
 
 
@@ -161,7 +159,7 @@ def _options(properties: Mapping[str, str]) -> list[str]:
 
 
 def _set(name: str, setting: str) -> None:
-    call_zfs(msg("set a property of"), name, "set", setting, name)
+    call_zfs("set a property of", name, "set", setting, name)
 
 
 def _read(key: str, *names: str) -> list[str]:

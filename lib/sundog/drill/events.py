@@ -7,6 +7,7 @@ import time
 from typing import Any, Callable
 
 from sundog.errors import SundogError
+from sundog.message_codec import attach
 from sundog.messages import msg
 from sundog.text import clean
 
@@ -32,7 +33,7 @@ class DrillReporter:
         if "text" in event:
             event["text"] = clean(event["text"], MAX_TEXT_LENGTH)
         with contextlib.suppress(OSError):
-            os.write(self._descriptor, f"{json.dumps(event)}\n".encode())
+            os.write(self._descriptor, f"{json.dumps(attach(event))}\n".encode())
 
     def end_step(self, step: str, resource: str, outcome: str, text: str, seconds: float = 0.0) -> None:
         if outcome == FAILED:
@@ -53,7 +54,7 @@ class DrillReporter:
             # The remedy would name logs and zones that are gone when the operator reads it.
             outcome, text = (
                 FAILED,
-                msg("{what}: {said}", what=error.what, said=error.said) if error.said else error.what,
+                msg("{what}: {output}", what=error.what, output=error.said) if error.said else error.what,
             )
         except OSError as error:
             outcome, text = FAILED, str(error)

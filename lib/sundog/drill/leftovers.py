@@ -5,7 +5,6 @@ import os
 import time
 
 from sundog.errors import SundogError
-from sundog.messages import msg
 from sundog.replication import drill_site
 from sundog.replication.drill_site import DrillSite
 from sundog.solaris.storage import zfs
@@ -47,6 +46,6 @@ def clean(group: str = "") -> bool:
             with site.occupy(WAIT_S):
                 site.remove()
         except (SundogError, OSError) as error:
-            log(msg("sundog: cannot remove the drill of {dataset}: {error}", dataset=site.dataset, error=error))
+            log(f"sundog: cannot remove the drill of {site.dataset}: {error}")
             is_clean = False
     return is_clean

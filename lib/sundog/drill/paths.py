@@ -124,9 +124,7 @@ class ClonePaths:
         """Return a version of a configuration file that refers to the clone, as do its includes in the clone."""
         main = self.resolve(path)
         if not os.path.isfile(main):
-            raise SundogError(
-                msg("{removeprefix} does not exist on this host", removeprefix=path.removeprefix(self.directory))
-            )
+            raise SundogError(msg("{path} does not exist on this host", path=path.removeprefix(self.directory)))
         if not self.is_in_clone(main):
             main = self._mirror(main)
         pending = [main]

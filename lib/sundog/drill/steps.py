@@ -102,7 +102,7 @@ class DrillSteps:
                 self._skip(resource, msg("it depends on the failed {missing}", missing=", ".join(missing)))
             elif untried and _role(resource) == "command":
                 # Without the clone's socket, a client would use its default, which may be a server in production.
-                self._skip(resource, msg("database {untried} does not run in this drill", untried=untried[0]))
+                self._skip(resource, msg("database {resource} does not run in this drill", resource=untried[0]))
             elif self._try_resource(resource):
                 passed.append(name)
             if missing or len(self._reporter.failures) > failures:
@@ -242,7 +242,7 @@ class DrillSteps:
             argv = [
                 exec_shell.SHELL,
                 "-c",
-                msg("cd {directory} || exit; {{ {line}\n}} 9<.", directory=self._site.directory, line=line),
+                f"cd {self._site.directory} || exit; {{ {line}\n}} 9<.",
             ]
             user = exec_shell.look_up_user(params.user)
             # Under ppriv, root would keep only the basic privileges, and could not even run su.

@@ -18,6 +18,7 @@ from sundog.directories import make_directory
 from sundog.drill import clones
 from sundog.drill.events import ABORTED, FAILED, PASSED, SKIPPED, DrillReporter
 from sundog.drill.steps import DrillSteps
+from sundog.message_codec import restore
 from sundog.messages import msg
 from sundog.replication.drill_site import MARKERS, DrillSite, kill_processes
 from sundog.replication.receive_guard import ReceiveGuard, list_session
@@ -107,7 +108,8 @@ class DrillSupervisor:
                 ending = self._find_interruption(site) or (FAILED, msg("the process that runs the steps has died"))
                 break
             *lines, pending = (pending + data).split(b"\n")
-            for last in map(json.loads, lines):
+            for line in lines:
+                last = restore(json.loads(line))
                 if last["event"] == "end":
                     interruption = None if last["outcome"] == PASSED else self._find_interruption(site)
                     return interruption or (last["outcome"], last["text"])

@@ -6,7 +6,7 @@ The survey of a health check also connects to the server's addresses. In a drill
 import os
 
 from sundog.drill.paths import ClonePaths
-from sundog.messages import msg
+from sundog.messages import edit, msg
 from sundog.resource.apache import ApacheServer
 from sundog.resource.mysql import MySQLServer
 from sundog.resource.nginx import NginxServer
@@ -33,7 +33,7 @@ def find_faults(server: Application, paths: ClonePaths) -> list[str]:
     for path in list_missing_paths(server, facts.paths):
         if server.shell.zone or _stays_missing(paths, path):
             faults.append(msg("{path} would be missing after a failover", path=path))
-    return [fault.replace(paths.directory, "") for fault in faults]
+    return [edit(fault, lambda part: part.replace(paths.directory, "")) for fault in faults]
 
 
 def _stays_missing(paths: ClonePaths, path: str) -> bool:

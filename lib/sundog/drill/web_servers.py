@@ -12,7 +12,7 @@ from sundog.resource.apache import ApacheServer
 from sundog.resource.nginx import NginxServer
 from sundog.resource.parts.application import discovery
 from sundog.resource.parts.application.server import ServerSetup
-from sundog.resource.parts.application.server_log import explain_failure
+from sundog.resource.parts.application.server_log import explain_from_output
 
 _PID_DIRECTIVE = re.compile(r"(?m)(^|[;}])[ \t]*pid\s[^;]*;")
 _VOLATILE = re.compile(r"DefaultRuntimeDir|(?<![\w/])(/var/run|/run|/system/volatile)/")
@@ -33,7 +33,9 @@ class ClonedWebServer(ClonedServer):
         is_valid, output = self.run_test(setup)
         if is_valid:
             return msg("{installation} accepts its configuration", installation=setup.installation)
-        error = explain_failure(self, msg("refuses its configuration"), output.replace(self.paths.directory, ""))
+        error = explain_from_output(
+            self, msg("{title} refuses its configuration", title=self.title), output.replace(self.paths.directory, "")
+        )
         if self.paths.redirect_text(output) != output or _VOLATILE.search(output):
             raise NotTried(msg("the test needs a path that exists only after a real start: {what}", what=error.what))
         raise error
@@ -52,7 +54,7 @@ class ClonedNginx(ClonedWebServer, NginxServer):
             "-c",
             self.subject,
             "-g",
-            msg("pid {pid_file};", pid_file=pid_file),
+            f"pid {pid_file};",
         ]
         output = self.shell.run(command, setup.user).said
         if '"pid" directive is duplicate' in output:

@@ -38,11 +38,11 @@ def isolate_config(site: DrillSite, paths: ClonePaths, text: str, zonepath: str,
     if brand not in BRANDS:
         raise NotTried(msg("a zone of brand {brand} cannot be isolated", brand=brand))
     lines = [
-        msg("create -b"),
-        msg('set zonepath="{zonepath}"', zonepath=zonepath),
-        *([msg("set brand={brand}", brand=brand)] if brand else []),
+        "create -b",
+        f'set zonepath="{zonepath}"',
+        *([f"set brand={brand}"] if brand else []),
     ]
-    lines += [msg("set autoboot=false"), msg("set ip-type=exclusive")]
+    lines += ["set autoboot=false", "set ip-type=exclusive"]
     subcommands = zone_file.parse_subcommands(text)
     for command, rest in subcommands:
         subject = re.split(r"[\s=]", rest.removeprefix("-F").strip())[0]
@@ -58,7 +58,7 @@ def isolate_config(site: DrillSite, paths: ClonePaths, text: str, zonepath: str,
                 )
             )
         if command == "add":
-            lines += [msg("add {subject}", subject=subject), *_isolate_resource(site, paths, subject, body)]
+            lines += [f"add {subject}", *_isolate_resource(site, paths, subject, body)]
         elif command in ("set", "clear"):
             lines.append(f"{command} {rest}")
     return "\n".join([*lines, ""])
@@ -74,7 +74,7 @@ def _read_scope(subcommands: Iterator[tuple[str, str]]) -> Iterator[str]:
 def _isolate_resource(site: DrillSite, paths: ClonePaths, kind: str, body: list[str]) -> list[str]:
     if kind in _KEPT_RESOURCES:
         return body
-    properties = dict(zone_file.zone_resources("\n".join([msg("add {kind}", kind=kind), *body]))).get(kind, {})
+    properties = dict(zone_file.zone_resources("\n".join([f"add {kind}", *body]))).get(kind, {})
     key = "name" if kind == "dataset" else "special"
     source = properties.get(key, "")
     target = ""
@@ -89,10 +89,7 @@ def _isolate_resource(site: DrillSite, paths: ClonePaths, kind: str, body: list[
     if not target:
         described = f"{kind} {source or properties.get('match', '')}".strip()
         raise NotTried(msg("the zone could write outside the clone through its {described}", described=described))
-    return [
-        msg('set {key}="{target}"', key=key, target=target) if re.match(rf"set {key}\s*=", line) else line
-        for line in body
-    ]
+    return [f'set {key}="{target}"' if re.match(rf"set {key}\s*=", line) else line for line in body]
 
 
 def boot_copy(host: Host, site: DrillSite, paths: ClonePaths, params: zone_type.Params, zonepath: str) -> str:

@@ -6,10 +6,9 @@ It runs no check of its own; see monitor/parts/any_all_results.py.
 from typing import Annotated, NamedTuple
 
 from sundog.config.fields import Name
-from sundog.messages import msg
 
-TITLE = msg("all of several monitors")
-EXAMPLE = msg("{type: all, of: [page, port]}")
+TITLE = "all of several monitors"
+EXAMPLE = "{type: all, of: [page, port]}"
 
 
 class Params(NamedTuple):

@@ -9,8 +9,8 @@ from sundog.config.fields import Name
 from sundog.config.monitor_fields import Count
 from sundog.messages import msg
 
-TITLE = msg("any of several monitors")
-EXAMPLE = msg("{type: any, of: [page, port]}")
+TITLE = "any of several monitors"
+EXAMPLE = "{type: any, of: [page, port]}"
 
 
 class Params(NamedTuple):

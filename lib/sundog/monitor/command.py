@@ -13,8 +13,8 @@ from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, Re
 from sundog.monitor.parts.connection import CheckContext
 from sundog.scripts.shell_line import shell_line
 
-TITLE = msg("custom command")
-EXAMPLE = msg("{type: command, run: /opt/app/bin/ask --deep, user: app}")
+TITLE = "custom command"
+EXAMPLE = "{type: command, run: /opt/app/bin/ask --deep, user: app}"
 SHELL = "/bin/sh"
 RUNS_COMMANDS = True
 NEWER_KEYS = ("good_statuses", "background", "environment")
@@ -55,36 +55,49 @@ def ask(p: Params, call: CheckContext) -> str:
         status = call.run_in_background(argv, p.user or "")
         if status is not None:
             ending = (
-                msg("was killed by signal {value}", value=-status)
+                msg(
+                    "{program}, which must keep running, was killed by signal {signal}",
+                    program=p.run.split()[0],
+                    signal=-status,
+                )
                 if status < 0
-                else msg("exited with status {status}", status=status)
+                else msg(
+                    "{program}, which must keep running, exited with status {status}",
+                    program=p.run.split()[0],
+                    status=status,
+                )
             )
-            raise CheckFailed(msg("{split}, which must keep running, {ending}", split=p.run.split()[0], ending=ending))
-        return msg("{split} is running", split=p.run.split()[0])
+            raise CheckFailed(ending)
+        return msg("{program} is running", program=p.run.split()[0])
     if p.good_statuses is not None and not call.zone:
         argv[-1] += _REPORT_STATUS
     result = call.run(argv, p.user or "")
     first = next((line.strip() for line in result.out.splitlines() if line.strip()), "") or result.last_line
-    summary = msg("output: {quote_output}", quote_output=quote_output(first)) if first else msg("no output")
+    summary = msg("output: {output}", output=quote_output(first)) if first else msg("no output")
     if result.timed_out:
         raise ResponseStalled(
             msg(
-                "{split} did not finish within {within_s:g} s; {summary}",
-                split=p.run.split()[0],
+                "{program} did not finish within {within_s:g} s; {summary}",
+                program=p.run.split()[0],
                 within_s=call.within_s,
                 summary=summary,
             )
         )
     if result.rc < 0 or result.rc >= 126 and p.good_statuses is None:
         raise CheckInconclusive(
-            msg("{split} exited with status {rc}; {summary}", split=p.run.split()[0], rc=result.rc, summary=summary),
+            msg(
+                "{program} exited with status {status}; {summary}",
+                program=p.run.split()[0],
+                status=result.rc,
+                summary=summary,
+            ),
             tells=result.rc in (126, 127),
         )
     # zlogin(1) runs the command through su(8), which exits with status 1 for an unknown user.
     if call.zone and result.rc and result.err.startswith(("zlogin: ", "su: Unknown id")):
         raise CheckInconclusive(
-            msg("zone {zone} cannot be entered: {last_line}", zone=call.zone, last_line=result.last_line), tells=True
+            msg("zone {zone} cannot be entered: {output}", zone=call.zone, output=result.last_line), tells=True
         )
     if result.rc not in (p.good_statuses or (0,)):
-        raise CheckFailed(msg("{summary} (status {rc})", summary=summary, rc=result.rc))
+        raise CheckFailed(msg("{summary} (status {status})", summary=summary, status=result.rc))
     return summary

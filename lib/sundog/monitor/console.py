@@ -17,8 +17,8 @@ from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.zone_shell import ZLOGIN, reap
 from sundog.system.run import spawn
 
-TITLE = msg("login prompt of a zone")
-EXAMPLE = msg("{type: console, zone: web1}")
+TITLE = "login prompt of a zone"
+EXAMPLE = "{type: console, zone: web1}"
 PLATFORMS = ("solaris",)
 NEEDS = ("pexpect",)
 EVERY_S = 60.0
@@ -48,16 +48,12 @@ def ask(p: Params, call: CheckContext) -> str:
         raise CheckInconclusive(msg("zlogin cannot be run: {error}", error=error), tells=True) from None
     try:
         console = fdspawn(terminal, use_poll=True)
-        console.expect(rb"\[Connected to zone .*?\]", timeout=call.left_s(msg("zlogin -C"), True))
+        console.expect(rb"\[Connected to zone .*?\]", timeout=call.left_s("zlogin -C", True))
         time.sleep(RAW_AFTER_S)
         return _wait_for_prompt(p, call, console)
     except pexpect.EOF:
         raise CheckInconclusive(
-            msg(
-                "the console of {zone} is not available: {quote_output}",
-                zone=call.zone,
-                quote_output=quote_output(console.before),
-            )
+            msg("the console of {zone} is not available: {output}", zone=call.zone, output=quote_output(console.before))
         ) from None
     except pexpect.TIMEOUT:
         raise CheckInconclusive(
@@ -107,11 +103,7 @@ def _wait_for_prompt(params: Params, call: CheckContext, console: Any) -> str:
             call.warn(msg("a login session was left open on {where}", where=where))
             return msg("a shell answers on {where}", where=where)
     raise CheckInconclusive(
-        msg(
-            "{where} prints more than {max_output_bytes} KiB and no prompt",
-            where=where,
-            max_output_bytes=MAX_OUTPUT_BYTES >> 10,
-        ),
+        msg("{where} prints more than {limit} KiB and no prompt", where=where, limit=MAX_OUTPUT_BYTES >> 10),
         tells=True,
     )
 

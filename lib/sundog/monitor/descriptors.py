@@ -13,8 +13,8 @@ from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.host_checks import ProgramName, apply_thresholds, list_pids
 from sundog.monitor.parts.linux_checks import list_linux_pids
 
-TITLE = msg("open file descriptors")
-EXAMPLE = msg("{type: descriptors, name: java, warn: 50000, bad: 65000}")
+TITLE = "open file descriptors"
+EXAMPLE = "{type: descriptors, name: java, warn: 50000, bad: 65000}"
 EVERY_S = 60.0
 WITHIN_S = 20.0
 
@@ -41,6 +41,10 @@ def _judge(p: Params, call: CheckContext, pids: list[str]) -> str:
         except OSError:
             continue  # the process has exited
     if not counts:
-        raise CheckInconclusive(msg("no process {p} can be examined", p=p.name or msg("at all")))
+        raise CheckInconclusive(
+            msg("no process {name} can be examined", name=p.name)
+            if p.name
+            else msg("no process at all can be examined")
+        )
     most, pid = max(counts)
     return apply_thresholds(call, msg("process {pid} has {most} open files", pid=pid, most=most), most, p.warn, p.bad)

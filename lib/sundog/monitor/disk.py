@@ -7,8 +7,8 @@ from sundog.messages import join, msg
 from sundog.monitor.parts import disk_io
 from sundog.monitor.parts.connection import CheckContext
 
-TITLE = msg("disk read and write")
-EXAMPLE = msg("{type: disk, read: /dev/rdsk/c0t1d0s0, write: /data, slow: 500ms}")
+TITLE = "disk read and write"
+EXAMPLE = "{type: disk, read: /dev/rdsk/c0t1d0s0, write: /data, slow: 500ms}"
 WITHIN_S = 20.0
 RESTARTS = 0
 HAS_NO_SERVER = True

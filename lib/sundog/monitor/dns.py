@@ -12,8 +12,8 @@ from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, TargetMissing
 from sundog.monitor.parts.connection import CheckContext
 
-TITLE = msg("name server (DNS)")
-EXAMPLE = msg("{type: dns, host: 10.0.0.100, name: www.example.com, expect: 10.0.0.80}")
+TITLE = "name server (DNS)"
+EXAMPLE = "{type: dns, host: 10.0.0.100, name: www.example.com, expect: 10.0.0.80}"
 NEEDS = ("dns",)
 _A = 1
 _AAAA = 28
@@ -45,16 +45,18 @@ def ask(p: Params, call: CheckContext) -> str:
     header = dns_messages.parse_header(reply)
     if header.is_truncated and not header.rcode:
         if p.expect is None:
-            return msg("the server answers for {p}", p=p.name)
+            return msg("the server answers for {name}", name=p.name)
         reply = query_over_tcp(p, call, query)
     code = dns_messages.parse_header(reply).rcode
     if code in _MISSING:
-        raise TargetMissing(f"{_MISSING[code]}: {p.name}", _REMEDY)
+        raise TargetMissing(msg("{problem}: {name}", problem=_MISSING[code], name=p.name), _REMEDY)
     if code == _FORMAT_ERROR:
         raise _format_error(p)
     if code:
         raise CheckFailed(
-            msg("the server returns error {code}", code=code) + (msg(", server failure") if code == 2 else "")
+            msg("the server returns error {code}, server failure", code=code)
+            if code == 2
+            else msg("the server returns error {code}", code=code)
         )
     try:
         resolved = list(iter_addresses(reply))
@@ -64,27 +66,33 @@ def ask(p: Params, call: CheckContext) -> str:
     if p.expect is not None and p.expect.identity not in resolved:
         raise CheckFailed(
             msg(
-                "{p} has {resolved}, and not {expect}",
-                p=p.name,
-                resolved=", ".join(resolved[:5]) or msg("no address"),
+                "{name} has {addresses}, and not {expect}",
+                name=p.name,
+                addresses=", ".join(resolved[:5]),
                 expect=p.expect,
             )
+            if resolved
+            else msg("{name} has no address, and not {expect}", name=p.name, expect=p.expect)
         )
     if refers:
-        raise TargetMissing(msg("the server does not have {p}, and refers to another server", p=p.name), _REMEDY)
+        raise TargetMissing(msg("the server does not have {name}, and refers to another server", name=p.name), _REMEDY)
     if not resolved:
         call.warn(
             msg(
-                "the answer has no IPv4 address for {p}; query a name that has one, or set expect to its IPv6 address",
-                p=p.name,
+                "the answer has no IPv4 address for {name}; query a name that has one, or set expect to its IPv6 address",
+                name=p.name,
             )
         )
-    return msg("{p} has {resolved}", p=p.name, resolved=", ".join(resolved[:5]) or msg("no address"))
+    return (
+        msg("{name} has {addresses}", name=p.name, addresses=", ".join(resolved[:5]))
+        if resolved
+        else msg("{name} has no address", name=p.name)
+    )
 
 
 def _format_error(params: Params) -> CheckInconclusive:
     return CheckInconclusive(
-        msg("the server does not understand the query: {params}", params=params.name), _REMEDY, tells=True
+        msg("the server does not understand the query: {name}", name=params.name), _REMEDY, tells=True
     )
 
 

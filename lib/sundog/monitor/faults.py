@@ -9,8 +9,8 @@ from sundog.monitor.parts.check_errors import CheckFailed
 from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.host_checks import read_output, unparsable_output_error
 
-TITLE = msg("faults that FMA has diagnosed")
-EXAMPLE = msg("{type: faults, bad: critical, ignore: [SENSOR]}")
+TITLE = "faults that FMA has diagnosed"
+EXAMPLE = "{type: faults, bad: critical, ignore: [SENSOR]}"
 PLATFORMS = ("solaris",)
 EVERY_S = 60.0
 WITHIN_S = 30.0
@@ -35,12 +35,14 @@ def ask(p: Params, call: CheckContext) -> str:
     text = read_output(call, FMADM, "faulty", "-s", inside=True)
     rows = ROW.findall(text)
     if not rows and any(line.strip("- ") and "EVENT-ID" not in line for line in text.splitlines()):
-        raise unparsable_output_error(msg("fmadm faulty"), text)
+        raise unparsable_output_error("fmadm faulty", text)
     ignored = (SMF_PREFIX, *(prefix.upper() for prefix in p.ignore or ()))
     faults = {code: severity.lower() for code, severity in rows if not code.startswith(ignored)}
     if not faults:
         return msg("no faults")
-    summary = msg("fmadm faulty lists ") + ", ".join(f"{code} ({severity})" for code, severity in faults.items())
+    summary = msg(
+        "fmadm faulty lists {faults}", faults=", ".join(f"{code} ({severity})" for code, severity in faults.items())
+    )
     if p.bad is not None and set(faults.values()) & set(Severity.allowed[Severity.allowed.index(p.bad) :]):
         raise CheckFailed(summary)
     call.warn(summary)

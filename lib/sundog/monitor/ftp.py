@@ -17,8 +17,8 @@ from sundog.monitor.parts.line_protocols import (
 )
 from sundog.net.key_files import read_password
 
-TITLE = msg("file server (FTP)")
-EXAMPLE = msg("{type: ftp, host: 10.0.0.100, user: monitor, password_file: /etc/sundog/ftp-password}")
+TITLE = "file server (FTP)"
+EXAMPLE = "{type: ftp, host: 10.0.0.100, user: monitor, password_file: /etc/sundog/ftp-password}"
 FTP = LineProtocol(
     "FTP",
     (21, 990),
@@ -56,9 +56,7 @@ def ask(p: Params, call: CheckContext) -> str:
         entered = b"2" if p.directory is None else send_command(conn, FTP, f"CWD {p.directory}", b"2", b"5")
         log_out(conn, FTP)
     if entered.startswith(b"5"):
-        what = msg(
-            "{directory} cannot be entered: {quote_output}", directory=p.directory, quote_output=quote_output(entered)
-        )
+        what = msg("{directory} cannot be entered: {output}", directory=p.directory, output=quote_output(entered))
         remedy = msg("correct directory and user")
         raise TargetMissing(what, remedy) if entered.startswith(b"550") else CheckInconclusive(what, remedy, tells=True)
     return msg("login as {user} succeeded", user=p.user) if p.user else msg("the server sent its greeting")

@@ -10,8 +10,8 @@ from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, Ta
 from sundog.monitor.parts.connection import MAX_REPLY_BYTES, CheckContext
 from sundog.monitor.parts.http_client import REFUSALS, HttpPage, get_page, refuses_logins_with_401
 
-TITLE = msg("web page")
-EXAMPLE = msg("{type: http, url: 'https://10.0.0.100/shop', name: shop.example.com, expect: Welcome}")
+TITLE = "web page"
+EXAMPLE = "{type: http, url: 'https://10.0.0.100/shop', name: shop.example.com, expect: Welcome}"
 #: The request is at fault: plain HTTP on a TLS port, a missing client certificate, or another site's name.
 MISDIRECTED = (400, 421, 426)
 
@@ -91,8 +91,8 @@ def evaluate_page(params: Params, call: CheckContext, page: HttpPage, host_heade
         if page.encoding:
             raise CheckInconclusive(
                 msg(
-                    "the page has the Content-Encoding {quote_output}, which cannot be unpacked",
-                    quote_output=quote_output(page.encoding),
+                    "the page has the Content-Encoding {output}, which cannot be unpacked",
+                    output=quote_output(page.encoding),
                 ),
                 msg("serve it uncompressed or with gzip, or remove expect"),
                 tells=True,
@@ -100,9 +100,9 @@ def evaluate_page(params: Params, call: CheckContext, page: HttpPage, host_heade
         if page.is_cut:
             raise CheckInconclusive(
                 msg(
-                    "'{expect}' is not in the first {max_reply_bytes} KiB of the page",
+                    "'{expect}' is not in the first {limit} KiB of the page",
                     expect=params.expect,
-                    max_reply_bytes=MAX_REPLY_BYTES >> 10,
+                    limit=MAX_REPLY_BYTES >> 10,
                 ),
                 tells=True,
             )

@@ -9,8 +9,8 @@ from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.line_protocols import LineProtocol, log_out, open_session, send_command, send_login
 from sundog.net.key_files import read_password
 
-TITLE = msg("mailbox server (IMAP)")
-EXAMPLE = msg("{type: imap, host: 10.0.0.100, tls: direct, user: monitor, password_file: /etc/sundog/mail-password}")
+TITLE = "mailbox server (IMAP)"
+EXAMPLE = "{type: imap, host: 10.0.0.100, tls: direct, user: monitor, password_file: /etc/sundog/mail-password}"
 
 
 def is_last_line(line: bytes, is_first: bool) -> bool:

@@ -8,8 +8,8 @@ from sundog.monitor.parts.check_errors import CheckFailed, TargetMissing
 from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.host_checks import SystemName, read_output
 
-TITLE = msg("IPMP group")
-EXAMPLE = msg("{type: ipmp, interface: ipmp0}")
+TITLE = "IPMP group"
+EXAMPLE = "{type: ipmp, interface: ipmp0}"
 PLATFORMS = ("solaris",)
 RESTARTS = 0
 COMPARED = True
@@ -34,7 +34,7 @@ def ask(p: Params, call: CheckContext) -> str:
     state, members = groups[p.interface]
     unusable = " ".join(re.findall(r"\[(.*?)\]", members))
     summary = msg("IPMP group {interface} is {state}", interface=p.interface, state=state) + (
-        msg("; unusable: {unusable}", unusable=unusable) if unusable else ""
+        "; " + msg("unusable: {interfaces}", interfaces=unusable) if unusable else ""
     )
     if state == "failed":
         raise CheckFailed(summary)

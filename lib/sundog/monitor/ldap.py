@@ -16,9 +16,9 @@ from sundog.monitor.parts.check_errors import (
 from sundog.monitor.parts.connection import CheckContext, ServerConnection
 from sundog.net.key_files import read_password
 
-TITLE = msg("directory (LDAP)")
-EXAMPLE = msg("{type: ldap, host: 10.0.0.100, entry: 'dc=example,dc=com'}")
-NEWER_KEYS = (msg("tls: starttls"),)
+TITLE = "directory (LDAP)"
+EXAMPLE = "{type: ldap, host: 10.0.0.100, entry: 'dc=example,dc=com'}"
+NEWER_KEYS = ("tls: starttls",)
 _BIND = 0x60
 _BIND_RESPONSE = 0x61
 _SEARCH = 0x63
@@ -28,7 +28,7 @@ _EXTENDED = 0x77
 _EXTENDED_DONE = 0x78
 _START_TLS = b"1.3.6.1.4.1.1466.20037"
 #: Result codes of transient conditions, and of errors in the login or the monitor's configuration.
-_BUSY = {3: msg("time limit exceeded"), 11: msg("administrative limit exceeded"), 51: "busy"}
+_BUSY = {3: msg("time limit exceeded"), 11: msg("administrative limit exceeded"), 51: msg("busy")}
 _CONFIG_ERRORS = {
     32: msg("no such entry"),
     34: msg("invalid DN syntax"),
@@ -96,11 +96,7 @@ def ask(p: Params, call: CheckContext) -> str:
             _SEARCH_DONE,
         )
         conn.send(build_message(3, ber.encode(_UNBIND)))
-    return (
-        msg("entry {quote_output} exists", quote_output=quote_output(p.entry))
-        if p.entry
-        else msg("the server responds")
-    )
+    return msg("entry {entry} exists", entry=quote_output(p.entry)) if p.entry else msg("the server responds")
 
 
 def request_tls(conn: ServerConnection) -> None:
@@ -109,7 +105,7 @@ def request_tls(conn: ServerConnection) -> None:
     if code:
         raise CheckInconclusive(
             msg("the server refuses StartTLS with error {code}", code=code)
-            + (f": {quote_output(diagnostic)}" if diagnostic else ""),
+            + (msg(": {output}", output=quote_output(diagnostic)) if diagnostic else ""),
             msg("give the server a certificate, or remove tls"),
             tells=code not in _BUSY,
         )
@@ -133,7 +129,9 @@ def require_success(conn: ServerConnection, number: int, operation: bytes, answe
     """Send a request. Raises `CheckFailed` or `CheckInconclusive` for any result but success."""
     code, diagnostic = send_request(conn, number, operation, answer)
     if code in _BUSY or code in _CONFIG_ERRORS:
-        reason = (_BUSY.get(code) or _CONFIG_ERRORS[code]) + (f", {quote_output(diagnostic)}" if diagnostic else "")
+        reason = (_BUSY.get(code) or _CONFIG_ERRORS[code]) + (
+            msg(", {output}", output=quote_output(diagnostic)) if diagnostic else ""
+        )
         if answer == _SEARCH_DONE and code in _MISSING:
             raise TargetMissing(
                 msg("the server refuses: {reason}", reason=reason),
@@ -147,7 +145,8 @@ def require_success(conn: ServerConnection, number: int, operation: bytes, answe
         )
     if code:
         raise CheckFailed(
-            msg("the server returns error {code}", code=code) + (f": {quote_output(diagnostic)}" if diagnostic else "")
+            msg("the server returns error {code}", code=code)
+            + (msg(": {output}", output=quote_output(diagnostic)) if diagnostic else "")
         )
 
 

@@ -9,8 +9,8 @@ from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.host_checks import Percent, apply_thresholds, percent, read_kstats
 from sundog.monitor.parts.linux_checks import read_linux
 
-TITLE = msg("physical memory")
-EXAMPLE = msg("{type: memory, warn: 90%}")
+TITLE = "physical memory"
+EXAMPLE = "{type: memory, warn: 90%}"
 EVERY_S = 60.0
 PAGES = "unix:0:system_pages"
 ARC = "zfs:0:arcstats"

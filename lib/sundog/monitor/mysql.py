@@ -30,8 +30,8 @@ from sundog.monitor.parts.sql.database_check import (
 )
 from sundog.monitor.parts.sql.in_process_driver import InProcessDatabase
 
-TITLE = msg("database (MySQL, MariaDB)")
-EXAMPLE = msg("{type: mysql, user: monitor, password_file: /etc/sundog/db-password, database: shop, level: write}")
+TITLE = "database (MySQL, MariaDB)"
+EXAMPLE = "{type: mysql, user: monitor, password_file: /etc/sundog/db-password, database: shop, level: write}"
 NEEDS = ("pymysql",)
 NEWER_KEYS = ("socket",)
 #: Error numbers by cause. Any other error is a setup problem for an operator to correct.
@@ -113,7 +113,7 @@ class TlsWrapper:
 
 
 class MySQL(InProcessDatabase):
-    CREATE = msg("create table if not exists sundog_monitor (id int primary key, at datetime)")
+    CREATE = "create table if not exists sundog_monitor (id int primary key, at datetime)"
     _columns: list[str]  # the column names of the last result
     _tries_tls = True
 
@@ -158,12 +158,10 @@ class MySQL(InProcessDatabase):
         within_s = statement_timeout_s(call)
         locks_s = max(1, int(within_s))
         # Versioned comments: MariaDB 10.1 and later runs only the first, MySQL 5.7.8 and later only the second.
-        limits = msg(
-            "set innodb_lock_wait_timeout = {locks_s}, lock_wait_timeout = {locks_s} /*M!100101 , "
-            "max_statement_time = {within_s:.3f} */ /*!50708 , max_execution_time = {within_s2} */",
-            locks_s=locks_s,
-            within_s=within_s,
-            within_s2=int(within_s * 1000),
+        limits = (
+            f"set innodb_lock_wait_timeout = {locks_s}, lock_wait_timeout = {locks_s} "
+            f"/*M!100101 , max_statement_time = {within_s:.3f} */ "
+            f"/*!50708 , max_execution_time = {int(within_s * 1000)} */"
         )
         with connection.cursor() as cursor:
             cursor.execute(limits)
@@ -172,35 +170,35 @@ class MySQL(InProcessDatabase):
             return list(cursor.fetchall())
 
     def read(self, call: CheckContext) -> None:
-        self.run(call, msg("select 1 from {table} limit 1", table=self.params.table or "information_schema.schemata"))
+        self.run(call, f"select 1 from {self.params.table or 'information_schema.schemata'} limit 1")
 
     def write(self, call: CheckContext) -> None:
         # A privileged user could write to a replica, which would break its replication.
         if self.run(call, "select @@read_only")[0][0] not in (0, "OFF"):
             raise DatabaseError(SqlErrorKind.READ_ONLY, "", msg("read_only is set"))
-        self.run(call, msg("replace into sundog_monitor values (1, now())"))
+        self.run(call, "replace into sundog_monitor values (1, now())")
 
     def replicas(self, call: CheckContext) -> Iterator[Replica]:
-        for row in self._show(call, msg("slave status"), msg("replica status")):
+        for row in self._show(call, "slave status", "replica status"):
             status = dict(zip(self._columns, row))
             yield Replica("", status.get("Seconds_Behind_Master", status.get("Seconds_Behind_Source")))
         if self.params.replicas is not None and int(self.params.replicas):
-            yield from (Replica(str(row[0]), 0) for row in self._show(call, msg("slave hosts"), "replicas"))
+            yield from (Replica(str(row[0]), 0) for row in self._show(call, "slave hosts", "replicas"))
 
     def _show(self, call: CheckContext, old: str, new: str) -> Rows:
         """Run SHOW with the old keywords, then with the new ones, which are the only ones that MySQL 8.4 accepts."""
         try:
-            return self.run(call, msg("show {old}", old=old))
+            return self.run(call, f"show {old}")
         except DatabaseError as error:
             if error.cause is not SqlErrorKind.SETUP:
                 raise
-            return self.run(call, msg("show {new}", new=new))
+            return self.run(call, f"show {new}")
 
     def translate_error(self, error: Exception) -> SundogError:
         if len(error.args) != 2 or not isinstance(error.args[0], int):
             # Without TLS, caching_sha2_password needs `cryptography`, which the package cannot carry.
             return CheckInconclusive(
-                msg("the driver cannot complete the login: {quoted}", quoted=quoted(str(error))),
+                msg("the driver cannot complete the login: {output}", output=quoted(str(error))),
                 msg("turn on TLS in the server, or give the monitor a user with mysql_native_password"),
                 tells=True,
             )

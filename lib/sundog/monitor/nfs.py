@@ -15,8 +15,8 @@ from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, Ta
 from sundog.monitor.parts.connection import CheckContext, ServerConnection
 from sundog.monitor.parts.onc_rpc import XdrReader, call_procedure, opaque, pack_words
 
-TITLE = msg("file server (NFS)")
-EXAMPLE = msg("{type: nfs, host: 10.0.0.100, share: /export/home}")
+TITLE = "file server (NFS)"
+EXAMPLE = "{type: nfs, host: 10.0.0.100, share: /export/home}"
 HAS_NO_SERVER = True  # the server may be part of the kernel
 NEWER_KEYS = ("lock_manager",)
 #: GETPORT of the port mapper and GETADDR of rpcbind have the same number.
@@ -68,7 +68,7 @@ _CONFIG_ERRORS = {
     13: msg("permission denied"),
     20: msg("not a directory"),
     28: msg("no space left"),
-    30: "read-only",
+    30: msg("read-only"),
     69: msg("over quota"),
     10016: msg("sec=sys is not allowed"),
     10021: msg("NFS 4.0 is disabled"),
@@ -124,7 +124,7 @@ def ask(p: Params, call: CheckContext) -> str:
         call_procedure(conn, "nfsd", _NFS, int(p.version), 0)
     ports = check_daemons(p, call) if p.version == "3" else {}
     if p.share is None:
-        return ", ".join(["nfsd", *ports]) + msg(" answers")
+        return msg("{daemons} answers", daemons=", ".join(["nfsd", *ports]))
     return check_share_v3(p, call, p.share, ports["mountd"]) if ports else check_share_v4(p, call, p.share)
 
 
@@ -250,10 +250,10 @@ def check_write(params: Params, call: CheckContext, create: Callable[[], int], r
             raise_for_status(status, msg("{share} cannot be written", share=params.share))
         call.warn(
             msg(
-                "uid {uid} cannot write {share} ({config_errors}), so the monitor falls back to level read",
+                "uid {uid} cannot write {share} ({reason}), so the monitor falls back to level read",
                 uid=params.uid,
                 share=params.share,
-                config_errors=_CONFIG_ERRORS[status],
+                reason=_CONFIG_ERRORS[status],
             )
         )
     return msg("read on {share} succeeded", share=params.share)
@@ -261,20 +261,16 @@ def check_write(params: Params, call: CheckContext, create: Callable[[], int], r
 
 def raise_for_status(status: int, what: str) -> None:
     if status in _FAILURES:
-        raise CheckFailed(msg("{what}: {failures}", what=what, failures=_FAILURES[status]))
+        raise CheckFailed(msg("{what}: {reason}", what=what, reason=_FAILURES[status]))
     if status in _TRANSIENT_ERRORS:
-        raise CheckInconclusive(
-            msg("{what}: {transient_errors}", what=what, transient_errors=_TRANSIENT_ERRORS[status])
-        )
+        raise CheckInconclusive(msg("{what}: {reason}", what=what, reason=_TRANSIENT_ERRORS[status]))
     remedy = msg("correct share and uid, or share it with this host")
     if status in (_ABSENT, _NOT_DIRECTORY):
-        raise TargetMissing(msg("{what}: {config_errors}", what=what, config_errors=_CONFIG_ERRORS[status]), remedy)
+        raise TargetMissing(msg("{what}: {reason}", what=what, reason=_CONFIG_ERRORS[status]), remedy)
     if status:
         raise CheckInconclusive(
             msg(
-                "{what}: {config_errors}",
-                what=what,
-                config_errors=_CONFIG_ERRORS.get(status, msg("status {status}", status=status)),
+                "{what}: {reason}", what=what, reason=_CONFIG_ERRORS.get(status, msg("status {status}", status=status))
             ),
             remedy,
             tells=True,

@@ -9,13 +9,13 @@ from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.host_checks import SystemName, read_output, require_stdout, run_command
 from sundog.monitor.parts.linux_checks import read_linux
 
-TITLE = msg("network link")
-EXAMPLE = msg("{type: nic, link: net1}")
+TITLE = "network link"
+EXAMPLE = "{type: nic, link: net1}"
 RESTARTS = 0
 COMPARED = True
 DLADM = "/usr/sbin/dladm"
 #: The messages with which different versions of dladm report an unknown link.
-NO_LINK = (msg("object not found"), msg("does not exist"))
+NO_LINK = ("object not found", "does not exist")
 
 
 class Params(NamedTuple):

@@ -12,8 +12,8 @@ from sundog.monitor.parts.sql.child_process_driver import IsolatedDatabase
 from sundog.monitor.parts.sql.config_keys import ConnectionKey, ConnectionPolicy, LagKey, LevelKey, TableKey
 from sundog.monitor.parts.sql.database_check import DatabaseError, Replica, Rows, SqlErrorKind, check_database
 
-TITLE = msg("database (ODBC: Db2, Sybase)")
-EXAMPLE = msg("{type: odbc, source: shop, user: monitor, password_file: /etc/sundog/db-password, level: write}")
+TITLE = "database (ODBC: Db2, Sybase)"
+EXAMPLE = "{type: odbc, source: shop, user: monitor, password_file: /etc/sundog/db-password, level: write}"
 NEEDS = ("pyodbc",)
 #: Patterns for "SQLSTATE message"; the first match wins. Drivers report 08001 for nearly any failed login.
 CAUSES = {
@@ -40,20 +40,16 @@ class Dialect(NamedTuple):
 
 #: Keyed by prefixes of SQL_DBMS_NAME, in lower case.
 DIALECTS = {
-    ("db2",): Dialect(
-        "sysibm.sysdummy1", msg("select 1 from {} fetch first 1 rows only"), msg("set current lock timeout {s}")
-    ),
-    ("adaptive server", "ase", "sql server"): Dialect(
-        "sysobjects", msg("select top 1 1 from {}"), msg("set lock wait {s}")
-    ),
-    ("microsoft sql",): Dialect("sysobjects", msg("select top 1 1 from {}"), msg("set lock_timeout {ms}")),
-    ("postgresql",): Dialect("pg_class", msg("select 1 from {} limit 1"), msg("set statement_timeout = {ms}")),
+    ("db2",): Dialect("sysibm.sysdummy1", "select 1 from {} fetch first 1 rows only", "set current lock timeout {s}"),
+    ("adaptive server", "ase", "sql server"): Dialect("sysobjects", "select top 1 1 from {}", "set lock wait {s}"),
+    ("microsoft sql",): Dialect("sysobjects", "select top 1 1 from {}", "set lock_timeout {ms}"),
+    ("postgresql",): Dialect("pg_class", "select 1 from {} limit 1", "set statement_timeout = {ms}"),
     ("mysql", "mariadb"): Dialect(
         "information_schema.schemata",
-        msg("select 1 from {} limit 1"),
-        msg("set lock_wait_timeout = {s}, innodb_lock_wait_timeout = {s}"),
+        "select 1 from {} limit 1",
+        "set lock_wait_timeout = {s}, innodb_lock_wait_timeout = {s}",
     ),
-    ("",): Dialect("information_schema.tables", msg("select 1 from {} fetch first 1 rows only")),
+    ("",): Dialect("information_schema.tables", "select 1 from {} fetch first 1 rows only"),
 }
 
 
@@ -122,7 +118,7 @@ def find_dialect(product: str) -> Dialect:
 
 class Odbc(IsolatedDatabase):
     TYPE = "odbc"
-    CREATE = msg("create table sundog_monitor (id int not null primary key)")
+    CREATE = "create table sundog_monitor (id int not null primary key)"
 
     def environment(self) -> dict[str, str]:
         return dict(variable.split("=", 1) for variable in self.params.environment)
@@ -132,8 +128,8 @@ class Odbc(IsolatedDatabase):
         self.run(call, dialect.first_row.format(self.params.table or dialect.catalogue))
 
     def write(self, call: CheckContext) -> None:
-        self.run(call, msg("delete from sundog_monitor where id = 1"))
-        self.run(call, msg("insert into sundog_monitor (id) values (1)"))
+        self.run(call, "delete from sundog_monitor where id = 1")
+        self.run(call, "insert into sundog_monitor (id) values (1)")
 
     def replicas(self, call: CheckContext) -> Iterator[Replica]:
         if self.params.lag_query is not None:
@@ -141,7 +137,7 @@ class Odbc(IsolatedDatabase):
                 rows = self.run(call, self.params.lag_query)
                 yield Replica("", float(rows[0][0]) if rows and rows[0][0] is not None else None)
             except DatabaseError as error:
-                call.warn(msg("lag_query fails: {what}", what=error.what))
+                call.warn(msg("lag_query fails: {output}", output=error.what))
             except ValueError:
                 call.warn(msg("lag_query does not return a number of seconds"))
 

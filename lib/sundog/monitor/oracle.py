@@ -19,8 +19,8 @@ from sundog.monitor.parts.sql.config_keys import (
 )
 from sundog.monitor.parts.sql.database_check import Replica, Rows, SqlErrorKind, check_database
 
-TITLE = msg("database (Oracle)")
-EXAMPLE = msg("{type: oracle, service: shop, user: monitor, password_file: /etc/sundog/db-password, level: write}")
+TITLE = "database (Oracle)"
+EXAMPLE = "{type: oracle, service: shop, user: monitor, password_file: /etc/sundog/db-password, level: write}"
 NEEDS = ("oracledb",)
 #: A listener that starts after its instance learns of the service up to 60 s later, and returns ORA-12514 until then.
 START_WAIT_S = 120.0
@@ -88,22 +88,20 @@ def ask(p: Params, call: CheckContext) -> str:
 
 class Oracle(IsolatedDatabase):
     TYPE = "oracle"
-    CREATE = msg("create table sundog_monitor (id number(1) primary key, written date)")
+    CREATE = "create table sundog_monitor (id number(1) primary key, written date)"
 
     def environment(self) -> dict[str, str]:
         return {}
 
     def read(self, call: CheckContext) -> None:
         table = self.params.table or ("v$database" if self.params.role else "all_users")
-        self.run(call, msg("select 1 from {table} where rownum = 1", table=table))
+        self.run(call, f"select 1 from {table} where rownum = 1")
 
     def write(self, call: CheckContext) -> None:
         self.run(
             call,
-            msg(
-                "merge into sundog_monitor using dual on (id = 1) when matched then update set written = "
-                "sysdate when not matched then insert (id, written) values (1, sysdate)"
-            ),
+            "merge into sundog_monitor using dual on (id = 1) when matched then update set written = "
+            "sysdate when not matched then insert (id, written) values (1, sysdate)",
         )
 
     def replicas(self, call: CheckContext) -> Iterator[Replica]:
@@ -157,7 +155,7 @@ class Driver:
         A listener's first packet has the type accept, refuse, redirect or resend.
         """
         if first[4:5] not in (b"", b"\x02", b"\x04", b"\x05", b"\x0b"):
-            raise wrong_protocol_error(first, msg("Oracle Net"))
+            raise wrong_protocol_error(first, "Oracle Net")
 
     def product(self, connection: Any) -> str:
         return "Oracle"

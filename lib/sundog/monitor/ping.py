@@ -11,14 +11,14 @@ from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.host_checks import run_command
 from sundog.text import clean
 
-TITLE = msg("ping targets")
-EXAMPLE = msg("{type: ping, targets: [10.0.0.253, 10.0.0.254]}")
+TITLE = "ping targets"
+EXAMPLE = "{type: ping, targets: [10.0.0.253, 10.0.0.254]}"
 RESTARTS = 0
 COMPARED = True
 PING = "/usr/sbin/ping"
 LINUX_PING = "/usr/bin/ping"
 #: The errors with which ping(8) of iputils exits at once if there is no route, as after a link has gone down.
-NO_ROUTE = (msg("Network is unreachable"), msg("No route to host"))
+NO_ROUTE = ("Network is unreachable", "No route to host")
 
 
 class Params(NamedTuple):
@@ -37,21 +37,22 @@ def ask_on_linux(p: Params, call: CheckContext) -> str:
 def _judge(p: Params, call: CheckContext, is_reachable: Callable[[CheckContext, str], bool]) -> str:
     with ThreadPoolExecutor(len(p.targets)) as threads:
         alive = list(threads.map(lambda target: is_reachable(call, target), p.targets))
-    silent = msg("no answer from ") + ", ".join(target for target, answers in zip(p.targets, alive) if not answers)
+    silent = msg(
+        "no answer from {targets}",
+        targets=", ".join(target for target, answers in zip(p.targets, alive) if not answers),
+    )
     if sum(alive) < int(p.least):
         raise CheckFailed(silent)
     if not all(alive):
         call.warn(silent)
-    return msg("{sum} of {count} targets answer", sum=sum(alive), count=len(alive))
+    return msg("{answering} of {count} targets answer", answering=sum(alive), count=len(alive))
 
 
 def _is_reachable(call: CheckContext, target: str) -> bool:
     # ping(8) sends once a second until its timeout, which must expire well before the monitor's.
     result = run_command(call, PING, target, str(max(1, int(call.within_s / 2))), inside=True)
     if result.rc not in (0, 1) or result.err.startswith("zlogin: "):
-        raise CheckInconclusive(
-            msg("ping cannot be run: {last_line}", last_line=clean(result.last_line, 200)), tells=True
-        )
+        raise CheckInconclusive(msg("ping cannot be run: {output}", output=clean(result.last_line, 200)), tells=True)
     return result.rc == 0
 
 
@@ -59,9 +60,7 @@ def _is_reachable_on_linux(call: CheckContext, target: str) -> bool:
     # With a deadline, ping(8) sends once a second until it has one reply.
     result = run_command(call, LINUX_PING, "-n", "-q", "-c", "1", "-w", str(max(1, int(call.within_s / 2))), target)
     if result.rc not in (0, 1) and not any(text in result.err for text in NO_ROUTE):
-        raise CheckInconclusive(
-            msg("ping cannot be run: {last_line}", last_line=clean(result.last_line, 200)), tells=True
-        )
+        raise CheckInconclusive(msg("ping cannot be run: {output}", output=clean(result.last_line, 200)), tells=True)
     return result.rc == 0
 
 

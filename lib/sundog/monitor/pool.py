@@ -5,7 +5,7 @@ import time
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Duration
-from sundog.messages import join, msg
+from sundog.messages import join, msg, msg_in
 from sundog.monitor.parts import pool_forecast
 from sundog.monitor.parts.check_errors import CheckFailed
 from sundog.monitor.parts.connection import CheckContext
@@ -19,8 +19,8 @@ from sundog.monitor.parts.host_checks import (
     unparsable_output_error,
 )
 
-TITLE = msg("health and usage of a pool")
-EXAMPLE = msg("{type: pool, pool: data, warn: 80%, forecast: 7d}")
+TITLE = "health and usage of a pool"
+EXAMPLE = "{type: pool, pool: data, warn: 80%, forecast: 7d}"
 PLATFORMS = ("solaris",)
 EVERY_S = 60.0
 WITHIN_S = 30.0
@@ -31,6 +31,11 @@ ZPOOL = "/usr/sbin/zpool"
 DEVICE = re.compile(r"^\s+(\S+) +([A-Z]+) +(\d\S*) +(\d\S*) +(\d\S*)", re.MULTILINE)
 #: illumos shows a suspended pool as ONLINE, with one of these messages.
 SUSPENDED = re.compile(r"ZFS-8000-(?:HC|JQ|MM)\b")
+_ERROR_COUNTS = (
+    msg_in("device errors", "{count} read"),
+    msg_in("device errors", "{count} write"),
+    msg_in("device errors", "{count} checksum"),
+)
 
 
 class Params(NamedTuple):
@@ -58,7 +63,8 @@ def ask(p: Params, call: CheckContext) -> str:
                 day=pool_forecast.describe_day(now, now + left_s),
             )
         )
-    return f"{apply_thresholds(call, f'pool {p.pool} is {full} % full', full, p.warn, p.bad)}, {state}"
+    usage = msg("pool {pool} is {full} % full", pool=p.pool, full=full)
+    return join(", ", (apply_thresholds(call, usage, full, p.warn, p.bad), state))
 
 
 def _check_health(pool: str, call: CheckContext) -> str:
@@ -73,10 +79,10 @@ def _check_health(pool: str, call: CheckContext) -> str:
         raise CheckFailed(msg("pool {pool} is {state}", pool=pool, state=state))
     problems = []
     for name, condition, *counts in DEVICE.findall(result.out):
-        errors = [f"{count} {kind}" for count, kind in zip(counts, ("read", "write", "checksum")) if count != "0"]
+        errors = [kind.format(count=count) for count, kind in zip(counts, _ERROR_COUNTS) if count != "0"]
         problems += [msg("{name} is {condition}", name=name, condition=condition)] if condition != "ONLINE" else []
         problems += [msg("{name} has {errors} errors", name=name, errors=join(msg(" and "), errors))] if errors else []
     problems += re.findall(r"^errors: (\d+ data errors)", result.out, re.MULTILINE)
     if problems:
-        call.warn(f"zpool status {pool}: {', '.join(problems)}")
+        call.warn(msg("{command}: {problems}", command=f"zpool status {pool}", problems=join(", ", problems)))
     return state

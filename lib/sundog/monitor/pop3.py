@@ -12,8 +12,8 @@ from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.line_protocols import LineProtocol, log_out, open_session, send_login
 from sundog.net.key_files import read_password
 
-TITLE = msg("mailbox server (POP3)")
-EXAMPLE = msg("{type: pop3, host: 10.0.0.100, tls: direct, user: monitor, password_file: /etc/sundog/mail-password}")
+TITLE = "mailbox server (POP3)"
+EXAMPLE = "{type: pop3, host: 10.0.0.100, tls: direct, user: monitor, password_file: /etc/sundog/mail-password}"
 POP3 = LineProtocol(
     "POP3",
     (110, 995),

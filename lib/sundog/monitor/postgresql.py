@@ -29,8 +29,8 @@ from sundog.monitor.parts.sql.database_check import (
 )
 from sundog.monitor.parts.sql.in_process_driver import InProcessDatabase
 
-TITLE = msg("database (PostgreSQL)")
-EXAMPLE = msg("{type: postgresql, user: monitor, password_file: /etc/sundog/db-password, database: shop, level: write}")
+TITLE = "database (PostgreSQL)"
+EXAMPLE = "{type: postgresql, user: monitor, password_file: /etc/sundog/db-password, database: shop, level: write}"
 NEEDS = ("pg8000",)
 NEWER_KEYS = ("socket",)
 FORMAT_4_KEYS = ("starting_is_bad",)
@@ -109,9 +109,7 @@ def count_synchronous_standbys(setting: str, connected: Iterable[str]) -> tuple[
 
 
 class PostgreSQL(InProcessDatabase):
-    CREATE = msg(
-        "create table if not exists sundog_monitor (id int primary key, at timestamptz) with (fillfactor = 50)"
-    )
+    CREATE = "create table if not exists sundog_monitor (id int primary key, at timestamptz) with (fillfactor = 50)"
 
     def connect(self, talk: ServerConnection, password: str) -> Any:
         from sundog.monitor.parts.sql import pg_connection
@@ -126,21 +124,17 @@ class PostgreSQL(InProcessDatabase):
         # would pass session settings on to other clients. The commit waits for the disk, but not for a standby.
         return (
             connection.run(
-                msg(
-                    "set local statement_timeout = {limit_ms}; set local lock_timeout = {limit_ms}; set local "
-                    "synchronous_commit = local; {statement}",
-                    limit_ms=limit_ms,
-                    statement=statement,
-                )
+                f"set local statement_timeout = {limit_ms}; set local lock_timeout = {limit_ms}; "
+                f"set local synchronous_commit = local; {statement}"
             )
             or []
         )
 
     def read(self, call: CheckContext) -> None:
-        self.run(call, msg("select 1 from {table} limit 1", table=self.params.table or "pg_class"))
+        self.run(call, f"select 1 from {self.params.table or 'pg_class'} limit 1")
 
     def write(self, call: CheckContext) -> None:
-        self.run(call, msg("insert into sundog_monitor values (1, now()) on conflict (id) do update set at = now()"))
+        self.run(call, "insert into sundog_monitor values (1, now()) on conflict (id) do update set at = now()")
 
     def replicas(self, call: CheckContext) -> Iterator[Replica]:
         for name, lag_s in self.run(call, REPLICAS):
@@ -161,7 +155,7 @@ class PostgreSQL(InProcessDatabase):
         fields = error.args[0] if error.args else None
         if not isinstance(fields, dict) or "C" not in fields:
             return CheckInconclusive(
-                msg("the PostgreSQL driver fails: {quoted}", quoted=quoted(str(error))),
+                msg("the PostgreSQL driver fails: {output}", output=quoted(str(error))),
                 msg("try the same login with psql, or use type odbc"),
                 tells=True,
             )

@@ -9,8 +9,8 @@ from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.host_checks import ProgramName, list_pids
 from sundog.monitor.parts.linux_checks import list_linux_pids
 
-TITLE = msg("process count")
-EXAMPLE = msg("{type: process, name: httpd, least: 2, most: 500}")
+TITLE = "process count"
+EXAMPLE = "{type: process, name: httpd, least: 2, most: 500}"
 
 
 class Params(NamedTuple):
@@ -31,15 +31,18 @@ def _judge(p: Params, count: int) -> str:
     if not int(p.least) <= count <= int(p.most):
         raise CheckFailed(
             msg(
-                "{count} {p} processes are running, expected {least} to {most}",
+                "{count} {name} processes are running, expected {least} to {most}",
                 count=count,
-                p=p.name,
+                name=p.name,
                 least=p.least,
                 most=p.most,
             )
             if int(p.most) < 100000
             else msg(
-                "{count} {p} processes are running, expected at least {least}", count=count, p=p.name, least=p.least
+                "{count} {name} processes are running, expected at least {least}",
+                count=count,
+                name=p.name,
+                least=p.least,
             )
         )
     return msg("{count} running", count=count)

@@ -8,8 +8,8 @@ from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.host_checks import Percent, apply_thresholds, percent, read_kstats, tightest_limit
 from sundog.monitor.parts.linux_checks import read_linux
 
-TITLE = msg("process table")
-EXAMPLE = msg("{type: process-table, warn: 80%}")
+TITLE = "process table"
+EXAMPLE = "{type: process-table, warn: 80%}"
 EVERY_S = 60.0
 
 

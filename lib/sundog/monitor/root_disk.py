@@ -21,8 +21,8 @@ from sundog.monitor.parts.host_checks import (
 )
 from sundog.monitor.parts.linux_checks import read_linux
 
-TITLE = msg("root disk")
-EXAMPLE = msg("{type: root-disk, slow: 2s}")
+TITLE = "root disk"
+EXAMPLE = "{type: root-disk, slow: 2s}"
 EVERY_S = 60.0
 WITHIN_S = 20.0
 RESTARTS = 0

@@ -12,8 +12,8 @@ from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive
 from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.host_checks import read_output
 
-TITLE = msg("SMF services")
-EXAMPLE = msg("{type: services, zone: web1}")
+TITLE = "SMF services"
+EXAMPLE = "{type: services, zone: web1}"
 SVCS = "/usr/bin/svcs"
 OWN = "svc:/system/sundog"
 FAILED_UNITS = ("/usr/bin/systemctl", "list-units", "--state=failed", "--plain", "--full", "--no-legend", "--no-pager")
@@ -32,7 +32,7 @@ def ask(p: Params, call: CheckContext) -> str:
     blocks = BLOCK.findall(result.out)
     # On Solaris, svcs may exit with a non-zero status just because it has something to explain.
     if result.timed_out or result.rc and not blocks:
-        raise CheckInconclusive(msg("svcs -x failed: {last_line}", last_line=result.last_line or msg("no answer")))
+        raise CheckInconclusive(msg("svcs -x failed: {output}", output=result.last_line or msg("no answer")))
     failed = []
     changing = []
     for fmri, explanation in blocks:
@@ -46,11 +46,12 @@ def ask(p: Params, call: CheckContext) -> str:
             failed.append(fmri)
     if failed:
         raise CheckFailed(
-            msg("{failed} is not online", failed=failed[0])
-            + (msg(", nor {count} others", count=len(failed) - 1) if len(failed) > 1 else "")
+            msg("{service} is not online, nor {count} others", service=failed[0], count=len(failed) - 1)
+            if len(failed) > 1
+            else msg("{service} is not online", service=failed[0])
         )
     if changing:
-        raise CheckInconclusive(msg("{changing} is starting or stopping", changing=changing[0]))
+        raise CheckInconclusive(msg("{service} is starting or stopping", service=changing[0]))
     return msg("all enabled services are online")
 
 
@@ -59,7 +60,7 @@ def ask_on_linux(p: Params, call: CheckContext) -> str:
     ignored = p.ignore or ()
     failed = [unit for unit in units if not unit.startswith(OWN_UNITS) and not any(name in unit for name in ignored)]
     if len(failed) > 1:
-        raise CheckFailed(msg("unit {failed} and {count} more have failed", failed=failed[0], count=len(failed) - 1))
+        raise CheckFailed(msg("unit {unit} and {count} more have failed", unit=failed[0], count=len(failed) - 1))
     if failed:
-        raise CheckFailed(msg("unit {failed} has failed", failed=failed[0]))
+        raise CheckFailed(msg("unit {unit} has failed", unit=failed[0]))
     return msg("no unit has failed")

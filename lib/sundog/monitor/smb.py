@@ -11,8 +11,8 @@ from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.smb_status import ClosedDuringLogin, LibraryError
 from sundog.net.key_files import read_password
 
-TITLE = msg("file server (SMB)")
-EXAMPLE = msg("{type: smb, host: 10.0.0.100, user: monitor, password_file: /etc/sundog/smb-password, share: files}")
+TITLE = "file server (SMB)"
+EXAMPLE = "{type: smb, host: 10.0.0.100, user: monitor, password_file: /etc/sundog/smb-password, share: files}"
 HAS_NO_SERVER = True  # the server may be part of the kernel
 _SMB2_MARK = b"\xfeSMB"
 _DIALECTS = {0x0202: "2.0.2", 0x0210: "2.1", 0x0300: "3.0", 0x0302: "3.0.2"}
@@ -66,8 +66,8 @@ def ask(p: Params, call: CheckContext) -> str:
             raise CheckFailed(what)
     else:
         what = msg(
-            "the monitor cannot log in: the server refuses SMB 2.0.2, and smbprotocol fails: {quote_output}",
-            quote_output=quote_output(str(failure)),
+            "the monitor cannot log in: the server refuses SMB 2.0.2, and smbprotocol fails: {output}",
+            output=quote_output(str(failure)),
         )
         remedy = msg("install the Python package cryptography for the Python that runs Sundog, or allow SMB 2.0.2")
     if p.share is not None:
@@ -117,7 +117,7 @@ def load_pysmb_session() -> Any:
     except ImportError:
         raise CheckInconclusive(
             msg("a login needs the Python package smbprotocol or pysmb"),
-            msg("python3 -m pip install smbprotocol"),
+            "python3 -m pip install smbprotocol",
             tells=True,
         ) from None
     return Smb2Session

@@ -9,8 +9,8 @@ from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, qu
 from sundog.monitor.parts.connection import CheckContext, ServerConnection
 from sundog.monitor.parts.line_protocols import LineProtocol, is_last_coded_line, log_out, open_session, send_command
 
-TITLE = msg("mail server (SMTP)")
-EXAMPLE = msg("{type: smtp, host: 10.0.0.100, tls: starttls}")
+TITLE = "mail server (SMTP)"
+EXAMPLE = "{type: smtp, host: 10.0.0.100, tls: starttls}"
 SMTP = LineProtocol(
     "SMTP",
     (25, 465),
@@ -20,7 +20,7 @@ SMTP = LineProtocol(
     starttls=("STARTTLS", b"220"),
     bye="QUIT",
     ends=is_last_coded_line,
-    hello=msg("EHLO localhost"),
+    hello="EHLO localhost",
 )
 #: Replies that reject the client's name (RFC 5321, 4.3.2).
 HELLO_REFUSALS = (b"501", b"504", b"55")
@@ -42,22 +42,20 @@ def ask(p: Params, call: CheckContext) -> str:
         log_out(conn, SMTP)
     if hello.startswith(HELLO_REFUSALS):  # some servers accept that name only from loopback
         raise CheckInconclusive(
-            msg("the server refuses this host: {quote_output}", quote_output=quote_output(hello)),
+            msg("the server refuses this host: {output}", output=quote_output(hello)),
             msg("configure it to accept 'EHLO localhost' from this host"),
             tells=True,
         )
     if sender.startswith(b"2"):
-        return msg("the server accepts mail: {quote_output}", quote_output=quote_output(hello))
+        return msg("the server accepts mail: {output}", output=quote_output(hello))
     if sender.startswith(b"4") and not is_policy_refusal(sender):
         # A restart would not fix a full queue or a filter that is down.
         raise CheckInconclusive(
-            msg("the server accepts no mail: {quote_output}", quote_output=quote_output(sender)),
+            msg("the server accepts no mail: {output}", output=quote_output(sender)),
             msg("check the space for its queue, and its log"),
             tells=True,
         )
-    return msg(
-        "the server responds, but accepts no mail from the monitor: {quote_output}", quote_output=quote_output(sender)
-    )
+    return msg("the server responds, but accepts no mail from the monitor: {output}", output=quote_output(sender))
 
 
 def offer_sender(conn: ServerConnection) -> bytes:

@@ -20,8 +20,8 @@ from sundog.monitor.parts.host_checks import (
 )
 from sundog.monitor.parts.linux_checks import read_linux
 
-TITLE = msg("virtual swap")
-EXAMPLE = msg("{type: swap, warn: 80%, bad: 98%}")
+TITLE = "virtual swap"
+EXAMPLE = "{type: swap, warn: 80%, bad: 98%}"
 EVERY_S = 60.0
 SWAP = "/usr/sbin/swap"
 
@@ -35,7 +35,7 @@ def ask(p: Params, call: CheckContext) -> str:
     text = read_output(call, SWAP, "-s")
     match = re.search(r"(\d+)k used, (\d+)k available", text)
     if match is None:
-        raise unparsable_output_error(msg("swap -s"), text)
+        raise unparsable_output_error("swap -s", text)
     used, size = tightest_limit(call, "swapresv", int(match[1]) << 10, int(match[1]) + int(match[2]) << 10)
     full = percent(used, size)
     return apply_thresholds(

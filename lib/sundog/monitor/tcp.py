@@ -11,8 +11,8 @@ from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, quote_output
 from sundog.monitor.parts.connection import CheckContext
 
-TITLE = msg("any TCP server")
-EXAMPLE = msg("{type: tcp, port: 6379, say: PING, expect: PONG}")
+TITLE = "any TCP server"
+EXAMPLE = "{type: tcp, port: 6379, say: PING, expect: PONG}"
 
 
 class Params(NamedTuple):
@@ -34,14 +34,12 @@ def ask(p: Params, call: CheckContext) -> str:
         if p.expect is None:
             return msg("the server accepts connections")
         try:
-            return msg("the server sent {quote_output}", quote_output=quote_output(conn.until(p.expect.fits)))
+            return msg("the server sent {output}", output=quote_output(conn.until(p.expect.fits)))
         except CheckFailed as error:
             raise CheckFailed(msg("{what}, without '{expect}'", what=error.what, expect=p.expect)) from None
         except CheckInconclusive as error:
             if conn.rest():  # most servers keep the connection open after an unexpected reply
-                error.what += msg(
-                    ": it sent {quote_output}, without '{expect}'",
-                    quote_output=quote_output(conn.rest()),
-                    expect=p.expect,
+                error.what += ": " + msg(
+                    "it sent {output}, without '{expect}'", output=quote_output(conn.rest()), expect=p.expect
                 )
             raise

@@ -9,8 +9,8 @@ from sundog.monitor.parts.check_errors import CheckFailed, TargetMissing, quote_
 from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.http_client import get_status_page
 
-TITLE = msg("application server (Tomcat)")
-EXAMPLE = msg("{type: tomcat, user: monitor, password_file: /etc/sundog/app-password, application: /shop}")
+TITLE = "application server (Tomcat)"
+EXAMPLE = "{type: tomcat, user: monitor, password_file: /etc/sundog/app-password, application: /shop}"
 REMEDY = msg("deploy the manager application, and give the user the role manager-script")
 
 
@@ -36,7 +36,7 @@ def ask(p: Params, call: CheckContext) -> str:
     stopped = {row[0] for row in rows} - running
     if p.application is None:
         for path in sorted(stopped)[:5]:
-            call.warn(msg("application {quote_output} is stopped", quote_output=quote_output(path)))
+            call.warn(msg("application {path} is stopped", path=quote_output(path)))
         return msg("applications running: {count}", count=len(running))
     path = "/" + p.application.strip("/")
     if path in stopped:

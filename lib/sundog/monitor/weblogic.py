@@ -9,8 +9,8 @@ from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, qu
 from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.http_client import get_status_page
 
-TITLE = msg("application server (WebLogic)")
-EXAMPLE = msg("{type: weblogic, user: monitor, password_file: /etc/sundog/app-password}")
+TITLE = "application server (WebLogic)"
+EXAMPLE = "{type: weblogic, user: monitor, password_file: /etc/sundog/app-password}"
 PATH = "/management/weblogic/latest/serverRuntime?links=none&fields=state,healthState,overallHealthState"
 REMEDY = msg("enable RESTful Management Services, and put the user in the group Monitors")
 
@@ -43,20 +43,20 @@ def ask(p: Params, call: CheckContext) -> str:
     if state.startswith("FAILED") or health == "failed":
         raise CheckFailed(
             msg(
-                "the server's state is {quote_output}, its health {quote_output2}",
-                quote_output=quote_output(state),
-                quote_output2=quote_output(health),
+                "the server's state is {state}, its health {health}",
+                state=quote_output(state),
+                health=quote_output(health),
             )
         )
     if state != "RUNNING":
         # A server stays in these two states until an operator acts.
         raise CheckInconclusive(
-            msg("the server's state is {quote_output}", quote_output=quote_output(state)),
+            msg("the server's state is {state}", state=quote_output(state)),
             msg("resume it"),
             tells=state in ("ADMIN", "STANDBY"),
         )
     if health != "ok":
-        call.warn(msg("the server's health is {quote_output}", quote_output=quote_output(health)))
+        call.warn(msg("the server's health is {health}", health=quote_output(health)))
     elif overall != "ok":
-        call.warn(msg("the health of a subsystem is {quote_output}", quote_output=quote_output(overall)))
+        call.warn(msg("the health of a subsystem is {health}", health=quote_output(overall)))
     return msg("the server is running")

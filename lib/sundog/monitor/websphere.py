@@ -9,8 +9,8 @@ from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive
 from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.http_client import get_status_page
 
-TITLE = msg("application server (WebSphere)")
-EXAMPLE = msg("{type: websphere, url: 'http://10.0.0.100:9080'}")
+TITLE = "application server (WebSphere)"
+EXAMPLE = "{type: websphere, url: 'http://10.0.0.100:9080'}"
 
 
 class WebSphereEdition(Word):

@@ -9,8 +9,8 @@ from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, Ta
 from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.http_client import get_status_page
 
-TITLE = msg("application server (WildFly, JBoss EAP)")
-EXAMPLE = msg("{type: wildfly, user: monitor, password_file: /etc/sundog/app-password, application: shop.war}")
+TITLE = "application server (WildFly, JBoss EAP)"
+EXAMPLE = "{type: wildfly, user: monitor, password_file: /etc/sundog/app-password, application: shop.war}"
 REMEDY = msg("use the management port of a standalone server, as a user from add-user.sh")
 #: A booting server fails every operation with this code. The second code is that of JBoss EAP 6.
 BOOTING = (b"WFLYCTL0379", b"JBAS013493")

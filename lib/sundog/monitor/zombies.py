@@ -10,8 +10,8 @@ from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.host_checks import apply_thresholds, list_pids, read_output
 from sundog.monitor.parts.linux_checks import read_linux
 
-TITLE = msg("zombie processes")
-EXAMPLE = msg("{type: zombies, warn: 100}")
+TITLE = "zombie processes"
+EXAMPLE = "{type: zombies, warn: 100}"
 EVERY_S = 60.0
 WITHIN_S = 20.0
 PS = "/usr/bin/ps"
@@ -43,9 +43,9 @@ def _judge(p: Params, call: CheckContext, parents: list[str]) -> str:
     return apply_thresholds(
         call,
         msg(
-            "{count} zombies, {count2} of them children of process {parent}",
+            "{count} zombies, {children} of them children of process {parent}",
             count=len(parents),
-            count2=count,
+            children=count,
             parent=parent,
         ),
         len(parents),

@@ -68,16 +68,21 @@ def old_copy_fault(group: str, node: str, has_kept: bool) -> ReplicationFault:
     )
 
 
+def limit_detail(detail: str, limit: int = MAX_DETAIL_LENGTH) -> str:
+    return detail if len(detail) <= limit else detail[:limit]
+
+
 def refusal(detail: str, remedy: str = "") -> FaultError:
     return FaultError(ReplicationFault(FaultCode.REFUSED, detail, remedy))
 
 
 def property_fault(node: str, rejections: Sequence[str]) -> ReplicationFault:
     """Return the fault for properties that the ZFS of `node` rejects. Only the first rejection is quoted."""
-    more = msg(", and {count} more", count=len(rejections) - 1) if len(rejections) > 1 else ""
+    more = ", " + msg("and {count} more", count=len(rejections) - 1) if len(rejections) > 1 else ""
     return ReplicationFault(
         FaultCode.PROPERTY_REJECTED,
-        f"{node}: {rejections[0]}"[: MAX_DETAIL_LENGTH - len(more)] + more,
+        limit_detail(msg("{node}: {rejection}", node=node, rejection=rejections[0]), MAX_DETAIL_LENGTH - len(more))
+        + more,
         msg(
             "change the property on the source, or give the pool on {node} the feature ('zpool upgrade') or "
             "the space that it needs",
@@ -95,13 +100,13 @@ def classify_error(error: Exception, node: str, peer: str = msg("the peer")) -> 
     if isinstance(error, ChannelBroken):
         return ReplicationFault(
             FaultCode.UNREACHABLE,
-            msg("{node} has no connection to {peer}: {error}", node=node, peer=peer, error=error)[:MAX_DETAIL_LENGTH],
+            limit_detail(msg("{node} has no connection to {peer}: {error}", node=node, peer=peer, error=error)),
             msg("check the replication link, and run 'svcs -x sundog/replication' on {peer}", peer=peer),
         )
     if isinstance(error, TransferCancelled):
         return ReplicationFault(FaultCode.REFUSED, msg("{node} has given up the round", node=node))
     if not isinstance(error, SundogError):
-        return ReplicationFault(FaultCode.FAILED, msg("{node}: {error}", node=node, error=error)[:MAX_DETAIL_LENGTH])
+        return ReplicationFault(FaultCode.FAILED, limit_detail(msg("{node}: {error}", node=node, error=error)))
     code, remedy = FaultCode.FAILED, error.remedy
     if isinstance(error, CopyInUse):
         code = FaultCode.REFUSED
@@ -110,10 +115,8 @@ def classify_error(error: Exception, node: str, peer: str = msg("the peer")) -> 
     elif isinstance(error, ZfsError) and error.failure in _ZFS_FAILURES:
         code, template = _ZFS_FAILURES[error.failure]
         remedy = template.format(node=node)
-    said = msg(" ({said})", said=error.said) if error.said else ""
-    return ReplicationFault(
-        code, msg("{node}: {what}{said}", node=node, what=error.what, said=said)[:MAX_DETAIL_LENGTH], remedy
-    )
+    said = msg(" ({output})", output=error.said) if error.said else ""
+    return ReplicationFault(code, limit_detail(msg("{node}: {what}", node=node, what=error.what) + said), remedy)
 
 
 def log_line(text: str) -> None:

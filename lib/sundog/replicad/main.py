@@ -12,7 +12,6 @@ import time
 from typing import NoReturn, Optional
 
 from sundog.errors import SundogError
-from sundog.messages import msg
 from sundog.replicad import coordinator_link
 from sundog.replicad.context import ServiceSettings, start_thread
 from sundog.replicad.faults import log_line
@@ -23,7 +22,7 @@ from sundog.system import spawner
 OK = 0
 FAILED = 1
 USAGE = 2
-USAGE_TEXT = msg("usage: sundog-replicad [-h]\n")
+USAGE_TEXT = "usage: sundog-replicad [-h]\n"
 HELP = (
     USAGE_TEXT
     + """

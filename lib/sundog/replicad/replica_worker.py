@@ -5,7 +5,6 @@ import threading
 import time
 from typing import Callable, Optional, Sequence, Union
 
-from sundog.messages import msg
 from sundog.replicad.context import DatasetCopy, ServiceContext, is_same_assignment, start_thread
 from sundog.replicad.faults import FaultError, FaultLog
 from sundog.replicad.pool_watch import PoolWatch
@@ -38,7 +37,7 @@ class ReplicaWorker:
         self._context = context
         self._on_pool = on_pool
         self._known: Sequence[StandbyReport] = ()  # from the last time as the source
-        self._log = FaultLog(msg("reading {dataset}", dataset=copy.dataset))
+        self._log = FaultLog(f"reading {copy.dataset}")
         self._read_failures = 0
         self._read_at = float("-inf")
         self._wakeup = threading.Event()

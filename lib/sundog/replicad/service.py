@@ -11,7 +11,15 @@ from sundog.messages import msg
 from sundog.net.key_files import load_key
 from sundog.net.tcp.certificate import create_certificate
 from sundog.replicad.context import DatasetCopy, ServiceContext, ServiceSettings, start_thread
-from sundog.replicad.faults import EXPECTED_ERRORS, FaultError, FaultLog, classify_error, log_line, refusal
+from sundog.replicad.faults import (
+    EXPECTED_ERRORS,
+    FaultError,
+    FaultLog,
+    classify_error,
+    limit_detail,
+    log_line,
+    refusal,
+)
 from sundog.replicad.peer_protocol import PeerOperation, ServiceReply, ServiceRequest, address_replica, failure_reply
 from sundog.replicad.replica_worker import ActiveRole, ReplicaWorker
 from sundog.replicad.rollback_retention import advance_release
@@ -147,11 +155,11 @@ class ReplicationService:
         return ReplicationFault(
             FaultCode.UNREACHABLE,
             msg(
-                "{node} cannot listen on {address} port {port}: {unbound}",
+                "{node} cannot listen on {address} port {port}: {error}",
                 node=self._context.duties.node,
                 address=address,
                 port=port,
-                unbound=self._unbound[endpoint],
+                error=self._unbound[endpoint],
             ),
             msg("check the address with 'ipadm show-addr', and the port with 'netstat -an'"),
         )
@@ -169,7 +177,8 @@ class ReplicationService:
         except ValueError as error:
             return ServiceReply(
                 ReplicationFault(
-                    FaultCode.FAILED, msg("{node} cannot read the request: {error}", node=node, error=error)[:200]
+                    FaultCode.FAILED,
+                    limit_detail(msg("{node} cannot read the request: {error}", node=node, error=error), 200),
                 )
             )
         try:

@@ -225,7 +225,7 @@ class SourceRounds:
             for step in steps:
                 self._run_with_reserve(step)
         except ZfsError as error:
-            self._copy.log_cleanup_error(msg("{error}; this is tried again later", error=error))
+            self._copy.log_cleanup_error(f"{error}; this is tried again later")
 
     def _recall(self) -> tuple[PoolView, SnapshotNeeds]:
         if self._stopped.is_set():

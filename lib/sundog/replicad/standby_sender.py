@@ -76,7 +76,7 @@ class StandbySender:
         self._limiter = limiter
         self._on_round = on_round
         self._addressing = address_replica(context.duties, rounds.duty, peer.node)
-        self._log = FaultLog(msg("replication of {dataset} to {node}", dataset=rounds.duty.dataset, node=peer.node))
+        self._log = FaultLog(f"replication of {rounds.duty.dataset} to {peer.node}")
         self._report = StandbyReport(peer.node, known.round, known.taken_at, known.epoch)
         self._acknowledged: Optional[OfferedRound] = None
         self._unacknowledged: Optional[Manifest] = None

@@ -2,7 +2,7 @@
 
 from typing import Iterator, Mapping
 
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.replication.model import Dataset, Manifest, ManifestDataset, PoolView
 from sundog.replication.planning.copies import describe_copy
 from sundog.replication.planning.names import ROUND_SNAPSHOT, STAGING_PREFIX, absolute_name, is_round_snapshot
@@ -14,27 +14,29 @@ MAX_DIFFERENCES = 100
 def describe_comparison(manifest: Manifest, has_written: bool) -> str:
     """Say what `list_differences` compares."""
     snapshots = sum(len(dataset.snapshots) for dataset in manifest.datasets)
-    writes = (
-        msg("and looked for writes on the standby")
+    compared = (
+        msg(
+            "compared names, snapshot GUIDs, origins and properties (datasets: {datasets}, snapshots: "
+            "{snapshots}), and looked for writes on the standby",
+            datasets=len(manifest.datasets),
+            snapshots=snapshots,
+        )
         if has_written
-        else msg("but this ZFS cannot show writes on the standby")
+        else msg(
+            "compared names, snapshot GUIDs, origins and properties (datasets: {datasets}, snapshots: "
+            "{snapshots}), but this ZFS cannot show writes on the standby",
+            datasets=len(manifest.datasets),
+            snapshots=snapshots,
+        )
     )
-    return msg(
-        "compared names, snapshot GUIDs, origins and properties (datasets: {count}, snapshots: "
-        "{snapshots}), {writes}; no file was read, so run 'zpool scrub' to check the data",
-        count=len(manifest.datasets),
-        snapshots=snapshots,
-        writes=writes,
-    )
+    return join("; ", (compared, msg("no file was read, so run 'zpool scrub' to check the data")))
 
 
 def list_differences(view: PoolView, manifest: Manifest) -> tuple[str, ...]:
     differences = list(_find_differences(view, manifest))
     omitted = len(differences) - MAX_DIFFERENCES
     return (
-        (*differences[:MAX_DIFFERENCES], msg("and {omitted} more", omitted=omitted))
-        if omitted > 0
-        else tuple(differences)
+        (*differences[:MAX_DIFFERENCES], msg("and {count} more", count=omitted)) if omitted > 0 else tuple(differences)
     )
 
 
@@ -67,9 +69,9 @@ def _compare_dataset(dataset: Dataset, wanted: ManifestDataset, guids: Mapping[s
                 yield msg("{name} is missing", name=name)
         elif guids[name] != snapshot.guid:
             yield msg(
-                "{name} has the GUID {guids}, and {guid} on the source",
+                "{name} has the GUID {standby_guid}, and {guid} on the source",
                 name=name,
-                guids=guids[name],
+                standby_guid=guids[name],
                 guid=snapshot.guid,
             )
     listed = {snapshot.name for snapshot in wanted.snapshots}

@@ -106,7 +106,7 @@ class DrillSite:
         call_zfs("read", pool, "get", "-H", "-o", "value", "type", pool)
         try:
             # Never -R: if a clone was promoted, other datasets may depend on it.
-            call_zfs("destroy", self.top, "destroy", "-r", self.top, harmless=(msg("does not exist"),))
+            call_zfs("destroy", self.top, "destroy", "-r", self.top, harmless=("does not exist",))
         except SundogError:
             kill_processes(spared)
             raise
@@ -172,7 +172,7 @@ def evict_drill(dataset: str) -> None:
                 if os.path.exists(site.marker):
                     site.remove()
         except (SundogError, OSError) as error:
-            log(msg("sundog: the drill of {dataset} is not removed yet: {error}", dataset=dataset, error=error))
+            log(f"sundog: the drill of {dataset} is not removed yet: {error}")
 
     if os.path.exists(site.marker):
         thread = threading.Thread(target=evict, daemon=True)

@@ -14,6 +14,7 @@ from enum import Enum
 from functools import lru_cache
 from typing import Any, Optional, TypeVar, Union, get_args, get_origin, get_type_hints
 
+from sundog.message_codec import attach, restore
 from sundog.messages import msg
 from sundog.records import dataclass
 
@@ -279,19 +280,24 @@ class ServiceReport:
 
 
 def encode_message(message: Any) -> Any:
-    """Convert a message, or a part of one, to the values of JSON."""
+    """Convert a message, or a part of one, to the values of JSON. The texts in an object keep their IDs."""
+    plain = _encode(message)
+    return attach(plain) if isinstance(plain, dict) else plain
+
+
+def _encode(message: Any) -> Any:
     if isinstance(message, Enum):
         return message.value
     if isinstance(message, tuple):
-        return [encode_message(item) for item in message]
+        return [_encode(item) for item in message]
     if dataclasses.is_dataclass(message):
-        return {field.name: encode_message(getattr(message, field.name)) for field in dataclasses.fields(message)}
+        return {field.name: _encode(getattr(message, field.name)) for field in dataclasses.fields(message)}
     return message
 
 
 def decode_message(message_class: type[Message], plain: Any) -> Message:
     """Reverse `encode_message`. Raise ValueError, which names the field, if `plain` is malformed."""
-    message: Message = _decode(message_class, plain, message_class.__name__)
+    message: Message = _decode(message_class, restore(plain), message_class.__name__)
     return message
 
 
@@ -311,6 +317,8 @@ def _decode(kind: Any, plain: Any, where: str) -> Any:
         return _decode_member(kind, plain, where)
     if hasattr(kind, "__dataclass_fields__"):
         return _decode_object(kind, plain, where)
+    if kind is str and isinstance(plain, str):
+        return plain
     if type(plain) is kind or (kind is float and type(plain) is int):
         return kind(plain)
     raise ValueError(msg("{where} is not of type {name}", where=where, name=kind.__name__))
@@ -322,7 +330,7 @@ def _decode_member(kind: type[Enum], plain: Any, where: str) -> Enum:
             return member
     if kind is FaultCode:  # a cause of a later version is still a failure
         return FaultCode.FAILED
-    raise ValueError(msg("{where} has the unknown value {plain!r}", where=where, plain=plain))
+    raise ValueError(msg("{where} has the unknown value {value}", where=where, value=repr(plain)))
 
 
 def _decode_object(kind: type, plain: Any, where: str) -> Any:

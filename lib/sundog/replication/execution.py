@@ -111,12 +111,7 @@ def run_job(zfs: Zfs, dataset: str, plan_stage: Callable[[PoolView], Plan], view
             except ZfsError as error:
                 if not (isinstance(step, model.SetProperties) and step.is_optional):
                     raise
-                log(
-                    msg(
-                        "sundog: {rejection}; the dataset is used without that setting",
-                        rejection=describe_rejection(step, error),
-                    )
-                )
+                log(f"sundog: {describe_rejection(step, error)}; the dataset is used without that setting")
         if plan.is_last:
             run_cleanup(zfs, plan.cleanup)
             return
@@ -125,10 +120,10 @@ def run_job(zfs: Zfs, dataset: str, plan_stage: Callable[[PoolView], Plan], view
 def describe_rejection(step: model.SetProperties, error: ZfsError) -> str:
     settings = ", ".join(f"{name}={value}" for name, value in step.properties.items())
     return msg(
-        "cannot set {settings} on {dataset} ({said})",
+        "cannot set {settings} on {dataset} ({output})",
         settings=settings,
         dataset=step.dataset,
-        said=error.said or error.failure.value,
+        output=error.said or error.failure.value,
     )
 
 
@@ -169,7 +164,7 @@ def run_cleanup(zfs: Zfs, steps: Sequence[PlanStep], report: Callable[[str], Non
         try:
             run_step(zfs, step)
         except ZfsError as error:
-            report(msg("{error}; this is tried again later", error=error))
+            report(f"{error}; this is tried again later")
 
 
 def run_step(zfs: Zfs, step: PlanStep) -> None:

@@ -6,7 +6,6 @@ The host does not import such a pool at boot, because it would mount a standby's
 from typing import Callable, Collection, Optional
 
 from sundog.errors import SundogError
-from sundog.messages import msg
 from sundog.replication.damage import record_old_errors
 from sundog.replication.model import store_name
 from sundog.replication.planning.names import is_within
@@ -45,7 +44,7 @@ def note_dropped_copy(dataset: str) -> None:
     try:
         record_old_errors(run, dataset)
     except SundogError as error:
-        log(msg("sundog: {error}", error=error))
+        log(f"sundog: {error}")
 
 
 def mount_ancestors(dataset: str, run: Run = run) -> None:
@@ -73,11 +72,11 @@ def _mount_where(run: Run, file_systems: list[zfs.ZfsFileSystem], is_wanted: Cal
             zfs.mount(run, file_system.name)
             mounted.add(file_system.name)
         except (SundogError, OSError) as error:
-            log(msg("sundog: {file_system} is not mounted: {error}", file_system=file_system.name, error=error))
+            log(f"sundog: {file_system.name} is not mounted: {error}")
     if mounted:
         shares = zfs.list_configured_shares(run, file_systems[0].name)
         for message in zfs.share_missing(run, [share for share in shares if share.name in mounted]):
-            log(msg("sundog: {message}", message=message))
+            log(f"sundog: {message}")
 
 
 def _clear_if_unused(run: Run, mountpoint: str) -> None:

@@ -91,7 +91,7 @@ class ReceiveGuard:
             time.sleep(_POLL_INTERVAL_S)
         raise CopyInUse(
             msg("a receive into {dataset} does not end", dataset=self._dataset),
-            msg("check the pool: zpool status {split}", split=self._dataset.split("/")[0]),
+            msg("check the pool: zpool status {pool}", pool=self._dataset.split("/")[0]),
         )
 
     def drop_claim(self) -> None:
@@ -107,11 +107,8 @@ class ReceiveGuard:
         if pid is None or pid == os.getpid():
             return
         log(
-            msg(
-                "sundog: the replication service (process {pid}) has not ended its receive into {dataset}; killing it",
-                pid=pid,
-                dataset=self._dataset,
-            )
+            f"sundog: the replication service (process {pid}) has not ended its receive into {self._dataset}; "
+            "killing it"
         )
         for member in (pid, *list_session(pid)):
             with contextlib.suppress(ProcessLookupError):

@@ -9,13 +9,13 @@ from sundog.resource.parts.application.facts import ServerFacts
 from sundog.resource.parts.application.hooks import ApplicationHooks
 from sundog.resource.parts.application.processes import list_processes
 from sundog.resource.parts.application.server import ReplyKind, ServerReply, ServerSetup, StopStage
-from sundog.resource.parts.application.server_log import explain_failure
+from sundog.resource.parts.application.server_log import explain_from_output
 from sundog.resource.parts.application.shell import SH
 from sundog.resource.parts.application.web_server import WebServer, WebServerParams, parse_address
 
-TITLE = msg("Apache HTTP Server")
+TITLE = "Apache HTTP Server"
 DRILL_ROLE = "web-server"
-EXAMPLE = msg("{type: apache, config: /shop/web/httpd.conf}")
+EXAMPLE = "{type: apache, config: /shop/web/httpd.conf}"
 PLATFORMS = ("solaris", "linux")
 IN_CONTRACT = ASKS_ALONE = IS_SURVEYED = True
 
@@ -49,7 +49,7 @@ class ApacheServer(WebServer):
     SERVICES = ("*apache*",)
     PACKAGED_UNITS = {"apache2.service": "/etc/apache2/apache2.conf", "httpd.service": "/etc/httpd/conf/httpd.conf"}
     SUBJECT_OPTION = "-f"
-    STOP_STAGES = (StopStage(msg("graceful stop"), "WINCH", 0.25), StopStage(msg("immediate stop"), "TERM", 1.0))
+    STOP_STAGES = (StopStage("graceful stop", "WINCH", 0.25), StopStage("immediate stop", "TERM", 1.0))
     ERROR_LINE = r"Syntax error|:(emerg|alert|crit|error)\]|^\(\d+\)|^(\S+: )?AH(?!00558|00557|00112)\d+"
     REMEDIES = {r"No MPM loaded": msg("add a LoadModule line for mpm_event_module to the configuration")}
 
@@ -77,7 +77,7 @@ class ApacheServer(WebServer):
         is_valid, dump = self.capture(setup, self._command(setup, "-t", "-D", "DUMP_RUN_CFG", "-D", "DUMP_INCLUDES"))
         pid_file = re.search(r'(?m)^PidFile: "(.*)"', dump)
         if not is_valid:
-            raise explain_failure(self, msg("refuses its configuration"), dump)
+            raise explain_from_output(self, msg("{title} refuses its configuration", title=self.title), dump)
         variables.update(re.findall(r"(?m)^Define: (\w+)=(.*)$", dump))
         files = re.findall(r"(?m)^ +\((?:\*|\d+)\) (/.*)$", dump) or [self.subject]
         text = _expand(self.shell.read(*dict.fromkeys(files)), variables)

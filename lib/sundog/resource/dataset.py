@@ -18,9 +18,9 @@ from sundog.solaris.storage import mnttab, zfs, zpool
 from sundog.system.log import log
 from sundog.system.run import CommandFailed
 
-TITLE = msg("ZFS dataset")
+TITLE = "ZFS dataset"
 DRILL_ROLE = "dataset"
-EXAMPLE = msg("{type: dataset, dataset: shopweb/orders, quota: 200G}")
+EXAMPLE = "{type: dataset, dataset: shopweb/orders, quota: 200G}"
 STARTING = msg("is being mounted")
 STOPPING = msg("is being unmounted")
 CARRIES = True
@@ -73,12 +73,8 @@ def start(host: Host, params: Params, permit: Permit) -> None:
             result = host.run([zfs.ZFS, "set", f"{name}={value}", params.dataset], timeout_s=zfs.MOUNT_TIMEOUT_S)
             if name == "quota" and "less than current used" in result.said:  # no other host could set it either
                 log(
-                    msg(
-                        "sundog: {dataset} uses more than {quota}, so its quota is unchanged; raise the "
-                        "resource's quota",
-                        dataset=params.dataset,
-                        quota=params.quota,
-                    )
+                    f"sundog: {params.dataset} uses more than {params.quota}, so its quota is unchanged; raise the "
+                    "resource's quota"
                 )
             elif not result.ok:
                 raise CommandFailed(result)
@@ -97,7 +93,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
             zfs.mount(host.run, file_system.name)
     # Unlike an import, zfs mount does not apply sharenfs and sharesmb.
     for error in zfs.share_pool(host.run, params.dataset):
-        log(msg("sundog: {error}", error=error))
+        log(f"sundog: {error}")
 
 
 def wanted_properties(params: Params, current: Mapping[str, str]) -> dict[str, str]:
@@ -212,7 +208,7 @@ def leaves(params: Params) -> Problem:
 
 def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
     """Detect whether the dataset is mounted here. A local pool, or one with another GUID, does not count."""
-    guid = known.get(msg("pool {pool}", pool=params.dataset.pool))
+    guid = known.get(f"pool {params.dataset.pool}")
     mounted = list_mounts(host, params)
     pool = zpool.list_imported(host.run).get(params.dataset.pool) if mounted and guid else None
     if pool is None or pool.guid != guid:

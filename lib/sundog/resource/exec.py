@@ -59,7 +59,7 @@ if TYPE_CHECKING:
 
 TITLE = "command"
 DRILL_ROLE = "command"
-EXAMPLE = msg("{type: exec, start: '/opt/app/bin/app --daemon', stop: /opt/app/bin/stop, user: app}")
+EXAMPLE = "{type: exec, start: '/opt/app/bin/app --daemon', stop: /opt/app/bin/stop, user: app}"
 PLATFORMS = ("solaris", "linux")
 IN_CONTRACT = ASKS_ALONE = RUNS_COMMANDS = True
 
@@ -228,15 +228,13 @@ def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
     command = ":kill" if _is_stopped_by_smf(params) else method_line("exec", "stop")
     return {
         **(host_dependencies.stop_before(*host_dependencies.ACCOUNT_SERVICES) if params.user else {}),
-        "start method": {
-            "timeout_seconds": msg("count: {started_within_s}", started_within_s=started_within_s(params))
-        },
+        "start method": {"timeout_seconds": f"count: {started_within_s(params)}"},
         "stop method": {
-            "type": msg("astring: method"),
-            "exec": msg("astring: {quote_value}", quote_value=quote_value(command)),
-            "timeout_seconds": msg("count: {stopped_within_s}", stopped_within_s=stopped_within_s(params)),
+            "type": "astring: method",
+            "exec": f"astring: {quote_value(command)}",
+            "timeout_seconds": f"count: {stopped_within_s(params)}",
         },
-        "startd framework": {"duration": msg("astring: {value}", value="contract" if can_die(params) else "transient")},
+        "startd framework": {"duration": f"astring: {'contract' if can_die(params) else 'transient'}"},
     }
 
 
@@ -267,9 +265,9 @@ def start(host: Host, params: Params, permit: Permit) -> None:
             if isinstance(error, CommandStatus):
                 raise CommandStatus(
                     msg(
-                        "{what}, and its processes may still be running: {what2}",
+                        "{what}, and its processes may still be running: {error}",
                         what=error.what,
-                        what2=kill_error.what,
+                        error=kill_error.what,
                     ),
                     error.remedy,
                 ) from None
@@ -300,7 +298,7 @@ def _start_instance(host: Host, params: Params, fmri: str, permit: Permit) -> No
 
         if params.oneshot or not exec_legacy.may_leave_no_process(host.run, fmri, params.start, permit.known):
             raise _no_process_error(params, _describe_log())
-        log(msg("sundog: the start command dates from 0.1.0 and left no process, so it counts as a one-shot"))
+        log("sundog: the start command dates from 0.1.0 and left no process, so it counts as a one-shot")
         exec_legacy.start_placeholder(fmri)
 
 
@@ -319,14 +317,14 @@ def _start_in_zone(host: Host, params: Params, fmri: str) -> None:
     elif not is_oneshot(params):
         time.sleep(BACKGROUND_STARTUP_S)
         if not signal_members(host.run, fmri):
-            raise _no_process_error(params, msg("the log: {log_command}", log_command=commands.log_command))
+            raise _no_process_error(params, msg("the log: {command}", command=commands.log_command))
 
 
 def _no_process_error(params: Params, log_description: str) -> LeftNoProcess:
     return LeftNoProcess(
         msg(
-            "start command {program_name} left no process running (set oneshot: true if it is meant to leave none)",
-            program_name=program_name(params.start),
+            "start command {program} left no process running (set oneshot: true if it is meant to leave none)",
+            program=program_name(params.start),
         ),
         msg(
             "if it starts a server, find out why the server exited in {log_description}",
@@ -345,9 +343,9 @@ def _start_in_background(host: Host, params: Params, fmri: str) -> None:
     if status is not None:
         raise LeftNoProcess(
             msg(
-                "start command {program_name} exited at once with status {status}, although it runs in the "
+                "start command {program} exited at once with status {status}, although it runs in the "
                 "background (set oneshot: true if it may exit)",
-                program_name=program_name(params.start),
+                program=program_name(params.start),
                 status=status,
             ),
             msg("see its output in {log}", log=_describe_log()),
@@ -358,8 +356,8 @@ def _describe_log() -> str:
     """Return how to find this instance's log. The operator reads the message in a status, far from that log."""
     fmri = own_unit()
     if not _is_exec_unit(fmri):
-        return msg("the log of this instance: {show_log}", show_log=platforms.current().commands.show_log("").strip())
-    return msg("the log: {show_log}", show_log=platforms.current().commands.show_log(fmri.rpartition("/")[2]))
+        return msg("the log of this instance: {command}", command=platforms.current().commands.show_log("").strip())
+    return msg("the log: {command}", command=platforms.current().commands.show_log(fmri.rpartition("/")[2]))
 
 
 def _pidfile_of(params: Params, fmri: str) -> Optional[str]:
@@ -386,7 +384,7 @@ def _run(host: Host, action: str, command: Command, params: Params, fmri: str) -
     status = commands.run_logged(shell_line(command, params.user, variables), timeout_s)
     if status != 0:
         raise make_command_error(
-            action, command, status, timeout_s, msg("the log: {log_command}", log_command=commands.log_command)
+            action, command, status, timeout_s, msg("the log: {command}", command=commands.log_command)
         )
     return 0
 
@@ -424,7 +422,7 @@ def _stop(host: Host, params: Params, fmri: str) -> None:
         except CommandFailed as error:
             if params.zone:
                 raise
-            log(msg("sundog: leaving the remaining processes for SMF to kill: {error}", error=error))
+            log(f"sundog: leaving the remaining processes for SMF to kill: {error}")
 
 
 def end(host: Host, params: Params, fmri: str) -> None:
@@ -543,16 +541,22 @@ def probe(host: Host, params: Params) -> State:
         return State(
             Condition.UNKNOWN,
             msg("the probe command timed out after {took_s:.0f} s", took_s=result.took_s)
-            + (f": {output}" if output else ""),
+            + (msg(": {output}", output=output) if output else ""),
         )
     if result.rc == 0:
         return State(Condition.ONLINE, output)
     if error_class_for(result.rc) is CommandRefused:
-        return State(Condition.OFFLINE, output or msg("the probe command exited with status {rc}", rc=result.rc))
-    problem = msg("cannot be run") if error_class_for(result.rc) is CommandAbsent else msg("was killed by a signal")
+        return State(
+            Condition.OFFLINE, output or msg("the probe command exited with status {status}", status=result.rc)
+        )
+    problem = (
+        msg("the probe command cannot be run")
+        if error_class_for(result.rc) is CommandAbsent
+        else msg("the probe command was killed by a signal")
+    )
     return State(
         Condition.UNKNOWN,
-        msg("the probe command {problem}: {output}", problem=problem, output=output or program_name(params.probe)),
+        msg("{problem}: {output}", problem=problem, output=output or program_name(params.probe)),
     )
 
 
@@ -563,7 +567,7 @@ def _run_probe(host: Host, params: Params, command: str) -> CommandResult:
         line = shell_line(command, params.user, variables)
         return _in_zone(host, params, host.fmri).run(line, host.check_timeout_s)
     # Only the shell changes to the home directory, which may be on a file system that hangs.
-    home = msg("cd >/dev/null 2>&1; ") if params.user is not None else ""
+    home = "cd >/dev/null 2>&1; " if params.user is not None else ""
     user = look_up_user(params.user)
     return host.run_as(user, [SHELL, "-c", home + shell_line(command, params.user, variables)], timeout_s=timeout_s)
 
@@ -607,7 +611,7 @@ def check_processes(host: Host, params: Params) -> State:
     if path is not None:
         main = _find_main_process(host, params, host.fmri, path)
         if not main.pid and params.background == "true":
-            return State(Condition.OFFLINE, msg("{program_name} has exited", program_name=program_name(params.start)))
+            return State(Condition.OFFLINE, msg("{program} has exited", program=program_name(params.start)))
         return (
             State(Condition.ONLINE, msg("process {pid} is running", pid=main.pid))
             if main.pid

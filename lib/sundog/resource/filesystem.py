@@ -18,9 +18,9 @@ from sundog.solaris.storage import mnttab
 from sundog.system.log import log
 from sundog.system.run import CommandFailed, CommandResult
 
-TITLE = msg("file system on a shared disk")
+TITLE = "file system on a shared disk"
 DRILL_ROLE = "other-storage"
-EXAMPLE = msg("{type: filesystem, device: /dev/dsk/c0t1d0s0, mountpoint: /shop}")
+EXAMPLE = "{type: filesystem, device: /dev/dsk/c0t1d0s0, mountpoint: /shop}"
 #: Without logging, fsck reads the whole disk.
 METHODS_S = (7200, 600)
 STARTING = msg("is being mounted")
@@ -72,7 +72,7 @@ class FileSystemType(Field):
     @classmethod
     def objection(cls, text: str) -> str:
         if text in ("zfs", "nfs"):
-            return msg("use the resource type {value} for that", value="zpool" if text == "zfs" else "nas")
+            return msg("use the resource type {type} for that", type="zpool" if text == "zfs" else "nas")
         return strangers(text, "") or ("" if 0 < len(text) <= 8 else msg("it must have 1 to 8 letters"))
 
 
@@ -112,7 +112,7 @@ def run_fsck(host: Host, params: Params) -> None:
     command = [FSCK, "-F", params.fstype or "ufs"]
     if host.run([*command, "-m", params.device.raw], timeout_s=QUERY_TIMEOUT_S).rc != FSCK_NEEDS_CHECK:
         return
-    log(msg("sundog: {device} was not cleanly unmounted; running fsck", device=params.device))
+    log(f"sundog: {params.device} was not cleanly unmounted; running fsck")
     options = ["-y"] if params.repair == "all" else ["-o", "p"]
     result = host.run([*command, *options, params.device.raw], timeout_s=FSCK_TIMEOUT_S)
     if result.timed_out:
@@ -139,13 +139,13 @@ def stop(host: Host, params: Params) -> None:
     if remaining:  # the next host would write to it as well
         raise FileSystemBusy(
             msg(
-                "cannot unmount {device}: another file system is mounted over it on {remaining}",
+                "cannot unmount {device}: another file system is mounted over it on {mountpoint}",
                 device=params.device,
-                remaining=remaining[0],
+                mountpoint=remaining[0],
             ),
             msg(
-                "run 'umount {remaining}' until 'mount -p' no longer lists {device}",
-                remaining=remaining[0],
+                "run 'umount {mountpoint}' until 'mount -p' no longer lists {device}",
+                mountpoint=remaining[0],
                 device=params.device,
             ),
         )
@@ -224,7 +224,7 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
     if not mountpoints:
         return None
     return Activity(
-        msg("{device} is mounted on {mountpoints}", device=params.device, mountpoints=mountpoints[0]),
+        msg("{device} is mounted on {mountpoint}", device=params.device, mountpoint=mountpoints[0]),
         f"umount {mountpoints[0]}",
         adoptable=mountpoints == [params.mountpoint],
         writes=True,
@@ -280,10 +280,10 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
         problems.append(
             Problem(
                 msg(
-                    "this host finds no {fstype} file system on {device}: {last_line}",
+                    "this host finds no {fstype} file system on {device}: {output}",
                     fstype=fstype,
                     device=params.device,
-                    last_line=result.last_line,
+                    output=result.last_line,
                 ),
                 msg("compare the output of 'fstyp {raw}' here and on a host that can mount it", raw=params.device.raw),
             )

@@ -19,9 +19,9 @@ from sundog.solaris.net.ipadm import AddressObject
 from sundog.system.prefetch import Query
 from sundog.system.run import Run
 
-TITLE = msg("floating IP address")
+TITLE = "floating IP address"
 DRILL_ROLE = "address"
-EXAMPLE = msg("{type: floating-ip, address: 10.0.0.100/24}")
+EXAMPLE = "{type: floating-ip, address: 10.0.0.100/24}"
 METHODS_S = (120, 120)
 STARTING = msg("is being configured")
 STOPPING = msg("is being removed")
@@ -208,9 +208,9 @@ def wait_until_usable(host: Host, name: str, cidr: Cidr) -> None:
             arp_entry = describe_arp_entry(host, cidr)
             raise AddressInUse(
                 msg(
-                    "address {cidr} is in use by another machine on {partition}",
+                    "address {cidr} is in use by another machine on {interface}",
                     cidr=cidr,
-                    partition=name.partition("/")[0],
+                    interface=name.partition("/")[0],
                 ),
                 msg(
                     "find that machine with 'arp {address}' and 'is using my IP address' in /var/adm/messages; "
@@ -221,11 +221,11 @@ def wait_until_usable(host: Host, name: str, cidr: Cidr) -> None:
             )
         raise AddressNotReady(
             msg(
-                "address {cidr} is {state} on {partition} after {duplicate_detection_timeout_s:g} s",
+                "address {cidr} is {state} on {interface} after {timeout_s:g} s",
                 cidr=cidr,
                 state=state,
-                partition=name.partition("/")[0],
-                duplicate_detection_timeout_s=DUPLICATE_DETECTION_TIMEOUT_S,
+                interface=name.partition("/")[0],
+                timeout_s=DUPLICATE_DETECTION_TIMEOUT_S,
             ),
             f"ipadm show-if {name.partition('/')[0]}; dladm show-link",
         )
@@ -271,7 +271,7 @@ def probe(host: Host, params: Params) -> State:
             Condition.FAILED, msg("address {address} is not in zone {zone}", address=params.address, zone=params.zone)
         )
     if existing.state == "ok":
-        warning = duplicate_warning(host, existing, params) or "".join(map(str, _prefix_problems(params, addresses)))
+        warning = duplicate_warning(host, existing, params) or join("", map(str, _prefix_problems(params, addresses)))
         return State(Condition.ONLINE, msg("{existing} is ok", existing=existing.name), warning=warning)
     if existing.state == "tentative":
         return State(Condition.UNKNOWN, msg("{existing} is tentative", existing=existing.name))
@@ -289,11 +289,8 @@ def probe(host: Host, params: Params) -> State:
         arp_entry = describe_arp_entry(host, params.address)
         return State(
             Condition.FAILED,
-            msg(
-                "address {address} is in use by another machine{value}",
-                address=params.address,
-                value=f": {arp_entry}" if arp_entry else "",
-            ),
+            msg("address {address} is in use by another machine", address=params.address)
+            + (msg(": {output}", output=arp_entry) if arp_entry else ""),
         )
     return State(Condition.FAILED, msg("address {address} is {state}", address=params.address, state=existing.state))
 
@@ -460,7 +457,7 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
                     "interface {name} has no address in the global zone, and its first address cannot belong to a zone",
                     name=name,
                 ),
-                msg("ipadm create-addr -T static -a ADDRESS/PREFIX {name}/v4", name=name),
+                f"ipadm create-addr -T static -a ADDRESS/PREFIX {name}/v4",
             )
         )
     return [*problems, *duplicate_problems(host, name, params, addresses)]

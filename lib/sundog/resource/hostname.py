@@ -22,8 +22,8 @@ from sundog.resource.parts.pending_update import PendingUpdate
 from sundog.solaris.host import Host
 from sundog.system.log import log
 
-TITLE = msg("DNS name")
-EXAMPLE = msg("{type: hostname, name: shop.example.com, server: 10.0.0.53, key_file: /etc/sundog/dns.key}")
+TITLE = "DNS name"
+EXAMPLE = "{type: hostname, name: shop.example.com, server: 10.0.0.53, key_file: /etc/sundog/dns.key}"
 METHODS_S = (120, 60)
 STARTING = msg("is being updated in DNS")
 ASKS_ALONE = MAY_FINISH_LATER = True
@@ -110,7 +110,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
         _update(host, params, is_urgent=True)
     except DnsQueryFailed as error:
         pending.create(error.what)
-        log(msg("sundog: {pending}", pending=_describe_pending(params, error.what)))
+        log(f"sundog: {_describe_pending(params, error.what)}")
 
 
 def keep(host: Host, params: Params) -> None:
@@ -133,7 +133,7 @@ def _pending_update(params: Params) -> PendingUpdate:
 
 
 def _describe_pending(params: Params, reason: str) -> str:
-    return msg("the DNS update of {params} is pending: {reason}", params=params.name, reason=reason)
+    return msg("the DNS update of {name} is pending: {reason}", name=params.name, reason=reason)
 
 
 def _update(host: Host, params: Params, is_urgent: bool = False, guard: Sequence[str] = ()) -> None:
@@ -161,40 +161,27 @@ def _update(host: Host, params: Params, is_urgent: bool = False, guard: Sequence
             return
         raise
     if result.timed_out and state.condition is not Condition.ONLINE:
-        raise DnsQueryFailed(
-            msg("{server} does not respond to updates of {params}", server=params.server, params=params.name)
-        )
+        raise DnsQueryFailed(msg("{host} does not respond to updates of {name}", host=params.server, name=params.name))
     # A server ignores an update of an alias, but reports success (RFC 2136, 3.4.2.2).
     if result.ok and state.condition is Condition.OFFLINE:
         raise NameNotChanged(
-            msg("{server} accepted the update, but {detail}", server=params.server, detail=state.detail),
+            msg("{host} accepted the update, but {detail}", host=params.server, detail=state.detail),
             msg("set server to the zone's primary server; if the name is an alias (CNAME), delete the alias"),
         )
     if not result.ok and state.condition is Condition.ONLINE:
-        log(
-            msg(
-                "sundog: {detail} already, but {server} refuses updates of it: {last_line}",
-                detail=state.detail,
-                server=params.server,
-                last_line=result.last_line,
-            )
-        )
+        log(f"sundog: {state.detail} already, but {params.server} refuses updates of it: {result.last_line}")
     elif not result.ok:
         # Without its key, nsupdate sends the update unsigned, and its last line shows only the server's refusal.
         if params.key_file is not None and not os.access(params.key_file, os.R_OK):
             raise NameNotChanged(
-                msg(
-                    "the key for {params}, {key_file}, cannot be read here",
-                    params=params.name,
-                    key_file=params.key_file,
-                ),
+                msg("the key for {name}, {key_file}, cannot be read here", name=params.name, key_file=params.key_file),
                 COPY_KEY_REMEDY,
             )
         raise NameNotChanged(
             msg(
-                "{server} did not accept the update of {params} to {address}",
-                server=params.server,
-                params=params.name,
+                "{host} did not accept the update of {name} to {address}",
+                host=params.server,
+                name=params.name,
                 address=address,
             ),
             msg("allow the update in the server's named.conf, with update-policy or allow-update and the key"),
@@ -219,7 +206,7 @@ def target_address(params: Params) -> str:
             sock.connect((str(params.server), PORT))
         except OSError as error:
             raise DnsQueryFailed(
-                msg("this host has no route to {server}: {error}", server=params.server, error=error.strerror),
+                msg("this host has no route to {host}: {error}", host=params.server, error=error.strerror),
                 "netstat -rn; ipadm show-addr",
             ) from None
         return str(sock.getsockname()[0])
@@ -249,15 +236,14 @@ def _look_up(params: Params, is_urgent: bool = False) -> State:
     wanted = target_address(params)
     resolved = query_addresses(params.server, params.name, AAAA if ":" in wanted else A, is_urgent)
     if resolved == [wanted]:
-        return State(Condition.ONLINE, msg("{params} is {wanted}", params=params.name, wanted=wanted))
+        return State(Condition.ONLINE, msg("{name} is {wanted}", name=params.name, wanted=wanted))
     return State(
         Condition.OFFLINE,
         msg(
-            "{params} is {resolved}, not {wanted}",
-            params=params.name,
-            resolved=join(msg(" and "), resolved) or "unknown",
-            wanted=wanted,
-        ),
+            "{name} is {resolved}, not {wanted}", name=params.name, resolved=join(msg(" and "), resolved), wanted=wanted
+        )
+        if resolved
+        else msg("{name} is unknown, not {wanted}", name=params.name, wanted=wanted),
     )
 
 
@@ -268,7 +254,7 @@ def query_addresses(server: str, name: str, kind: int, is_urgent: bool = False) 
     try:
         packet = dns_messages.build_query(name, kind, recursive=False)
     except dns_messages.MalformedMessage:
-        raise DnsQueryFailed(msg("{server} does not respond to queries for {name}", server=server, name=name)) from None
+        raise DnsQueryFailed(msg("{host} does not respond to queries for {name}", host=server, name=name)) from None
     with socket.socket(address_family(server), socket.SOCK_DGRAM) as sock:
         sock.settimeout(START_ANSWER_S if is_urgent else ANSWER_S)
         for _ in range(1 if is_urgent else TRIES):
@@ -280,7 +266,7 @@ def query_addresses(server: str, name: str, kind: int, is_urgent: bool = False) 
                 continue
             if dns_messages.is_reply_to(packet, answer) and len(answer) >= len(packet):
                 return addresses(answer, len(packet), kind, server)
-    raise DnsQueryFailed(msg("{server} does not respond to queries for {name}", server=server, name=name))
+    raise DnsQueryFailed(msg("{host} does not respond to queries for {name}", host=server, name=name))
 
 
 def addresses(answer: bytes, at: int, kind: int, server: str) -> list[str]:
@@ -291,13 +277,13 @@ def addresses(answer: bytes, at: int, kind: int, server: str) -> list[str]:
         header = dns_messages.parse_header(answer)
         if header.rcode not in (0, NO_SUCH_NAME):
             raise DnsQueryFailed(
-                msg("{server} refused the query with response code {rcode}", server=server, rcode=header.rcode)
+                msg("{host} refused the query with response code {rcode}", host=server, rcode=header.rcode)
             )
         if header.is_truncated or not header.is_authoritative:
-            raise DnsQueryFailed(msg("{server} sent a truncated or non-authoritative response", server=server))
+            raise DnsQueryFailed(msg("{host} sent a truncated or non-authoritative response", host=server))
         return sorted(dns_messages.parse_addresses(answer, kind))
     except dns_messages.MalformedMessage:
-        raise DnsQueryFailed(msg("{server} sent a malformed response", server=server)) from None
+        raise DnsQueryFailed(msg("{host} sent a malformed response", host=server)) from None
 
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
@@ -315,8 +301,8 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
                 *problems,
                 Problem(
                     msg(
-                        "the key for {params}, {key_file}, cannot be read here: {error}",
-                        params=params.name,
+                        "the key for {name}, {key_file}, cannot be read here: {error}",
+                        name=params.name,
                         key_file=params.key_file,
                         error=error.strerror,
                     ),
@@ -327,8 +313,8 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
             problems.append(
                 Problem(
                     msg(
-                        "other users can read the key for {params}, {key_file}",
-                        params=params.name,
+                        "other users can read the key for {name}, {key_file}",
+                        name=params.name,
                         key_file=params.key_file,
                     ),
                     f"chmod 600 {params.key_file}",
@@ -349,7 +335,7 @@ def standby_warnings(host: Host, params: Params, known: Mapping[str, str]) -> li
         try:
             _look_up(params)
         except DnsQueryFailed as error:
-            remedy = msg("ping {server}; dig @{server} {params}", server=params.server, params=params.name)
+            remedy = f"ping {params.server}; dig @{params.server} {params.name}"
             _standby_problems[key] = [Problem(msg("{what}, when queried from this host", what=error.what), remedy)]
         else:
             _standby_problems.pop(key, None)

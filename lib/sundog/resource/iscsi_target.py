@@ -21,16 +21,16 @@ from sundog.solaris.storage import comstar, zfs
 from sundog.solaris.storage.comstar import ITADM, STMFADM, run_change
 from sundog.system.run import CommandFailed, CommandResult
 
-TITLE = msg("iSCSI target")
-EXAMPLE = msg("{type: iscsi-target, target: 'iqn.2026-01.com.example:shop', volumes: [shopweb/disk1]}")
+TITLE = "iSCSI target"
+EXAMPLE = "{type: iscsi-target, target: 'iqn.2026-01.com.example:shop', volumes: [shopweb/disk1]}"
 METHODS_S = (300, 300)
 STARTING = msg("is being brought online")
 STOPPING = msg("is being taken offline")
 
 SERVICES = ("svc:/system/stmf:default", "svc:/network/iscsi/target:default")
-ALREADY_EXISTS = msg("already exists")
-ALREADY_CONFIGURED = msg("already configured")
-NOT_FOUND = msg("not found")
+ALREADY_EXISTS = "already exists"
+ALREADY_CONFIGURED = "already configured"
+NOT_FOUND = "not found"
 RETRY_DELAYS_S = (0.1, 0.2, 0.5, 1.0, *[2.0] * 20)
 
 
@@ -58,7 +58,7 @@ class IscsiName(Field):
 class TargetName(IscsiName):
     """The name of a target, which only one resource may use."""
 
-    exclusive = msg("iSCSI target")
+    exclusive = "iSCSI target"
     before_address = True
 
     @property
@@ -119,7 +119,7 @@ class ViewEntry(NamedTuple):
 
 def identity_key(volume: str) -> str:
     """Return the volume's key among the group's resource identities."""
-    return msg("volume {volume}", volume=volume)
+    return f"volume {volume}"
 
 
 def with_retries(host: Host) -> Host:
@@ -166,7 +166,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
                     served=served.get(volume),
                     wanted=wanted,
                 ),
-                msg("if it was replaced on purpose: {accept}", accept=accept()),
+                msg("if it was replaced on purpose: {command}", command=accept()),
             )
     set_sync(host, params)
     remove_stale_views(host, params, [served[volume] for volume in params.volumes])

@@ -33,15 +33,15 @@ from sundog.resource.parts.application.server import (
     ServerSetup,
     StopStage,
 )
-from sundog.resource.parts.application.server_log import explain_failure, quote_line
+from sundog.resource.parts.application.server_log import explain_from_output, quote_line
 
-TITLE = msg("MySQL or MariaDB server")
+TITLE = "MySQL or MariaDB server"
 DRILL_ROLE = "database"
-EXAMPLE = msg("{type: mysql, data: /shop/mysql}")
+EXAMPLE = "{type: mysql, data: /shop/mysql}"
 PLATFORMS = ("solaris", "linux")
 IN_CONTRACT = ASKS_ALONE = IS_SURVEYED = True
 
-QUERY = msg("select 1 from information_schema.schemata limit 1")
+QUERY = "select 1 from information_schema.schemata limit 1"
 CANNOT_CONNECT = 2002
 #: The files in which a server records the version of its data. MySQL 8.0 has none.
 VERSION_FILES = ("mysql_upgrade_info", "mariadb_upgrade_info", "mysql_upgrade_history")
@@ -96,7 +96,7 @@ class MySQLServer(Application):
     SERVICES = ("*mysql*", "*mariadb*", "*percona*")
     PACKAGED_UNITS = dict.fromkeys(("mariadb.service", "mysql.service", "mysqld.service"), "/var/lib/mysql")
     SUBJECT_OPTION = "--datadir"
-    STOP_STAGES = (StopStage(msg("normal shutdown"), "TERM", 1.0),)
+    STOP_STAGES = (StopStage("normal shutdown", "TERM", 1.0),)
     ERROR_LINE = r"\[ERROR\]|(?i:^error|fatal error)"
     REMEDIES = {
         r"Unable to lock|Can't lock aria control file": msg("another server has the data open: stop that server"),
@@ -223,14 +223,14 @@ class MySQLServer(Application):
         is_valid, output = self.capture(setup, [setup.installation.program, *options, "--print-defaults"])
         self.shell.script(': >"$1"', self.scratch_file, user=setup.user)  # an option may be a password
         if not is_valid:
-            raise explain_failure(self, msg("cannot read its option file"), output)
+            raise explain_from_output(self, msg("{title} cannot read its option file", title=self.title), output)
         ignored = _IGNORED_FILE.search(output)
         if ignored:
             raise ConfigProblem(
                 msg(
-                    "{title} would ignore its option file {ignored}, because every user may write to it",
+                    "{title} would ignore its option file {path}, because every user may write to it",
                     title=self.title,
-                    ignored=ignored[1],
+                    path=ignored[1],
                 ),
                 self.shell.for_operator(f"chmod o-w {ignored[1]}"),
             )
@@ -244,9 +244,9 @@ class MySQLServer(Application):
         if unreadable:
             raise ConfigProblem(
                 msg(
-                    "user {user} cannot read {splitlines}, which {config} includes",
+                    "user {user} cannot read {path}, which {config} includes",
                     user=setup.user.name,
-                    splitlines=unreadable.splitlines()[0],
+                    path=unreadable.splitlines()[0],
                     config=config,
                 ),
                 msg("correct the owner or mode of that file"),
@@ -287,13 +287,13 @@ class MySQLServer(Application):
         numbers = re.findall(r"ERROR (\d+)|: (\d{4}) - ", result.err)
         if not numbers:
             return ServerReply(
-                ReplyKind.NOT_READY, msg("{client} fails: {message}", client=setup.settings["client"], message=message)
+                ReplyKind.NOT_READY, msg("{client} fails: {output}", client=setup.settings["client"], output=message)
             )
         number = int("".join(numbers[-1]))
         if number != CANNOT_CONNECT:
             return _classify_error(number, message)
         if self.shell.exists(socket):
-            return ServerReply(ReplyKind.REFUSED, msg("the server accepts no connection: {message}", message=message))
+            return ServerReply(ReplyKind.REFUSED, msg("the server accepts no connection: {output}", output=message))
         return ServerReply(ReplyKind.BROKEN, msg("its socket {socket} does not exist", socket=socket))
 
 
@@ -302,11 +302,11 @@ def _classify_error(number: int, message: str) -> ServerReply:
     from sundog.monitor.parts.sql.database_check import SqlErrorKind
 
     if number in CAUSES[SqlErrorKind.FAILURE]:
-        return ServerReply(ReplyKind.BROKEN, msg("database failure: {message}", message=message))
+        return ServerReply(ReplyKind.BROKEN, msg("database failure: {output}", output=message))
     if number in CAUSES[SqlErrorKind.PASSING]:
-        return ServerReply(ReplyKind.NOT_READY, msg("the server reports {message}", message=message))
+        return ServerReply(ReplyKind.NOT_READY, msg("the server reports {output}", output=message))
     return ServerReply(
-        ReplyKind.ANSWERS, msg("the server responds"), msg("the health check cannot log in: {message}", message=message)
+        ReplyKind.ANSWERS, msg("the server responds"), msg("the health check cannot log in: {output}", output=message)
     )
 
 

@@ -16,9 +16,9 @@ from sundog.resource.parts.mount_operations import MountOptions, Mountpoint
 from sundog.solaris.host import Host
 from sundog.system.run import CommandFailed
 
-TITLE = msg("NFS mount")
+TITLE = "NFS mount"
 DRILL_ROLE = "other-storage"
-EXAMPLE = msg("{type: nas, source: 'filer:/export/shop', mountpoint: /shop}")
+EXAMPLE = "{type: nas, source: 'filer:/export/shop', mountpoint: /shop}"
 METHODS_S = (120, 300)
 STARTING = msg("is being mounted")
 STOPPING = msg("is being unmounted")
@@ -74,7 +74,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
         host, "nfs", params.source, params.mountpoint, params.options or "", MOUNT_TIMEOUT_S
     )
     if not result.ok:
-        raise CommandFailed(result, msg("ping {server}; showmount -e {server}", server=params.source.server))
+        raise CommandFailed(result, f"ping {params.source.server}; showmount -e {params.source.server}")
 
 
 def stop(host: Host, params: Params) -> None:
@@ -98,12 +98,12 @@ def second_look(host: Host, params: Params) -> State:
         return State(
             Condition.UNKNOWN,
             msg(
-                "{server} accepts connections, but {mountpoint} does not respond",
-                server=params.source.server,
+                "{host} accepts connections, but {mountpoint} does not respond",
+                host=params.source.server,
                 mountpoint=params.mountpoint,
             ),
         )
-    return State(Condition.FAILED, msg("this host cannot reach {server}", server=params.source.server), MOVE)
+    return State(Condition.FAILED, msg("this host cannot reach {host}", host=params.source.server), MOVE)
 
 
 def can_reach_server(host: Host, params: Params, timeout_s: float = CONNECT_TIMEOUT_S, tries: int = 1) -> bool:
@@ -135,10 +135,10 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
     return [
         Problem(
             msg(
-                "this host cannot reach {server}, port {server_port}",
-                server=params.source.server,
+                "this host cannot reach {host}, port {server_port}",
+                host=params.source.server,
                 server_port=server_port(params),
             ),
-            msg("ping {server}; getent hosts {server}", server=params.source.server),
+            f"ping {params.source.server}; getent hosts {params.source.server}",
         )
     ]

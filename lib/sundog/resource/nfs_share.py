@@ -26,8 +26,8 @@ from sundog.solaris.storage import shares
 from sundog.system import lock
 from sundog.system.log import log
 
-TITLE = msg("NFS share")
-EXAMPLE = msg("{type: nfs-share, path: /shop/files, options: 'rw=@10.0.0.0/24'}")
+TITLE = "NFS share"
+EXAMPLE = "{type: nfs-share, path: /shop/files, options: 'rw=@10.0.0.0/24'}"
 STARTING = msg("is being shared")
 STOPPING = msg("is being unshared")
 
@@ -156,11 +156,8 @@ def restore_clients(host: Host, params: Params) -> bool:
     )
     if not result.ok:
         log(
-            msg(
-                "sundog: NFSv4 clients of {path} will lose their locks: {last_line}",
-                path=params.path,
-                last_line=result.last_line or msg("the client records cannot be read"),
-            )
+            f"sundog: NFSv4 clients of {params.path} will lose their locks: "
+            f"{result.last_line or 'the client records cannot be read'}"
         )
     return bool(result.out.strip())
 
@@ -184,13 +181,7 @@ def note_dropped_locks(path: str) -> None:
         with open(_unshared_note(path), "w", encoding="utf-8"):
             pass
     except OSError as error:
-        log(
-            msg(
-                "sundog: NFSv4 clients of {path} will lose their locks if it is shared here again: {error}",
-                path=path,
-                error=error,
-            )
-        )
+        log(f"sundog: NFSv4 clients of {path} will lose their locks if it is shared here again: {error}")
 
 
 def has_dropped_locks(path: str) -> bool:
@@ -227,7 +218,7 @@ def restore_shares(host: Host, previous: list[shares.Share]) -> None:
             try:
                 share_directory(host, entry.path, entry.options)
             except SundogError as error:
-                log(msg("sundog: cannot share {path} again: {error}", path=entry.path, error=error))
+                log(f"sundog: cannot share {entry.path} again: {error}")
 
 
 def stop(host: Host, params: Params) -> None:
@@ -237,7 +228,7 @@ def stop(host: Host, params: Params) -> None:
             return
         error = keep(host, params)
         if error:
-            log(msg("sundog: cannot save the NFSv4 client records of {path}: {error}", path=params.path, error=error))
+            log(f"sundog: cannot save the NFSv4 client records of {params.path}: {error}")
         if has_v4_clients():
             note_dropped_locks(params.path)
         shares.unshare(host.run, "nfs", params.path)

@@ -8,12 +8,12 @@ from sundog.messages import msg
 from sundog.resource.parts.application.facts import ServerFacts
 from sundog.resource.parts.application.hooks import ApplicationHooks
 from sundog.resource.parts.application.server import ReplyKind, ServerReply, ServerSetup, StopStage
-from sundog.resource.parts.application.server_log import explain_failure
+from sundog.resource.parts.application.server_log import explain_from_output
 from sundog.resource.parts.application.web_server import NGINX_TOKEN, WebServer, WebServerParams, parse_address
 
-TITLE = msg("nginx server")
+TITLE = "nginx server"
 DRILL_ROLE = "web-server"
-EXAMPLE = msg("{type: nginx, config: /shop/web/nginx.conf}")
+EXAMPLE = "{type: nginx, config: /shop/web/nginx.conf}"
 PLATFORMS = ("solaris", "linux")
 IN_CONTRACT = ASKS_ALONE = IS_SURVEYED = True
 
@@ -82,7 +82,7 @@ class NginxServer(WebServer):
     SERVICES = ("*nginx*",)
     PACKAGED_UNITS = {"nginx.service": "/etc/nginx/nginx.conf"}
     SUBJECT_OPTION = "-c"
-    STOP_STAGES = (StopStage(msg("graceful shutdown"), "QUIT", 0.25), StopStage(msg("fast shutdown"), "TERM", 1.0))
+    STOP_STAGES = (StopStage("graceful shutdown", "QUIT", 0.25), StopStage("fast shutdown", "TERM", 1.0))
     ERROR_LINE = r"\[(emerg|crit)\]"
 
     def is_run_by_service(self, name: str, words: Collection[str]) -> bool:
@@ -95,13 +95,13 @@ class NginxServer(WebServer):
         self.create_volatile_parents(setup, self.shell.read(self.subject))
         if program.startswith(OMNIOS_PREFIX):
             self.shell.script('mkdir -p "$1"', OMNIOS_TEMPORARY, user=setup.user)
-        options = ["-c", self.subject, "-g", msg("pid {own_pid_file};", own_pid_file=self.own_pid_file)]
+        options = ["-c", self.subject, "-g", f"pid {self.own_pid_file};"]
         is_valid, dump = self.capture(setup, [program, "-T", *options])
         if not is_valid and '"pid" directive is duplicate' in dump:
             options = options[:2]
             is_valid, dump = self.capture(setup, [program, "-T", *options])
         if not is_valid:
-            raise explain_failure(self, msg("refuses its configuration"), dump)
+            raise explain_from_output(self, msg("{title} refuses its configuration", title=self.title), dump)
         directives = parse_dump(dump)
         top_level = {words[0]: words[1] for context, words in directives if not context}
         listens = [(context, words[1]) for context, words in directives if words[0] == "listen" and "quic" not in words]

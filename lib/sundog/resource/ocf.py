@@ -26,8 +26,8 @@ from sundog.resource.parts.ocf.exit_codes import PERMANENT_ERRORS, REFUSALS, Ocf
 from sundog.resource.parts.ocf.meta_data import LONGEST_TIMEOUT_S, read_meta_data
 from sundog.solaris.host import Host
 
-TITLE = msg("OCF resource agent")
-EXAMPLE = msg("{type: ocf, agent: 'heartbeat:symlink', params: {link: /etc/shop.conf, target: /shop/shop.conf}}")
+TITLE = "OCF resource agent"
+EXAMPLE = "{type: ocf, agent: 'heartbeat:symlink', params: {link: /etc/shop.conf, target: /shop/shop.conf}}"
 PLATFORMS = ("solaris", "linux")
 ASKS_ALONE = True
 MAY_RUN_SERVER = True
@@ -140,7 +140,7 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
 
 
 def newer_keys(params: Params) -> list[str]:
-    return [msg("type: ocf")]
+    return ["type: ocf"]
 
 
 def format_4_keys(params: Params) -> list[str]:
@@ -161,8 +161,6 @@ def started_within_s(params: Params) -> int:
 def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
     return {
         **host_dependencies.stop_before(*host_dependencies.ACCOUNT_SERVICES),
-        "start method": {
-            "timeout_seconds": msg("count: {started_within_s}", started_within_s=started_within_s(params))
-        },
-        "stop method": {"timeout_seconds": msg("count: {stopped_within_s}", stopped_within_s=stopped_within_s(params))},
+        "start method": {"timeout_seconds": f"count: {started_within_s(params)}"},
+        "stop method": {"timeout_seconds": f"count: {stopped_within_s(params)}"},
     }

@@ -31,18 +31,18 @@ from sundog.resource.parts.application.server import (
     ServerSetup,
     StopStage,
 )
-from sundog.resource.parts.application.server_log import explain_failure, quote_line
+from sundog.resource.parts.application.server_log import explain_from_output, quote_line
 from sundog.resource.parts.application.shell import SH
 from sundog.system.run import CommandResult
 
-TITLE = msg("Oracle instance and listener")
+TITLE = "Oracle instance and listener"
 DRILL_ROLE = "database"
-EXAMPLE = msg("{type: oracle, home: /u01/app/oracle/product/19c, sid: SHOP, listener: LISTENER}")
+EXAMPLE = "{type: oracle, home: /u01/app/oracle/product/19c, sid: SHOP, listener: LISTENER}"
 PLATFORMS = ("solaris", "linux")
 IN_CONTRACT = ASKS_ALONE = IS_SURVEYED = True
 
-STATE_QUERY = msg("select 'STATE=' || status || ',' || database_role from v$instance, v$database;")
-BACKUP_QUERY = msg("select 'BACKUP=' || count(*) from v$backup where status = 'ACTIVE';")
+STATE_QUERY = "select 'STATE=' || status || ',' || database_role from v$instance, v$database;"
+BACKUP_QUERY = "select 'BACKUP=' || count(*) from v$backup where status = 'ACTIVE';"
 #: ps(1) of illumos shows only this much of a command line.
 SHOWN_ARGUMENTS = 79
 LISTENER_STOP_S = 20.0
@@ -105,8 +105,8 @@ class OracleServer(Application):
     PRODUCT = "Oracle"
     PROGRAMS = ("sqlplus",)
     STOP_STAGES = (
-        StopStage(msg("shutdown immediate"), "immediate", 0.7),
-        StopStage(msg("shutdown abort"), "abort", 1.0),
+        StopStage("shutdown immediate", "immediate", 0.7),
+        StopStage("shutdown abort", "abort", 1.0),
     )
     ERROR_LINE = r"ORA-(?!32004)\d{5}|(TNS|SP2|LRM)-\d+"
     REMEDIES = {
@@ -133,7 +133,16 @@ class OracleServer(Application):
 
     @property
     def subject(self) -> str:
-        return join(msg(" and "), self._parts)
+        return " and ".join(self._parts)
+
+    @property
+    def shown_subject(self) -> str:
+        parts = []
+        if self.params.sid is not None:
+            parts.append(msg("instance {sid}", sid=self.params.sid))
+        if self.params.listener is not None:
+            parts.append(msg("listener {listener}", listener=self.params.listener))
+        return join(msg(" and "), parts)
 
     @property
     def _parts(self) -> list[str]:
@@ -170,7 +179,7 @@ class OracleServer(Application):
         return [SH, "-c", 'unset TWO_TASK ORACLE_PATH SQLPATH; exec env "$@"', "sh", *variables, *argv]
 
     def _sqlplus(self, *statements: str) -> list[str]:
-        lines = (msg("set heading off feedback off pagesize 0"), *statements, "exit")
+        lines = ("set heading off feedback off pagesize 0", *statements, "exit")
         return self._with_environment(SH, "-c", _FEED_SQLPLUS, "sh", f"{self._home}/bin/sqlplus", *lines)
 
     def _lsnrctl(self, setup: ServerSetup, command: str, timeout_s: float) -> CommandResult:
@@ -230,21 +239,23 @@ class OracleServer(Application):
         if self.params.listener is not None:
             result = self._lsnrctl(setup, "start", timeout_s)
             if not result.ok:
-                raise explain_failure(self, msg("cannot start the listener"), result.said)
+                raise explain_from_output(self, msg("{title} cannot start the listener", title=self.title), result.said)
         if self.params.sid is None:
             return 0
         # FORCE removes the shared memory of a crashed instance, which would cause ORA-01081.
         result = self.shell.attempt(
-            self._sqlplus(msg("startup force mount"), STATE_QUERY, BACKUP_QUERY), setup.user, timeout_s
+            self._sqlplus("startup force mount", STATE_QUERY, BACKUP_QUERY), setup.user, timeout_s
         )
         state = re.search(r"STATE=MOUNTED,(.*)", result.out)
         if state is None:
             problem = (
-                msg("has not mounted the database within {timeout_s:g} s", timeout_s=timeout_s)
+                msg(
+                    "{title} has not mounted the database within {timeout_s:g} s", title=self.title, timeout_s=timeout_s
+                )
                 if result.timed_out
-                else msg("cannot mount the database")
+                else msg("{title} cannot mount the database", title=self.title)
             )
-            raise explain_failure(self, problem, result.said, msg("its alert log"))
+            raise explain_from_output(self, problem, result.said, msg("its alert log"))
         if state[1].strip() != "PRIMARY":
             return 0  # opening a Data Guard standby needs a licence of its own
         ends_backup = self.params.end_backup == "true" and re.search(r"BACKUP=[1-9]", result.out)
@@ -274,7 +285,7 @@ class OracleServer(Application):
                 error = re.search(r"TNS-\d+.*", result.said)
                 return ServerReply(
                     ReplyKind.REFUSED,
-                    msg("lsnrctl reports {quote_line}", quote_line=quote_line(error[0] if error else result.last_line)),
+                    msg("lsnrctl reports {output}", output=quote_line(error[0] if error else result.last_line)),
                 )
             timeout_s = max(timeout_s - result.took_s, 1.0)
         return reply if self.params.sid is None else self._ask_instance(setup, timeout_s)
@@ -289,20 +300,20 @@ class OracleServer(Application):
         state = re.search(r"(?m)^STATE=([A-Z ]+),([A-Z ]*[A-Z])", result.out)
         if state is not None:
             is_ready = state[1] == "OPEN" or state[2] != "PRIMARY"
-            text = msg("the database is {state}, in the role {state2}", state=state[1].lower(), state2=state[2].lower())
+            text = msg("the database is {state}, in the role {role}", state=state[1].lower(), role=state[2].lower())
             return ServerReply(ReplyKind.ANSWERS if is_ready else ReplyKind.NOT_READY, text)
         error = _ORA_ERROR.search(result.said)
         number = int(error[1]) if error else 0
         message = quote_line(error[0] if error else result.last_line)
         if number in CAUSES[SqlErrorKind.FAILURE]:
-            return ServerReply(ReplyKind.BROKEN, msg("database failure: {message}", message=message))
+            return ServerReply(ReplyKind.BROKEN, msg("database failure: {output}", output=message))
         if number in CAUSES[SqlErrorKind.FULL]:
             return ServerReply(
                 ReplyKind.ANSWERS,
                 msg("the instance responds"),
-                msg("the health check cannot log in: {message}", message=message),
+                msg("the health check cannot log in: {output}", output=message),
             )
-        return ServerReply(ReplyKind.NOT_READY, msg("sqlplus reports {message}", message=message))
+        return ServerReply(ReplyKind.NOT_READY, msg("sqlplus reports {output}", output=message))
 
     # ---- stop
 
@@ -325,9 +336,7 @@ class OracleServer(Application):
                 )
         if not any(map(self._is_of_instance, running)):
             return True
-        result = self.shell.attempt(
-            self._sqlplus(msg("shutdown {request}", request=stage.request)), setup.user, max(timeout_s, 1.0)
-        )
+        result = self.shell.attempt(self._sqlplus(f"shutdown {stage.request}"), setup.user, max(timeout_s, 1.0))
         # A database that was not open or not mounted reports that, and shuts down all the same.
         return result.ok and set(_ORA_ERROR.findall(result.said)) <= {"01109", "01507"}
 

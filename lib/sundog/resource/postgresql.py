@@ -28,15 +28,15 @@ from sundog.resource.parts.application.server import (
     ServerSetup,
     StopStage,
 )
-from sundog.resource.parts.application.server_log import explain_failure, quote_line
+from sundog.resource.parts.application.server_log import explain_from_output, quote_line
 
-TITLE = msg("PostgreSQL server")
+TITLE = "PostgreSQL server"
 DRILL_ROLE = "database"
-EXAMPLE = msg("{type: postgresql, data: /shop/pg}")
+EXAMPLE = "{type: postgresql, data: /shop/pg}"
 PLATFORMS = ("solaris", "linux")
 IN_CONTRACT = ASKS_ALONE = IS_SURVEYED = True
 
-QUERY = msg("select 1 from pg_class limit 1")
+QUERY = "select 1 from pg_class limit 1"
 #: The exit statuses of pg_isready, which do not depend on the server's language.
 ACCEPTING = 0
 REJECTING = 1
@@ -89,7 +89,7 @@ class PostgreSQLServer(Application):
         "/usr/bin",  # Red Hat
     )
     SERVICES = ("*postgres*", "*pgsql*")
-    STOP_STAGES = (StopStage(msg("fast shutdown"), "INT", 0.8), StopStage(msg("immediate shutdown"), "QUIT", 1.0))
+    STOP_STAGES = (StopStage("fast shutdown", "INT", 0.8), StopStage("immediate shutdown", "QUIT", 1.0))
     # Clients that connect early cause FATAL messages too.
     ERROR_LINE = (
         r"(FATAL|PANIC):(?! +the database system is)|LOG: +(could not bind|unrecognized conf|invalid value|syntax)"
@@ -141,12 +141,12 @@ class PostgreSQLServer(Application):
                 return installation
         raise ConfigProblem(
             msg(
-                "{subject} needs PostgreSQL {major}, but {where} there is only ",
+                "{subject} needs PostgreSQL {major}, but {where} there is only {installed}",
                 subject=self.subject,
                 major=major,
                 where=self.shell.where,
-            )
-            + ", ".join(map(str, installed)),
+                installed=", ".join(map(str, installed)),
+            ),
             msg("install PostgreSQL {major}, or set bin to its directory", major=major),
         )
 
@@ -173,7 +173,7 @@ class PostgreSQLServer(Application):
         result = self.shell.script(_PRINT_PARAMETERS, " ".join(names), *command, user=setup.user)
         outputs = result.out.split(f"{_END_OF_VALUE}\n")[:-1]
         if not result.ok or len(outputs) != len(names):
-            raise explain_failure(self, msg("cannot read its configuration"), result.said)
+            raise explain_from_output(self, msg("{title} cannot read its configuration", title=self.title), result.said)
         return ["".join(output.splitlines()[-1:]) for output in outputs]
 
     def read_settings(self, setup: ServerSetup) -> Mapping[str, Any]:
@@ -282,19 +282,19 @@ class PostgreSQLServer(Application):
         first_line = "".join(query.err.strip().splitlines()[:1])
         message = quote_line(first_line.partition(" failed: ")[2] or first_line)
         if ping.rc == ACCEPTING and re.search(self.FAILURE_LINE, query.err):
-            return ServerReply(ReplyKind.BROKEN, msg("database failure: {message}", message=message))
+            return ServerReply(ReplyKind.BROKEN, msg("database failure: {output}", output=message))
         if ping.rc == ACCEPTING:
             return ServerReply(
                 ReplyKind.ANSWERS,
                 msg("the server responds"),
-                msg("the health check cannot log in: {message}", message=message),
+                msg("the health check cannot log in: {output}", output=message),
             )
         if ping.rc == REJECTING:
             return self._explain_rejection(message)
         socket = f"{host}/.s.PGSQL.{setup.settings['port']}"
         if host.startswith("/") and not self.shell.exists(socket):
             return ServerReply(ReplyKind.BROKEN, msg("its socket {socket} has been removed", socket=socket))
-        return ServerReply(ReplyKind.REFUSED, msg("the server accepts no connection: {message}", message=message))
+        return ServerReply(ReplyKind.REFUSED, msg("the server accepts no connection: {output}", output=message))
 
     def _explain_rejection(self, message: str) -> ServerReply:
         state = self._read_state()
@@ -305,7 +305,7 @@ class PostgreSQLServer(Application):
         # A shutdown that someone else has requested may wait for ever for its clients, and serves no new one.
         return ServerReply(
             ReplyKind.REFUSED if state == "stopping" else ReplyKind.NOT_READY,
-            msg("the server reports {message}", message=message),
+            msg("the server reports {output}", output=message),
         )
 
 

@@ -21,9 +21,9 @@ from sundog.solaris.zone import service_control, zones
 from sundog.system.log import log
 from sundog.system.run import CommandFailed, Run
 
-TITLE = msg("SMF service or systemd unit")
+TITLE = "SMF service or systemd unit"
 DRILL_ROLE = "service"
-EXAMPLE = msg("{type: service, fmri: 'svc:/network/http:apache24'}")
+EXAMPLE = "{type: service, fmri: 'svc:/network/http:apache24'}"
 PLATFORMS = ("solaris", "linux")
 
 #: Longer than any method of the service should take; the resource's own method has 600 s.
@@ -72,10 +72,10 @@ def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
     target, restart_on = (smf.RESTARTER, "none") if params.zone else (params.service, "error")
     return {
         "service dependency": {
-            "grouping": msg("astring: optional_all"),
-            "restart_on": msg("astring: {restart_on}", restart_on=restart_on),
-            "type": msg("astring: service"),
-            "entities": msg("fmri: {quote_value}", quote_value=smf.quote_value(target)),
+            "grouping": "astring: optional_all",
+            "restart_on": f"astring: {restart_on}",
+            "type": "astring: service",
+            "entities": f"fmri: {smf.quote_value(target)}",
         }
     }
 
@@ -104,7 +104,7 @@ def _read_zone_id(host: Host, params: Params) -> Optional[int]:
 
 def _svcs(params: Params) -> str:
     """Return svcs(1) as an operator calls it for this service in the global zone."""
-    return msg("zlogin {zone} svcs", zone=params.zone) if params.zone else "svcs"
+    return f"zlogin {params.zone} svcs" if params.zone else "svcs"
 
 
 def _describe_missing(params: Params) -> str:
@@ -127,13 +127,7 @@ def before_start(host: Host, params: Params) -> None:
         ):
             suspension_hold_files.add_dependency(host.run, params.service)
     except CommandFailed as error:
-        log(
-            msg(
-                "sundog: SMF may restart {service} for a moment while it is suspended: {error}",
-                service=params.service,
-                error=error,
-            )
-        )
+        log(f"sundog: SMF may restart {params.service} for a moment while it is suspended: {error}")
 
 
 def start(host: Host, params: Params, permit: Permit) -> None:
@@ -152,7 +146,7 @@ def _start_in_zone(host: Host, params: Params, zone: str) -> None:
     instance = read_state(host, params)
     warning = service_control.describe_early_start(host.run, zone, params.service)
     if warning:
-        log(msg("sundog: {warning}", warning=warning))
+        log(f"sundog: {warning}")
         if instance.state == smf.MAINTENANCE:  # it may have failed only because it started too early
             _disable(host, params)
     smf.enable(_smf_of(host, params), [params.service])
@@ -184,7 +178,7 @@ def _stop_in_zone(host: Host, params: Params, zone: str) -> None:
             if deadline is None:
                 deadline = time.monotonic() + service_control.BOOT_TIMEOUT_S * host.stretch
             if time.monotonic() >= deadline:
-                log(msg("sundog: halting zone {zone}, whose SMF does not respond: {error}", zone=zone, error=error))
+                log(f"sundog: halting zone {zone}, whose SMF does not respond: {error}")
                 zones.run_zoneadm(host.run, zone, "halt", timeout_s=ZONE_HALT_TIMEOUT_S)
                 return
         time.sleep(POLL_INTERVALS_S[-1])
@@ -248,10 +242,10 @@ def wait_for_state(host: Host, params: Params, *states: str) -> None:
         if stuck or time.monotonic() > deadline:
             raise ServiceFailed(
                 msg(
-                    "service {service} is {state}, not {states}",
+                    "service {service} is {state}, not {wanted}",
                     service=params.service,
                     state=instance.state,
-                    states=states[0],
+                    wanted=states[0],
                 ),
                 f"{_svcs(params)} -x {params.service}",
             )

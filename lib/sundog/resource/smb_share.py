@@ -16,8 +16,8 @@ from sundog.resource.parts.share_operations import SharedDirectory, ShareOptions
 from sundog.solaris.host import Host
 from sundog.solaris.storage import shares
 
-TITLE = msg("SMB share")
-EXAMPLE = msg("{type: smb-share, path: /shop/files, name: files}")
+TITLE = "SMB share"
+EXAMPLE = "{type: smb-share, path: /shop/files, name: files}"
 STARTING = msg("is being shared")
 STOPPING = msg("is being unshared")
 
@@ -29,7 +29,7 @@ class ShareName(Field):
 
     kind = msg("the name of a share")
     example = "files"
-    exclusive = msg("SMB share")
+    exclusive = "SMB share"
 
     @classmethod
     def objection(cls, text: str) -> str:
@@ -54,7 +54,7 @@ class ShareName(Field):
 class SmbDirectory(SharedDirectory):
     """A directory with only one share name: illumos lists a directory once, and unshare removes all its names."""
 
-    exclusive = msg("SMB folder")
+    exclusive = "SMB folder"
 
 
 class Params(NamedTuple):
@@ -87,7 +87,7 @@ def check_start(host: Host, params: Params, files: Mapping[str, str]) -> None:
     refusal = ShareName(params.name).refusal
     if refusal:
         raise ConfigProblem(
-            msg("the share cannot be called {params}: {refusal}", params=params.name, refusal=refusal),
+            msg("the share cannot be called {name}: {refusal}", name=params.name, refusal=refusal),
             msg("give it another name"),
         )
 
@@ -114,7 +114,7 @@ def probe(host: Host, params: Params) -> State:
     if state.condition is Condition.ONLINE and smb_server_state.has_lost_share(host.run, params.name):
         return State(
             Condition.OFFLINE,
-            msg("the SMB server has restarted, and no longer has the share {params}", params=params.name),
+            msg("the SMB server has restarted, and no longer has the share {name}", name=params.name),
         )
     if state.condition is not Condition.ONLINE and nfs_share.is_share_changing():
         return State(Condition.UNKNOWN, msg("{detail} while another share starts or stops", detail=state.detail))

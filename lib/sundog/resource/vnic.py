@@ -10,7 +10,7 @@ from typing import Annotated, Mapping, NamedTuple, Optional
 from sundog.config.fields import Field, strangers
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import MOVE, Activity, Condition, Permit, Problem, State
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.method_args import decode_value
 from sundog.resource.floating_ip import InterfaceName, address_label
 from sundog.solaris.host import Host
@@ -19,8 +19,8 @@ from sundog.solaris.net.dladm import DLADM
 from sundog.solaris.parsable_output import split_fields
 from sundog.system.run import CommandFailed, CommandResult
 
-TITLE = msg("virtual network interface")
-EXAMPLE = msg("{type: vnic, vnic: shop0, over: net0, mac: '2:8:20:1:2:3'}")
+TITLE = "virtual network interface"
+EXAMPLE = "{type: vnic, vnic: shop0, over: net0, mac: '2:8:20:1:2:3'}"
 METHODS_S = (120, 120)
 STARTING = msg("is being created")
 STOPPING = msg("is being deleted")
@@ -51,7 +51,7 @@ class MacAddress(Field):
 
     kind = msg("a MAC address")
     example = msg("'2:8:20:1:2:3', in quotes")
-    exclusive = msg("MAC address")
+    exclusive = "MAC address"
 
     @classmethod
     def objection(cls, text: str) -> str:
@@ -72,7 +72,7 @@ class MacAddress(Field):
 class VlanId(Field):
     """A VLAN ID."""
 
-    kind = "a VLAN ID"
+    kind = msg("a VLAN ID")
     example = msg("12, from 1 to 4094")
 
     @classmethod
@@ -99,7 +99,11 @@ def start(host: Host, params: Params, permit: Permit) -> None:
     existing = listed.get(params.vnic)
     if existing is not None and (existing.kind, existing.over) != ("vnic", params.over):
         raise ConfigProblem(
-            f"{params.vnic} is already the name of another link on this host: {existing.kind} {existing.over}".rstrip(),
+            msg(
+                "{vnic} is already the name of another link on this host: {link}",
+                vnic=params.vnic,
+                link=f"{existing.kind} {existing.over}".rstrip(),
+            ),
             msg("give the VNIC a name that no host has yet"),
         )
     if existing is None:
@@ -160,7 +164,7 @@ def stop(host: Host, params: Params) -> None:
             msg(
                 "{vnic} is in use: {blockers}",
                 vnic=params.vnic,
-                blockers=", ".join(blockers) or msg("a zone may have it"),
+                blockers=join(", ", blockers) or msg("a zone may have it"),
             ),
             msg("find its users with 'ipadm show-addr' and 'zoneadm list -v'"),
         )

@@ -28,9 +28,9 @@ from sundog.solaris.host import Host
 from sundog.solaris.storage import mnttab, zfs, zpool
 from sundog.system.run import CommandFailed, run
 
-TITLE = msg("replicated ZFS dataset")
+TITLE = "replicated ZFS dataset"
 DRILL_ROLE = "dataset"
-EXAMPLE = msg("{type: zfs-replica, dataset: tank/shop}")
+EXAMPLE = "{type: zfs-replica, dataset: tank/shop}"
 METHODS_S = (1800, 1800)
 STARTING = msg("is being taken over")
 STOPPING = msg("is being unmounted")
@@ -75,7 +75,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
     if terms.get("dataset") != dataset:
         raise NotPermitted(
             msg("the cluster has not chosen this host's copy of {dataset}", dataset=dataset),
-            msg("see 'sundog explain {own_group}'", own_group=own_group()),
+            msg("see 'sundog explain {group}'", group=own_group()),
         )
     if not terms["was_source"]:
         for problem in replica_inheritance.inheritance_problems(host, dataset, permit.known):
@@ -116,7 +116,7 @@ def _refuse_served_volumes(host: Host, dataset: str) -> None:
     served = stop_blockers.blocking_volumes(host, dataset, everybody=True)
     if served:
         raise mount_operations.FileSystemBusy(
-            msg("{dataset} is in use: {served}", dataset=dataset, served=", ".join(served))
+            msg("{dataset} is in use: {served}", dataset=dataset, served=join(", ", served))
         )
 
 
@@ -260,7 +260,7 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
 
 
 def newer_keys(params: Params) -> list[str]:
-    return [msg("type: zfs-replica")]
+    return ["type: zfs-replica"]
 
 
 def leaves(params: Params) -> Problem:

@@ -33,7 +33,7 @@ from sundog.system.run import CommandFailed
 
 TITLE = "zone"
 DRILL_ROLE = "zone"
-EXAMPLE = msg("{type: zone, zone: web1, config: zones/web1.cfg}")
+EXAMPLE = "{type: zone, zone: web1, config: zones/web1.cfg}"
 METHODS_S = (2400, 1800)
 STARTING = msg("is booting")
 STOPPING = msg("is shutting down")
@@ -134,7 +134,7 @@ def state_remedy(zone: str, state: str) -> str:
             "if its install was interrupted: zoneadm -z {zone} uninstall -F, which deletes its files, and install it",
             zone=zone,
         )
-    return f"zoneadm -z {zone} halt; uninstall would delete its files"
+    return msg("zoneadm -z {zone} halt; uninstall would delete its files", zone=zone)
 
 
 def needs_reattach(host: Host, existing: zones.Zone) -> bool:

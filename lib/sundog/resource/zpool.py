@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Annotated, Mapping, NamedTuple, Optional, Sequ
 from sundog.config.fields import PoolName
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import RESET, Activity, Condition, Permit, Problem, State, accept
-from sundog.messages import join, msg
+from sundog.messages import join, msg, msg_in
 from sundog.resource.parts import first_import_after_restore, pool_mount_check, pool_mounting
 from sundog.solaris.host import Host
 from sundog.solaris.storage import pool_disk_cache, zfs, zpool
@@ -24,9 +24,9 @@ from sundog.system.run import CommandFailed, CommandNotRun
 if TYPE_CHECKING:
     from sundog.resource.parts.pool_stale_check import StaleDeviceCheck
 
-TITLE = msg("ZFS pool")
+TITLE = "ZFS pool"
 DRILL_ROLE = "other-storage"
-EXAMPLE = msg("{type: zpool, pool: shopweb}")
+EXAMPLE = "{type: zpool, pool: shopweb}"
 METHODS_S = (1800, 1800)
 STARTING = msg("is being imported")
 STOPPING = msg("is being exported")
@@ -57,7 +57,7 @@ class Params(NamedTuple):
 
 def identity_key(params: Params) -> str:
     """Return the pool's key among the group's resource identities."""
-    return msg("pool {pool}", pool=params.pool)
+    return f"pool {params.pool}"
 
 
 def make_device_check(host: Host, params: Params, known: Mapping[str, str]) -> Optional["StaleDeviceCheck"]:
@@ -184,7 +184,7 @@ def wrong_guid_error(params: Params, guid: str, wanted: str) -> zpool.PoolForeig
             guid=guid,
             wanted=wanted,
         ),
-        msg("connect the disks of the right pool; if it was replaced on purpose: {accept}", accept=accept()),
+        msg("connect the disks of the right pool; if it was replaced on purpose: {command}", command=accept()),
     )
 
 
@@ -261,7 +261,7 @@ def format_blockers(host: Host, params: Params) -> str:
     except SundogError as error:
         # Do not let this error hide the more important one, that the pool is busy.
         return msg(" (cannot list the blocking processes: {what})", what=error.what)
-    return f" ({', '.join(blockers)})" if blockers else ""
+    return msg(" ({blockers})", blockers=join(", ", blockers)) if blockers else ""
 
 
 def probe(host: Host, params: Params) -> State:
@@ -304,11 +304,9 @@ def health_warning(host: Host, params: Params, health: str, others_hang: bool) -
         warnings.append(msg("pool {pool} is DEGRADED, not all its disks work: zpool status {pool}", pool=params.pool))
     if level:
         warnings.append(
-            msg(
-                "pool {pool} is {value}full: free space, or add a disk",
-                pool=params.pool,
-                value=msg("more than {level} % ", level=level) if percent < 100 else "",
-            )
+            msg("pool {pool} is more than {level} % full: free space, or add a disk", pool=params.pool, level=level)
+            if percent < 100
+            else msg("pool {pool} is full: free space, or add a disk", pool=params.pool)
         )
     return join("; ", warnings)
 
@@ -411,24 +409,32 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
             try:
                 unusual = adoption_blockers(host, params, name, imported.health, known)
             except SundogError:
-                unusual = [msg("and cannot be checked")]
+                unusual = [msg_in("after 'pool is imported'", "and cannot be checked")]
             return Activity(
-                " ".join([msg("pool {pool} is imported", pool=params.pool), *unusual]),
+                join(" ", [msg("pool {pool} is imported", pool=params.pool), *unusual]),
                 f"zpool export {name}",
                 adoptable=not unusual,
-                writes=f"with {zpool.READ_ONLY}" not in unusual,
+                writes=_describe_import_option(zpool.READ_ONLY) not in unusual,
             )
     return None
 
 
+def _describe_import_option(option: str) -> str:
+    return msg_in("after 'pool is imported'", "with {option}", option=option)
+
+
 def adoption_blockers(host: Host, params: Params, name: str, health: str, known: Mapping[str, str]) -> list[str]:
     """Return the reasons why a start cannot adopt the pool that is imported as `name`. Raises SundogError."""
-    renamed = [msg("as {name}", name=name)] if name != params.pool else []
+    renamed = [msg_in("after 'pool is imported'", "as {name}", name=name)] if name != params.pool else []
     if health not in WORKING:
-        return [*renamed, msg("and {health}", health=health)]
-    unusual = [*renamed, *(msg("with {option}", option=option) for option in zpool.import_options(host.run, name))]
+        return [*renamed, msg_in("after 'pool is imported'", "and {health}", health=health)]
+    unusual = [*renamed, *(_describe_import_option(option) for option in zpool.import_options(host.run, name))]
     check = None if unusual else make_device_check(host, params, known)
-    return [msg("from stale devices alone")] if check is not None and check.assess_imported().stale else unusual
+    return (
+        [msg_in("after 'pool is imported'", "from stale devices alone")]
+        if check is not None and check.assess_imported().stale
+        else unusual
+    )
 
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
@@ -495,11 +501,11 @@ def listing_problems(params: Params, listed: Sequence[zpool.ImportablePool], gui
         return [
             Problem(
                 msg(
-                    "this host sees {count} pools named {pool}, and the group's GUID is not known yet: ",
+                    "this host sees {count} pools named {pool}, and the group's GUID is not known yet: {guids}",
                     count=len(matches),
                     pool=params.pool,
-                )
-                + ", ".join(entry.guid for entry in matches),
+                    guids=", ".join(entry.guid for entry in matches),
+                ),
                 msg("rename the others: zpool import ID NEWNAME && zpool export NEWNAME"),
             )
         ]
@@ -530,10 +536,10 @@ def listing_problems(params: Params, listed: Sequence[zpool.ImportablePool], gui
         return [
             Problem(
                 msg(
-                    "pool {pool} would be {state} here: {status}",
+                    "pool {pool} would be {state} here: {output}",
                     pool=params.pool,
-                    state=matches[0].state or "unreadable",
-                    status=matches[0].status,
+                    state=matches[0].state or msg("unreadable"),
+                    output=matches[0].status,
                 ),
                 msg("'zpool import' shows which devices are missing"),
             )

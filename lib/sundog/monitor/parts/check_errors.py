@@ -51,11 +51,7 @@ def quote_output(received: Union[bytes, str]) -> str:
 
 def wrong_protocol_error(received: bytes, protocol: str) -> CheckInconclusive:
     return CheckInconclusive(
-        msg(
-            "the server does not speak {protocol}: it sent {quote_output}",
-            protocol=protocol,
-            quote_output=quote_output(received),
-        ),
+        msg("the server does not speak {protocol}: it sent {output}", protocol=protocol, output=quote_output(received)),
         msg("correct the monitor's port"),
         tells=True,
     )

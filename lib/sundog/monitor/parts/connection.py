@@ -85,9 +85,13 @@ class CheckContext:
         """Return the error for a timeout. `heard` is True if this connection has received data."""
         # A server whose earlier replies used up most of the time is slow, not silent.
         heard = heard or self._has_recent_reply()
-        problem = msg("did not finish its response") if heard else msg("did not respond")
+        problem = (
+            msg("{where} did not finish its response within {within_s:g} s", where=where, within_s=self.within_s)
+            if heard
+            else msg("{where} did not respond within {within_s:g} s", where=where, within_s=self.within_s)
+        )
         return CheckInconclusive(
-            msg("{where} {problem} within {within_s:g} s", where=where, problem=problem, within_s=self.within_s),
+            problem,
             silent=not heard,
         )
 
@@ -140,7 +144,9 @@ class CheckContext:
         try:
             return command.check(account, argv)
         except OSError as error:
-            raise CheckInconclusive(msg("{argv} cannot be run: {error}", argv=argv[0], error=error.strerror)) from None
+            raise CheckInconclusive(
+                msg("{program} cannot be run: {error}", program=argv[0], error=error.strerror)
+            ) from None
         finally:
             if self.reserve is None:
                 command.close()
@@ -213,7 +219,7 @@ def _resolve(host: str, port: int, left_s: float = 60.0) -> list[Any]:
         return socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
     except (OSError, UnicodeError) as error:
         raise CheckInconclusive(
-            msg("{host} cannot be resolved: {getattr}", host=host, getattr=getattr(error, "strerror", None) or error),
+            msg("{host} cannot be resolved: {error}", host=host, error=getattr(error, "strerror", None) or error),
             name_lookup.REMEDY,
             tells=True,
         ) from None
@@ -227,7 +233,11 @@ class ServerConnection:
     def __init__(self, call: CheckContext, host: str, port: int, kind: str = "tcp") -> None:
         self.call = call
         self.host = host
-        self.where = format_endpoint(host, port) + (msg(" in zone {zone}", zone=call.zone) if call.zone else "")
+        self.where = (
+            msg("{endpoint} in zone {zone}", endpoint=format_endpoint(host, port), zone=call.zone)
+            if call.zone
+            else format_endpoint(host, port)
+        )
         self.heard = False
         self._zlogin_pid = 0  # the zlogin process, for a connection inside a zone
         self._buffer = b""
@@ -291,7 +301,7 @@ class ServerConnection:
         if b"refused" in messages:
             raise CheckFailed(msg("nothing is listening at {where}", where=self.where))
         raise CheckInconclusive(
-            msg("{where} cannot be reached: {quote_output}", where=self.where, quote_output=quote_output(messages))
+            msg("{where} cannot be reached: {output}", where=self.where, output=quote_output(messages))
         )
 
     def _read_shell_line(self) -> bytes:
@@ -366,7 +376,13 @@ class ServerConnection:
             if len(self._buffer) > MAX_LINE_BYTES:
                 raise wrong_protocol_error(self._buffer, language)
             self._fill_buffer(
-                msg("a partial line: {quote_output}", quote_output=quote_output(self._buffer)) if self._buffer else ""
+                msg(
+                    "{where} closed the connection after a partial line: {output}",
+                    where=self.where,
+                    output=quote_output(self._buffer),
+                )
+                if self._buffer
+                else ""
             )
         line, _, self._buffer = self._buffer.partition(b"\n")
         return line.rstrip(b"\r")
@@ -374,7 +390,7 @@ class ServerConnection:
     def exactly(self, count: int, most: int = MAX_REPLY_BYTES) -> bytes:
         """Return the next `count` bytes, waiting for at most `most` of them."""
         while len(self._buffer) < min(count, most):
-            self._fill_buffer(msg("a partial response"))
+            self._fill_buffer(msg("{where} closed the connection after a partial response", where=self.where))
         data = self._buffer[:count]
         self._buffer = self._buffer[count:]
         return data
@@ -388,27 +404,25 @@ class ServerConnection:
         while not fits(self._buffer):
             if len(self._buffer) > MAX_REPLY_BYTES:
                 raise CheckInconclusive(
-                    msg(
-                        "the expected text is not in the first {max_reply_bytes} KiB",
-                        max_reply_bytes=MAX_REPLY_BYTES >> 10,
-                    ),
+                    msg("the expected text is not in the first {limit} KiB", limit=MAX_REPLY_BYTES >> 10),
                     tells=True,
                 )
             self._fill_buffer(
-                msg("only {quote_output}", quote_output=quote_output(self._buffer)) if self._buffer else ""
+                msg(
+                    "{where} closed the connection after only {output}",
+                    where=self.where,
+                    output=quote_output(self._buffer),
+                )
+                if self._buffer
+                else ""
             )
         return self._buffer
 
-    def _fill_buffer(self, so_far: str) -> None:
+    def _fill_buffer(self, if_closed: str) -> None:
+        """`if_closed` is the error for a connection that ends after some data."""
         data = self.receive(65536)
         if not data:
-            raise CheckFailed(
-                msg(
-                    "{where} closed the connection after {so_far}",
-                    where=self.where,
-                    so_far=so_far or msg("sending nothing"),
-                )
-            )
+            raise CheckFailed(if_closed or msg("{where} closed the connection after sending nothing", where=self.where))
         self._buffer += data
 
     def some(self, most: int) -> bytes:
@@ -428,9 +442,9 @@ class ServerConnection:
         if self._received > MAX_TOTAL_BYTES:
             raise CheckInconclusive(
                 msg(
-                    "{where} sent more than {max_total_bytes} MiB without ending its response",
+                    "{where} sent more than {limit} MiB without ending its response",
                     where=self.where,
-                    max_total_bytes=MAX_TOTAL_BYTES >> 20,
+                    limit=MAX_TOTAL_BYTES >> 20,
                 ),
                 tells=True,
             )
@@ -486,9 +500,7 @@ class ServerConnection:
         except ssl.SSLCertVerificationError as error:
             raise CertificateUntrusted(
                 msg(
-                    "the certificate of {where} is not trusted: {verify_message}",
-                    where=self.where,
-                    verify_message=error.verify_message,
+                    "the certificate of {where} is not trusted: {output}", where=self.where, output=error.verify_message
                 )
             ) from None
         except ssl.SSLError as error:
@@ -527,12 +539,9 @@ class ServerConnection:
         if expires_at is not None and expires_at - time.time() < EXPIRY_WARNING_S:
             date = time.strftime("%Y-%m-%d", time.gmtime(expires_at))
             self.call.warn(
-                msg(
-                    "the certificate of {where} {value} on {date}",
-                    where=self.where,
-                    value="expired" if expires_at < time.time() else "expires",
-                    date=date,
-                )
+                msg("the certificate of {where} expired on {date}", where=self.where, date=date)
+                if expires_at < time.time()
+                else msg("the certificate of {where} expires on {date}", where=self.where, date=date)
             )
 
 

@@ -45,7 +45,7 @@ IN_ZONE = {
 }
 #: Errors that mean that the disk or its path has failed. A full file system or a wrong name would be the same on any
 #: host.
-FAILURES = (msg("I/O error"), *map(os.strerror, (errno.EIO, errno.ENXIO, errno.ENODEV, errno.EROFS, errno.ESTALE)))
+FAILURES = ("I/O error", *map(os.strerror, (errno.EIO, errno.ENXIO, errno.ENODEV, errno.EROFS, errno.ESTALE)))
 #: This exit status and higher ones mean that the command could not be run.
 _NOT_EXECUTED = 126
 
@@ -77,9 +77,9 @@ def _run_timed(call: CheckContext, description: str, slow: Duration, operation: 
         )
     if result.rc:
         summary = msg(
-            "{description} failed: {splitlines}",
+            "{description} failed: {output}",
             description=description,
-            splitlines=clean((result.said.splitlines() or [msg("status {rc}", rc=result.rc)])[0], 200),
+            output=clean((result.said.splitlines() or [msg("status {status}", status=result.rc)])[0], 200),
         )
         if os.strerror(errno.ENOENT) in result.err and result.rc < _NOT_EXECUTED:
             raise TargetMissing(summary)
@@ -89,7 +89,7 @@ def _run_timed(call: CheckContext, description: str, slow: Duration, operation: 
             else CheckInconclusive(summary, tells=True)
         )
     took_s = result.took_s if call.zone else float(result.out)
-    summary = msg("{description} took {took_s:.0f} ms", description=description, took_s=took_s * 1000)
+    summary = msg("{description} took {took_ms:.0f} ms", description=description, took_ms=took_s * 1000)
     if took_s >= slow.seconds:
         call.warn(summary)
     return summary

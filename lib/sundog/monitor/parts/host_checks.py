@@ -68,7 +68,7 @@ def run_command(call: CheckContext, *argv: str, inside: bool = False) -> Command
     result = call.run(argv) if inside and call.zone else run(argv, timeout_s=call.left_s(argv[0], True))
     if result.timed_out:
         raise CheckInconclusive(
-            msg("{argv} did not finish within {within_s:g} s", argv=argv[0], within_s=call.within_s)
+            msg("{program} did not finish within {within_s:g} s", program=argv[0], within_s=call.within_s)
         )
     return result
 
@@ -83,9 +83,9 @@ def require_stdout(argv: Sequence[str], result: CommandResult) -> str:
     if result.rc:
         raise CheckInconclusive(
             msg(
-                "'{argv}' failed: {last_line}",
-                argv=" ".join(argv),
-                last_line=clean(result.last_line, 200) or msg("status {rc}", rc=result.rc),
+                "'{command}' failed: {output}",
+                command=" ".join(argv),
+                output=clean(result.last_line, 200) or msg("status {status}", status=result.rc),
             ),
             tells=True,
         )
@@ -94,11 +94,7 @@ def require_stdout(argv: Sequence[str], result: CommandResult) -> str:
 
 def unparsable_output_error(command: str, text: str) -> CheckInconclusive:
     return CheckInconclusive(
-        msg(
-            "the output of {command} cannot be parsed: {quote_output}",
-            command=command,
-            quote_output=quote_output(text.strip()),
-        ),
+        msg("the output of {command} cannot be parsed: {output}", command=command, output=quote_output(text.strip())),
         tells=True,
     )
 
@@ -137,7 +133,7 @@ def list_pids(call: CheckContext, name: Optional[str] = None) -> list[str]:
     result = run_command(call, PGREP, *(("-x", *zone, name.replace(".", "[.]")) if name else zone))
     if result.rc not in (0, 1):
         raise CheckInconclusive(
-            msg("the processes cannot be counted: {last_line}", last_line=result.last_line or msg("no answer"))
+            msg("the processes cannot be counted: {output}", output=result.last_line or msg("no answer"))
         )
     return result.out.split()
 

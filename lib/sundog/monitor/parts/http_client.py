@@ -59,7 +59,12 @@ class HttpPage(NamedTuple):
 
     @property
     def status_text(self) -> str:
-        return f"status {self.status} {clean(self.reason, 60)}".strip()
+        reason = clean(self.reason, 60)
+        return (
+            msg("status {status} {output}", status=self.status, output=reason)
+            if reason
+            else msg("status {status}", status=self.status)
+        )
 
     def in_utf8(self) -> bytes:
         """Return the body converted from its declared character set to UTF-8, or unchanged if that set is unknown."""
@@ -87,9 +92,7 @@ class HttpPage(NamedTuple):
     def unexpected(self, product: str) -> CheckInconclusive:
         return CheckInconclusive(
             msg(
-                "the response is not a {product} status page: {quote_output}",
-                product=product,
-                quote_output=quote_output(self.body),
+                "the response is not a {product} status page: {output}", product=product, output=quote_output(self.body)
             ),
             msg("correct the url"),
             tells=True,
@@ -114,7 +117,7 @@ def get_page(
     from base64 import b64encode
 
     password = read_password(params.password_file) if params.password_file else ""
-    login = msg("Basic ") + b64encode(f"{params.user}:{password}".encode()).decode()
+    login = "Basic " + b64encode(f"{params.user}:{password}".encode()).decode()
     page = _get(call, params, url, name, reads, accept, login if basic else "")
     if page.status != 401 or basic and not page.challenge:
         return page
@@ -133,7 +136,7 @@ def refuses_logins_with_401(call: CheckContext, params: Any, url: str, name: str
     """Return whether an unknown user gets status 401. If so, a 403 for the monitor's user is not a wrong password."""
     from base64 import b64encode
 
-    login = msg("Basic ") + b64encode(f"{NO_USER}:{NO_USER}".encode()).decode()
+    login = "Basic " + b64encode(f"{NO_USER}:{NO_USER}".encode()).decode()
     return _get(call, params, url, name, False, "*/*", login).status == 401
 
 
@@ -151,9 +154,7 @@ def get_status_page(call: CheckContext, params: Any, path: str, remedy: str, bas
         )
     if page.status != 200 and page.status < 500:
         what = msg(
-            "the server has no page {partition}: {status_text}",
-            partition=path.partition("?")[0],
-            status_text=page.status_text,
+            "the server has no page {path}: {status_text}", path=path.partition("?")[0], status_text=page.status_text
         )
         raise TargetMissing(what, remedy) if page.status in NOT_FOUND else CheckInconclusive(what, remedy, tells=True)
     return page
@@ -167,12 +168,12 @@ def _get(call: CheckContext, params: Any, address: str, name: str, reads: bool, 
     path = (url.path or "/") + (f"?{url.query}" if url.query else "")
     lines = [
         f"GET {path} HTTP/1.1",
-        msg("Host: {name}", name=name or url.netloc),
+        f"Host: {name or url.netloc}",
         "User-Agent: sundog-monitor",
-        msg("Accept: {accept}", accept=accept),
-        msg("Accept-Encoding: identity"),
-        msg("Connection: close"),
-        *([msg("Authorization: {login}", login=login)] if login else []),
+        f"Accept: {accept}",
+        "Accept-Encoding: identity",
+        "Connection: close",
+        *([f"Authorization: {login}"] if login else []),
     ]
     with call.to(url.hostname or "", url.port or (443 if url.scheme == "https" else 80)) as conn:
         if url.scheme == "https":
@@ -246,7 +247,7 @@ def _digest_header(challenge: str, url: str, user: str, password: str) -> str:
     passwords.add_password(None, url, user, password)
     try:
         offered = request.parse_keqv_list(request.parse_http_list(challenge))
-        return msg("Digest {authorization}", authorization=handler.get_authorization(request.Request(url), offered))
+        return f"Digest {handler.get_authorization(request.Request(url), offered)}"
     except (ValueError, IndexError, OSError):
         raise CheckInconclusive(
             msg("the server's Digest challenge is not supported"), msg("offer Digest with MD5, or Basic"), tells=True

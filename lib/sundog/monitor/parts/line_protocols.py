@@ -52,7 +52,7 @@ def open_session(call: CheckContext, protocol: LineProtocol, params: Any) -> Ser
             reply = _read_reply(conn, protocol, command)
             if not reply.startswith(accepted):
                 raise CheckInconclusive(
-                    msg("the server refuses to start TLS: {quote_output}", quote_output=quote_output(reply)),
+                    msg("the server refuses to start TLS: {output}", output=quote_output(reply)),
                     msg("check its TLS configuration"),
                     tells=True,
                 )
@@ -88,7 +88,7 @@ def send_login(conn: ServerConnection, protocol: LineProtocol, command: str, *ac
     reply = _read_reply(conn, protocol, command)
     if not reply.startswith(accepted):
         raise CheckInconclusive(
-            msg("the server refuses the login: {quote_output}", quote_output=quote_output(reply)),
+            msg("the server refuses the login: {output}", output=quote_output(reply)),
             msg("correct user and password_file"),
             tells=not reply.startswith(protocol.busy),
         )
@@ -107,8 +107,8 @@ def _require_reply(reply: bytes, protocol: LineProtocol, accepted: Prefixes) -> 
     if reply.startswith(accepted):
         return
     if reply.startswith(protocol.busy):
-        raise CheckInconclusive(msg("the server is busy: {quote_output}", quote_output=quote_output(reply)))
-    raise CheckFailed(msg("the server returns {quote_output}", quote_output=quote_output(reply)))
+        raise CheckInconclusive(msg("the server is busy: {output}", output=quote_output(reply)))
+    raise CheckFailed(msg("the server returns {output}", output=quote_output(reply)))
 
 
 def _read_reply(conn: ServerConnection, protocol: LineProtocol, command: str = "") -> bytes:

@@ -16,7 +16,15 @@ DAY_S = 86400
 #: Three days of samples outweigh a nightly dump that is deleted in the morning.
 MAX_SAMPLES = 72
 MIN_SAMPLES = 6
-WEEKDAYS = ("Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday")
+WEEKDAYS = (
+    msg("Monday"),
+    msg("Tuesday"),
+    msg("Wednesday"),
+    msg("Thursday"),
+    msg("Friday"),
+    msg("Saturday"),
+    msg("Sunday"),
+)
 
 Sample = tuple[int, int]  # time, bytes in use
 
@@ -50,8 +58,6 @@ def describe_day(now: float, then: float) -> str:
     today = time.localtime(now)
     other = time.localtime(then)
     if today[:3] == other[:3]:
-        return "today"
-    return msg(
-        "on {weekdays}",
-        weekdays=WEEKDAYS[other.tm_wday] if then - now < 6 * DAY_S else time.strftime("%Y-%m-%d", other),
-    )
+        return msg("today")
+    day = WEEKDAYS[other.tm_wday] if then - now < 6 * DAY_S else time.strftime("%Y-%m-%d", other)
+    return msg("on {day}", day=day)

@@ -27,7 +27,7 @@ MISSING = {
 CONFIG_ERRORS = {
     0xC0000022: msg("access denied"),
     0xC000007F: msg("no space left"),
-    0xC00000A2: "read-only",
+    0xC00000A2: msg("read-only"),
     0xC000005E: msg("no domain controller answers"),
     0xC000006D: msg("wrong user or password"),
     0xC0000071: msg("the password has expired"),

@@ -12,7 +12,6 @@ import signal
 import socket
 from typing import Sequence
 
-from sundog.messages import msg
 from sundog.monitor.parts.name_lookup import SHELL_LOOKUP, is_name
 from sundog.system import process
 from sundog.system.run import CommandResult, spawn
@@ -34,10 +33,11 @@ _CONNECT_BY_NAME = (
 )
 #: When either end closes, both directions end, even during the connect. The bash of a Solaris 10 zone lacks `wait -n`.
 #: Errors go to standard output, because zlogin may deliver standard error later, among the server's bytes.
-SCRIPT = msg(
-    "exec 4<&0 2>&1; {{ read <&4; kill -9 0; }} & {connect}; failed=$?; {{ kill -9 $!; wait $!; }} "
-    "2>/dev/null; [ $failed = 0 ] && echo + && {{ cat -u <&3 & a=$!; (trap 'kill -9 $!; exit' TERM; cat -u "
-    "<&4 >&3 & wait $!; kill -9 $a) & wait $a; kill $!; }} 2>/dev/null; exit\n"
+SCRIPT = (
+    "exec 4<&0 2>&1; {{ read <&4; kill -9 0; }} & {connect}; failed=$?; "
+    "{{ kill -9 $!; wait $!; }} 2>/dev/null; [ $failed = 0 ] && echo + && {{ cat -u <&3 & a=$!; "
+    "(trap 'kill -9 $!; exit' TERM; cat -u <&4 >&3 & wait $!; kill -9 $a) & "
+    "wait $a; kill $!; }} 2>/dev/null; exit\n"
 )
 EXIT_TIMEOUT_S = 1.0
 #: Replaces exit status 0, which from zlogin means that a signal killed the command.
@@ -66,7 +66,7 @@ def build_command(zone: str, user: str, argv: Sequence[str], within_s: float) ->
     # Pass a single argument, because some versions of zlogin add their own quotes around each of several.
     line = shlex.join(["exec", PLAIN_SHELL, "-c", _WRAPPER, "sh", str(math.ceil(within_s)), *argv])
     if user:
-        return [ZLOGIN, "-l", user, zone, msg("echo {output_mark}; {line}", output_mark=_OUTPUT_MARK, line=line)]
+        return [ZLOGIN, "-l", user, zone, f"echo {_OUTPUT_MARK}; {line}"]
     return [ZLOGIN, zone, line]
 
 

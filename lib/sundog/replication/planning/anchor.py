@@ -56,10 +56,11 @@ def has_lost_anchor(view: PoolView) -> bool:
 def require_anchor(view: PoolView, remedy: str) -> None:
     """Refuse a source whose tree was replaced or rolled back."""
     if has_lost_anchor(view):
-        change = "replaced" if is_replaced(view) else msg("rolled back")
         raise PlanRefused(
             RefusalCode.FOREIGN_DATA,
-            msg("{root} was {change} after it was replicated", root=view.live.root, change=change),
+            msg("{root} was replaced after it was replicated", root=view.live.root)
+            if is_replaced(view)
+            else msg("{root} was rolled back after it was replicated", root=view.live.root),
             remedy,
         )
 

@@ -112,9 +112,9 @@ def read_record(view: PoolView) -> Optional[CompletionRecord]:
                 error=error,
             ),
             msg(
-                "if another node has the data, rename {root} and {root2} here to get a full copy",
+                "if another node has the data, rename {root} and {store} here to get a full copy",
                 root=view.live.root,
-                root2=view.store.root,
+                store=view.store.root,
             ),
         ) from None
 

@@ -83,24 +83,26 @@ def check_tree(view: PoolView) -> None:
     encrypted = {each.name for each in datasets if each.encryption_root}
     for dataset in datasets:
         if dataset.encryption_root and not view.can_send_raw:
-            problem = msg("is encrypted, and this host's ZFS cannot send it as stored")
+            problem = msg("{dataset} is encrypted, and this host's ZFS cannot send it as stored", dataset=dataset.name)
             remedy = msg("update the host, or replicate an unencrypted dataset")
         elif dataset.encryption_root and not is_within(dataset.encryption_root, root):
             problem = msg(
-                "inherits its key from {encryption_root}, which is not replicated",
+                "{dataset} inherits its key from {encryption_root}, which is not replicated",
+                dataset=dataset.name,
                 encryption_root=dataset.encryption_root,
             )
             remedy = msg(
                 "give it a key of its own with 'zfs change-key -o keyformat=... {dataset}'", dataset=dataset.name
             )
         elif not dataset.encryption_root and parent_of(dataset.name) in encrypted:
-            problem = msg("is unencrypted below an encrypted dataset, where a standby cannot receive it")
+            problem = msg(
+                "{dataset} is unencrypted below an encrypted dataset, where a standby cannot receive it",
+                dataset=dataset.name,
+            )
             remedy = msg("move it with 'zfs rename'")
         else:
             continue
-        raise PlanRefused(
-            RefusalCode.ENCRYPTION, msg("{dataset} {problem}", dataset=dataset.name, problem=problem), remedy
-        )
+        raise PlanRefused(RefusalCode.ENCRYPTION, problem, remedy)
 
 
 def list_unfinished_receives(view: PoolView) -> set[str]:

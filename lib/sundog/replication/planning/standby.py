@@ -91,9 +91,9 @@ def _check_platform(view: PoolView, manifest: Manifest) -> None:
         raise PlanRefused(
             RefusalCode.STREAM_FORMAT,
             msg(
-                "the source sends {stream_format} streams, and the standby reads {stream_format2} streams",
+                "the source sends {stream_format} streams, and the standby reads {standby_format} streams",
                 stream_format=manifest.stream_format,
-                stream_format2=view.stream_format,
+                standby_format=view.stream_format,
             ),
             msg("use only Solaris nodes or only illumos nodes in this group"),
         )

@@ -60,8 +60,8 @@ class PeerChannel:
         if len(payload) > MAX_MESSAGE_BYTES:
             raise MessageTooLarge(
                 msg(
-                    "a message has {count} bytes, and the limit is {max_message_bytes}",
-                    count=len(payload),
+                    "a message has {size} bytes, and the limit is {max_message_bytes}",
+                    size=len(payload),
                     max_message_bytes=MAX_MESSAGE_BYTES,
                 )
             )
@@ -99,7 +99,9 @@ class PeerChannel:
                 on_data(self._fill(buffer[:size]))
             elif kind != KEEPALIVE or size:
                 raise ChannelBroken(
-                    msg("the peer sent an unexpected frame of kind {kind!r} with {size} bytes", kind=kind, size=size)
+                    msg(
+                        "the peer sent an unexpected frame of kind {kind} with {size} bytes", kind=repr(kind), size=size
+                    )
                 )
 
     def _read_message(self, size: int) -> Plain:

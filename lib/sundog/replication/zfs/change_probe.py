@@ -11,7 +11,6 @@ import struct
 import tempfile
 from typing import IO, Sequence
 
-from sundog.messages import msg
 from sundog.replication.zfs.invocation import call_zfs_with_stream
 from sundog.system.run import never_cancelled
 
@@ -29,7 +28,7 @@ def is_unchanged_since(snapshot: str, send_options: Sequence[str]) -> bool:
     dataset = snapshot.partition("@")[0]
     with tempfile.TemporaryFile() as stream:
         arguments = ["send", *send_options, "-i", snapshot, dataset]
-        call_zfs_with_stream(msg("look for changes in"), dataset, arguments, never_cancelled, stdout=stream.fileno())
+        call_zfs_with_stream("look for changes in", dataset, arguments, never_cancelled, stdout=stream.fileno())
         stream.seek(0)
         return _is_empty(stream)
 

@@ -32,7 +32,7 @@ from sundog.solaris.storage.dataset_trees import is_in_tree
 from sundog.system.run import CommandFailed, never_cancelled, run
 
 SNAPSHOTS_PER_COMMAND = 100
-_MISSING = (msg("does not exist"), msg("could not find any snapshots"))
+_MISSING = ("does not exist", "could not find any snapshots")
 
 
 class CommandZfs:
@@ -52,7 +52,7 @@ class CommandZfs:
         listed = run([zpool.ZPOOL, "list", "-H", "-o", "bootfs", check_name(pool)], timeout_s=TIMEOUT_S)
         if listed.ok:
             if listed.out.strip() != "-":
-                raise ZfsError(ZfsFailure.UNSUPPORTED, msg("replicate in the boot pool"), pool)
+                raise ZfsError(ZfsFailure.UNSUPPORTED, "replicate in the boot pool", pool)
             return
         if "no such pool" not in listed.said:
             raise CommandFailed(listed)
@@ -107,7 +107,7 @@ class CommandZfs:
 
     def snapshot(self, snapshot: str, *, recursive: bool = False, properties: Optional[Properties] = None) -> None:
         options = [*(["-r"] if recursive else []), *_property_options(properties or {})]
-        call_zfs(msg("create the snapshot"), snapshot, "snapshot", *options, check_name(snapshot, "@"))
+        call_zfs("create the snapshot", snapshot, "snapshot", *options, check_name(snapshot, "@"))
 
     def destroy_snapshots(self, snapshots: Sequence[str]) -> None:
         by_dataset = defaultdict(list)
@@ -127,14 +127,14 @@ class CommandZfs:
 
     def hold(self, tag: str, snapshots: Sequence[str]) -> None:
         names = [check_name(snapshot, "@") for snapshot in snapshots]
-        call_zfs_for_each("hold", names, "hold", tag, harmless=(msg("tag already exists"),))
+        call_zfs_for_each("hold", names, "hold", tag, harmless=("tag already exists",))
 
     def release(self, tag: str, snapshots: Sequence[str]) -> None:
         names = [check_name(snapshot, "@") for snapshot in snapshots]
-        call_zfs_for_each("release", names, "release", tag, harmless=(msg("no such tag"), *_MISSING))
+        call_zfs_for_each("release", names, "release", tag, harmless=("no such tag", *_MISSING))
 
     def bookmark(self, snapshot: str, bookmark: str) -> None:
-        call_zfs(msg("create the bookmark"), bookmark, "bookmark", check_name(snapshot, "@"), check_name(bookmark, "#"))
+        call_zfs("create the bookmark", bookmark, "bookmark", check_name(snapshot, "@"), check_name(bookmark, "#"))
 
     def destroy_bookmark(self, bookmark: str) -> None:
         if self.capabilities.has_bookmarks:
@@ -143,11 +143,11 @@ class CommandZfs:
     def clone(self, snapshot: str, dataset: str) -> None:
         origin = check_name(snapshot, "@").partition("@")[0]
         if call_zfs("read", origin, "get", "-H", "-o", "value", "type", origin).strip() == "volume":
-            call_zfs(msg("create the clone"), dataset, "clone", snapshot, check_name(dataset))
+            call_zfs("create the clone", dataset, "clone", snapshot, check_name(dataset))
             return
         with mount_guard.lock_notes():
             options = _property_options({"canmount": "off", mount_guard.NOTE: "canmount=on"})
-            call_zfs(msg("create the clone"), dataset, "clone", *options, snapshot, check_name(dataset))
+            call_zfs("create the clone", dataset, "clone", *options, snapshot, check_name(dataset))
             mount_guard.restore({dataset: "canmount=on"})
 
     def promote(self, dataset: str) -> None:
@@ -161,7 +161,7 @@ class CommandZfs:
             call_zfs("rename", dataset, "rename", *names)
 
     def rollback(self, snapshot: str) -> None:
-        call_zfs(msg("roll back to"), snapshot, "rollback", check_name(snapshot, "@"))
+        call_zfs("roll back to", snapshot, "rollback", check_name(snapshot, "@"))
 
     def set_properties(self, name: str, properties: Properties) -> None:
         check_name(name, "@" if "@" in name else "")
@@ -180,7 +180,7 @@ class CommandZfs:
         settings = [_format_setting(prop, value) for prop, value in properties.items()]
         commands = [settings] if settings and self._dialect.takes_lists else [[setting] for setting in settings]
         for arguments in commands:
-            call_zfs(msg("set a property of"), name, "set", *arguments, name)
+            call_zfs("set a property of", name, "set", *arguments, name)
 
     def clear_property(self, name: str, prop: str) -> None:
         check_name(name, "@" if "@" in name else "")
@@ -192,10 +192,10 @@ class CommandZfs:
             states = mount_guard.read_mount_states(name) if mount_guard.affects_mounts(prop) else []
             adds_share = prop.startswith("share")
             with mount_guard.guard_mounts(name, states, adds_share=adds_share, lifts_zoned=prop != "zoned"):
-                call_zfs(msg("clear a property of"), name, "inherit", check_property(prop), name)
+                call_zfs("clear a property of", name, "inherit", check_property(prop), name)
 
     def unmount(self, dataset: str) -> None:
-        call_zfs("unmount", dataset, "unmount", check_name(dataset), harmless=(msg("not currently mounted"),))
+        call_zfs("unmount", dataset, "unmount", check_name(dataset), harmless=("not currently mounted",))
 
     def load_keys(self, dataset: str) -> None:
         if not self._dialect.encryption_property:
@@ -207,21 +207,21 @@ class CommandZfs:
         locked = [row for name, row in rows.items() if is_in_tree(name, dataset) and "unavailable" in row[1:2]]
         if self._dialect.is_solaris:
             if locked:
-                call_zfs(msg("load the key of"), dataset, "key", "-l", "-r", dataset)
+                call_zfs("load the key of", dataset, "key", "-l", "-r", dataset)
             return
         locations = {name: row[3] for name, row in rows.items() if "://" in row[-1]}
         for root in dict.fromkeys(row[2] for row in locked):
             holders = [name for name in locations if is_in_tree(root, name)]
             if not holders:
-                raise ZfsError(ZfsFailure.KEY, msg("load the key of"), root, msg("its keylocation is prompt"))
+                raise ZfsError(ZfsFailure.KEY, "load the key of", root, msg("its keylocation is prompt"))
             location = locations[max(holders, key=len)]
-            call_zfs(msg("load the key of"), root, "load-key", "-L", location, root, harmless=(msg("already loaded"),))
+            call_zfs("load the key of", root, "load-key", "-L", location, root, harmless=("already loaded",))
 
     def send_size(self, request: SendRequest) -> Optional[int]:
         # illumos has no dry run from a bookmark.
         if not self.capabilities.can_estimate_size or "#" in (request.base or ""):
             return None
-        output = call_zfs(msg("estimate the size of"), request.snapshot, "send", "-nP", *self._send_arguments(request))
+        output = call_zfs("estimate the size of", request.snapshot, "send", "-nP", *self._send_arguments(request))
         sizes = [line.split("\t")[-1] for line in output.splitlines() if line.startswith(("full\t", "incremental\t"))]
         return sum(int(size) for size in sizes if size.isdigit())
 
@@ -245,9 +245,9 @@ class CommandZfs:
         if request.base:
             check_name(request.base, "#" if "#" in request.base else "@")
         if request.is_encrypted and not self.capabilities.can_send_raw:
-            raise ZfsError(ZfsFailure.UNSUPPORTED, msg("send encrypted data as stored from"), request.snapshot)
+            raise ZfsError(ZfsFailure.UNSUPPORTED, "send encrypted data as stored from", request.snapshot)
         if request.resume_token and not self.capabilities.can_resume:
-            raise ZfsError(ZfsFailure.CANNOT_RESUME, msg("resume sending"), request.snapshot)
+            raise ZfsError(ZfsFailure.CANNOT_RESUME, "resume sending", request.snapshot)
 
     def _resume_on_solaris(
         self, request: SendRequest, arguments: list[str], fd: int, is_cancelled: IsCancelled
@@ -261,11 +261,11 @@ class CommandZfs:
                     "send", request.snapshot, arguments, is_cancelled, stdin=checkpoint.fileno(), stdout=fd
                 )
         except ValueError as error:
-            raise ZfsError(ZfsFailure.CANNOT_RESUME, msg("resume sending"), request.snapshot) from error
+            raise ZfsError(ZfsFailure.CANNOT_RESUME, "resume sending", request.snapshot) from error
         except ZfsError as error:
             if error.failure in (ZfsFailure.CANCELLED, ZfsFailure.BROKEN_STREAM, ZfsFailure.SUSPENDED):
                 raise
-            raise ZfsError(ZfsFailure.CANNOT_RESUME, msg("resume sending"), request.snapshot, error.said) from error
+            raise ZfsError(ZfsFailure.CANNOT_RESUME, "resume sending", request.snapshot, error.said) from error
 
     def receive(
         self,
@@ -313,7 +313,7 @@ class CommandZfs:
         return pool in self._resuming_pools
 
     def abort_receive(self, dataset: str) -> None:
-        action = msg("discard the interrupted receive of")
+        action = "discard the interrupted receive of"
         check_name(dataset)
         if not self.capabilities.can_resume:
             return

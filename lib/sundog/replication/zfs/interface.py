@@ -10,9 +10,9 @@ import enum
 from typing import Callable, Mapping, Optional, Protocol, Sequence
 
 from sundog.errors import SundogError
-from sundog.messages import msg
 from sundog.records import dataclass
 from sundog.replication.model import Dataset, Tree
+from sundog.replication.zfs.action_messages import describe_failed_action
 from sundog.system.run import never_cancelled
 
 #: Returns True once the caller has given up a transfer.
@@ -45,7 +45,7 @@ class ZfsError(SundogError):
 
     def __init__(self, failure: ZfsFailure, action: str, name: str, said: Optional[str] = None) -> None:
         super().__init__(
-            msg("cannot {action} {name}", action=action, name=name),
+            describe_failed_action(action, name),
             said=said,
             code=f"zfs-{failure.value}",
             fields={"name": name},

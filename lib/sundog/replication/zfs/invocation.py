@@ -45,13 +45,13 @@ def check_name(name: str, separator: str = "") -> str:
     """
     match = _NAME.fullmatch(name)
     if match is None or (match.group(1) or "")[:1] != separator:
-        raise ZfsError(ZfsFailure.OTHER, msg("use the name"), repr(name))
+        raise ZfsError(ZfsFailure.OTHER, "use the name", repr(name))
     return name
 
 
 def check_property(prop: str) -> str:
     if not _PROPERTY.fullmatch(prop):
-        raise ZfsError(ZfsFailure.OTHER, msg("use the property"), repr(prop))
+        raise ZfsError(ZfsFailure.OTHER, "use the property", repr(prop))
     return prop
 
 
@@ -70,12 +70,12 @@ def check_result(result: CommandResult, action: str, name: str, harmless: Sequen
             ZfsFailure.TIMED_OUT, action, name, msg("zfs did not end within {took_s:.0f} s", took_s=result.took_s)
         )
     if result.rc == -signal.SIGPIPE:
-        raise ZfsError(ZfsFailure.BROKEN_STREAM, action, name, msg("Broken pipe"))
+        raise ZfsError(ZfsFailure.BROKEN_STREAM, action, name, "Broken pipe")
     lines = result.err.partition("usage:")[0].strip().splitlines()
     errors = [line for line in lines if not any(phrase in line for phrase in harmless)]
     if result.rc == 1 and lines and not errors:
         return result.out
-    said = " ".join(errors[:2]) or f"zfs ended with status {result.rc}"
+    said = " ".join(errors[:2]) or msg("zfs ended with status {status}", status=result.rc)
     raise ZfsError(classify("\n".join(errors)), action, name, said)
 
 

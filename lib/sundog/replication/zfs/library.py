@@ -108,7 +108,7 @@ class LibraryZfs(CommandZfs):
         if recursive:
             super().snapshot(snapshot, recursive=True, properties=properties)
             return
-        with _translate_errors(msg("create the snapshot"), snapshot):
+        with _translate_errors("create the snapshot", snapshot):
             self._core.snapshot(check_name(snapshot, "@"), properties or {})
 
     def destroy_snapshots(self, snapshots: Sequence[str]) -> None:
@@ -133,7 +133,7 @@ class LibraryZfs(CommandZfs):
                 self._core.release(tag, held)
 
     def bookmark(self, snapshot: str, bookmark: str) -> None:
-        with _translate_errors(msg("create the bookmark"), bookmark):
+        with _translate_errors("create the bookmark", bookmark):
             self._core.bookmark(check_name(snapshot, "@"), check_name(bookmark, "#"))
 
     def destroy_bookmark(self, bookmark: str) -> None:
@@ -141,7 +141,7 @@ class LibraryZfs(CommandZfs):
             self._core.destroy_bookmark(check_name(bookmark, "#"))
 
     def clone(self, snapshot: str, dataset: str) -> None:
-        with _translate_errors(msg("create the clone"), dataset):
+        with _translate_errors("create the clone", dataset):
             self._core.clone(check_name(snapshot, "@"), check_name(dataset))
 
     def promote(self, dataset: str) -> None:
@@ -158,13 +158,13 @@ class LibraryZfs(CommandZfs):
             self._core.rename(*names)
 
     def rollback(self, snapshot: str) -> None:
-        with _translate_errors(msg("roll back to"), snapshot, _DEPENDENT_FAILURES):
+        with _translate_errors("roll back to", snapshot, _DEPENDENT_FAILURES):
             self._core.rollback_to(check_name(snapshot, "@").partition("@")[0], snapshot)
 
     def send_size(self, request: SendRequest) -> Optional[int]:
         if request.resume_token:
             return super().send_size(request)
-        with _translate_errors(msg("estimate the size of"), request.snapshot, _SEND_FAILURES):
+        with _translate_errors("estimate the size of", request.snapshot, _SEND_FAILURES):
             return self._core.send_space(request.snapshot, request.base, self._send_flags(request))
 
     def send(self, request: SendRequest, fd: int, is_cancelled: IsCancelled = never_cancelled) -> None:
@@ -217,14 +217,14 @@ def _translate_errors(
         said = (
             error.strerror
             if failure is ZfsFailure.OTHER
-            else msg("{value}, error {errno}", value=failure.value, errno=error.errno)
+            else msg("{failure}, error {errno}", failure=failure.value, errno=error.errno)
         )
         raise ZfsError(failure, action, name, said) from error
 
 
 def _describe(snapshots: Sequence[str]) -> str:
     return (
-        msg("{snapshots} and {count} more", snapshots=snapshots[0], count=len(snapshots) - 1)
+        msg("{snapshot} and {count} more", snapshot=snapshots[0], count=len(snapshots) - 1)
         if len(snapshots) > 1
         else "".join(snapshots)
     )

@@ -13,7 +13,6 @@ import os
 from typing import ContextManager, Iterable, Iterator, NamedTuple
 
 from sundog import directories
-from sundog.messages import msg
 from sundog.replication.zfs.invocation import call_zfs
 from sundog.solaris.storage.dataset_trees import is_in_tree
 from sundog.system.lock import exclusive_lock
@@ -111,11 +110,11 @@ def restore(notes: dict[str, str]) -> None:
     for setting in _RESTORABLE:
         for name in _names_with(setting, notes):
             if setting.endswith("="):
-                call_zfs(msg("restore a property of"), name, "inherit", setting[:-1], name)
+                call_zfs("restore a property of", name, "inherit", setting[:-1], name)
             else:
                 _set(name, setting)
     for name in notes:
-        call_zfs(msg("restore a property of"), name, "inherit", NOTE, name)
+        call_zfs("restore a property of", name, "inherit", NOTE, name)
 
 
 def _names_with(setting: str, notes: dict[str, str]) -> Iterable[str]:
@@ -140,4 +139,4 @@ def _rename(name: str, top: str, new_top: str) -> str:
 
 
 def _set(name: str, setting: str) -> None:
-    call_zfs(msg("set a property of"), name, "set", setting, name)
+    call_zfs("set a property of", name, "set", setting, name)

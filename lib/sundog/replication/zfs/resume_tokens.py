@@ -9,7 +9,6 @@ import struct
 import tempfile
 import zlib
 
-from sundog.messages import msg
 from sundog.replication.zfs.invocation import call_zfs, call_zfs_with_stream
 from sundog.system.run import never_cancelled
 
@@ -49,6 +48,6 @@ def read_solaris_checkpoint(dataset: str) -> str:
     """Return the checkpoint of an interrupted receive as a token."""
     with tempfile.TemporaryFile() as file:
         arguments = ["receive", "-C", dataset]
-        call_zfs_with_stream(msg("read the checkpoint of"), dataset, arguments, never_cancelled, stdout=file.fileno())
+        call_zfs_with_stream("read the checkpoint of", dataset, arguments, never_cancelled, stdout=file.fileno())
         file.seek(0)
         return base64.b64encode(file.read()).decode()

@@ -3,7 +3,6 @@
 import contextlib
 from typing import Optional
 
-from sundog.messages import msg
 from sundog.replication.zfs.command import CommandZfs
 from sundog.replication.zfs.dialect import ZfsDialect, detect_dialect
 from sundog.replication.zfs.interface import Zfs, ZfsError, ZfsFailure
@@ -28,7 +27,7 @@ def open_zfs(implementation: Optional[str] = None) -> Zfs:
 
 
 def _open_library(dialect: ZfsDialect, implementation: str) -> Zfs:
-    action = msg("use libzfs_core by")
+    action = "use libzfs_core by"
     # A library beside a command that cannot resume is too old, or belongs to another ZFS.
     if dialect.is_solaris or not dialect.capabilities.can_resume or implementation not in IMPLEMENTATIONS:
         raise ZfsError(ZfsFailure.UNSUPPORTED, action, implementation)

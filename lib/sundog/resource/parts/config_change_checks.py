@@ -54,7 +54,7 @@ def _check_resource(host: Host, plan: PlannedResource, files: Mapping[str, str])
             else None
         )
         if active is not None and active.adoptable:
-            text = msg("{config}: {what} outside the cluster", config=config.name, what=active.what)
+            text = msg("{resource}: {what} outside the cluster", resource=config.name, what=active.what)
             yield PrecheckProblem(plan.group.name, text, False, is_adoptable=True, stop_command=active.remedy)
     else:
         yield from _run_hook(plan, "lacks", config.params, files)
@@ -88,6 +88,6 @@ def _run_hook(plan: PlannedResource, name: str, *arguments: object) -> list[Prec
         problems = [str(defect(config.type, error))]
         is_conflict = False
     return [
-        PrecheckProblem(plan.group.name, msg("{config}: {text}", config=config.name, text=text), is_conflict)
+        PrecheckProblem(plan.group.name, msg("{resource}: {text}", resource=config.name, text=text), is_conflict)
         for text in problems
     ]

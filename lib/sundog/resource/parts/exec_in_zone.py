@@ -40,7 +40,7 @@ class ZoneCommands:
 
     @property
     def log_command(self) -> str:
-        return self._shell.for_operator(msg("tail {log}", log=self._log))
+        return self._shell.for_operator(f"tail {self._log}")
 
     @cached_property
     def _account(self) -> Optional[ServerAccount]:
@@ -103,7 +103,7 @@ class ZoneCommands:
 
     def _run_script(self, script: str, arguments: list[str], timeout_s: float) -> CommandResult:
         account = self._account
-        argv = [SH, "-c", msg("cd >/dev/null 2>&1; {script}", script=script), "sh", *arguments]
+        argv = [SH, "-c", f"cd >/dev/null 2>&1; {script}", "sh", *arguments]
         if account is not None:
             argv = ["/usr/bin/env", f"HOME={account.home}", f"LOGNAME={account.name}", f"USER={account.name}", *argv]
         return self._shell.attempt(argv, account, timeout_s)

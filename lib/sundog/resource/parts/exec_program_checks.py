@@ -24,7 +24,7 @@ _EXPANDED = frozenset("$`*?[")
 
 def identity_key(program: str) -> str:
     """Return the program's key among the group's resource identities."""
-    return msg("program {program}", program=program)
+    return f"program {program}"
 
 
 def find_programs(commands: Iterable[Optional[str]]) -> list[str]:

@@ -21,9 +21,9 @@ def make_command_error(
     if status is None:
         return CommandStatus(
             msg(
-                "{action} command {program_name} timed out after {timeout_s:g} s",
+                "{action} command {program} timed out after {timeout_s:g} s",
                 action=action,
-                program_name=program_name(command),
+                program=program_name(command),
                 timeout_s=timeout_s,
             ),
             msg("raise stop_timeout")
@@ -31,17 +31,22 @@ def make_command_error(
             else msg("append '&' if it is a server that stays in the foreground, or raise timeout"),
         )
     problem = (
-        msg("was killed by signal {value}", value=-status)
+        msg(
+            "{action} command {program} was killed by signal {signal}",
+            action=action,
+            program=program_name(command),
+            signal=-status,
+        )
         if status < 0
-        else msg("failed with status {status}", status=status)
+        else msg(
+            "{action} command {program} failed with status {status}",
+            action=action,
+            program=program_name(command),
+            status=status,
+        )
     )
     return error_class_for(status)(
-        msg(
-            "{action} command {program_name} {problem}",
-            action=action,
-            program_name=program_name(command),
-            problem=problem,
-        ),
+        problem,
         msg("see its output in {log_description}", log_description=log_description),
     )
 

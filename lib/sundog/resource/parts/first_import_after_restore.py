@@ -100,19 +100,19 @@ def import_problems(pool: str, listed: Sequence[zpool.ImportablePool], known: Ma
         return [
             Problem(
                 msg(
-                    "pool {pool} has GUID {guid}, and the restored backup has {guid2}",
+                    "pool {pool} has GUID {guid}, and the restored backup has {backup_guid}",
                     pool=pool,
                     guid=candidate.guid,
-                    guid2=guid,
+                    backup_guid=guid,
                 ),
-                msg("connect the right disks; if the pool was replaced on purpose: {accept}", accept=accept()),
+                msg("connect the right disks; if the pool was replaced on purpose: {command}", command=accept()),
             )
         ]
     if candidate.state == "DEGRADED":
         return [
             Problem(
                 msg("after a restore, pool {pool} is missing a device, which may hold newer data", pool=pool),
-                msg("connect all its disks; or, to serve it as it is: {accept}", accept=accept()),
+                msg("connect all its disks; or, to serve it as it is: {command}", command=accept()),
             )
         ]
     if candidate.is_imported_elsewhere or "last accessed by another system" in candidate.status:

@@ -7,8 +7,6 @@ The dependency is on the instance and not in the manifest, because svccfg ignore
 already has instances.
 """
 
-from sundog.messages import msg
-
 #: A stop command of a user may need a directory server, and an automounted home directory.
 ACCOUNT_SERVICES = ("svc:/milestone/name-services:default", "svc:/system/filesystem/autofs:default")
 
@@ -18,9 +16,9 @@ def stop_before(*fmris: str) -> dict[str, dict[str, str]]:
     entities = " ".join(f'"{fmri}"' for fmri in fmris)
     return {
         "host-services dependency": {
-            "grouping": msg("astring: optional_all"),
-            "restart_on": msg("astring: none"),
-            "type": msg("astring: service"),
-            "entities": msg("fmri: ({entities})", entities=entities),
+            "grouping": "astring: optional_all",
+            "restart_on": "astring: none",
+            "type": "astring: service",
+            "entities": f"fmri: ({entities})",
         }
     }

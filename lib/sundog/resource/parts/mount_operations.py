@@ -13,7 +13,7 @@ from typing import Optional
 from sundog.config.fields import Field, TablePath, strangers
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Condition, Problem, State
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.resource.parts import stop_blockers
 from sundog.solaris.host import Host
 from sundog.solaris.storage import mnttab
@@ -77,10 +77,10 @@ def is_mounted(host: Host, source: str, mountpoint: str) -> bool:
     if current is not None and current.source != source:
         raise MountpointInUse(
             msg(
-                "{source} is mounted on {mountpoint}, the mount point of {source2}",
+                "{source} is mounted on {mountpoint}, the mount point of {expected}",
                 source=current.source,
                 mountpoint=mountpoint,
-                source2=source,
+                expected=source,
             ),
             f"umount {mountpoint}",
         )
@@ -94,7 +94,7 @@ def refuse_symlink(mountpoint: str) -> None:
             msg(
                 "{mountpoint} contains a symbolic link, so this host lists it under another path", mountpoint=mountpoint
             ),
-            msg("write {realpath}", realpath=os.path.realpath(mountpoint)),
+            msg("write {path}", path=os.path.realpath(mountpoint)),
         )
 
 
@@ -146,17 +146,13 @@ def unmount(host: Host, source: str, mountpoint: str, timeout_s: float = UNMOUNT
 def busy_error(host: Host, source: str, mountpoint: str, pool: str = "") -> FileSystemBusy:
     """Return the error for a busy file system, with the blocking processes and mounts."""
     try:
-        blockers = ", ".join(list_blockers(host, mountpoint, pool, everybody=True))
+        blockers = join(", ", list_blockers(host, mountpoint, pool, everybody=True))
     except SundogError as error:
         # Do not let this error hide the more important one, that the file system is busy.
         blockers = msg("cannot list the blocking processes: {what}", what=error.what)
     return FileSystemBusy(
-        msg(
-            "cannot unmount {source}: {mountpoint} is in use{value}",
-            source=source,
-            mountpoint=mountpoint,
-            value=f" ({blockers})" if blockers else "",
-        ),
+        msg("cannot unmount {source}: {mountpoint} is in use", source=source, mountpoint=mountpoint)
+        + (msg(" ({blockers})", blockers=blockers) if blockers else ""),
         msg("stop the processes that use it: fuser -cu {mountpoint}", mountpoint=mountpoint),
     )
 
@@ -186,10 +182,10 @@ def check_mount(host: Host, source: str, mountpoint: str) -> State:
         return State(
             Condition.FAILED,
             msg(
-                "{source} is mounted on {mountpoint}, not {source2}",
+                "{source} is mounted on {mountpoint}, not {expected}",
                 source=current.source,
                 mountpoint=mountpoint,
-                source2=source,
+                expected=source,
             ),
         )
     result = host.run([DF, "-k", mountpoint], timeout_s=DF_TIMEOUT_S)
@@ -198,7 +194,7 @@ def check_mount(host: Host, source: str, mountpoint: str) -> State:
             Condition.UNKNOWN, msg("{source} does not respond on {mountpoint}", source=source, mountpoint=mountpoint)
         )
     if not result.ok:
-        return State(Condition.FAILED, f"{mountpoint}: {result.last_line}")
+        return State(Condition.FAILED, msg("{mountpoint}: {output}", mountpoint=mountpoint, output=result.last_line))
     used = re.search(r"\s(\d+)%", result.out)
     full = used is not None and int(used[1]) >= FULL_WARNING_PERCENT
     return State(
@@ -238,10 +234,10 @@ def mountpoint_problems(host: Host, source: str, mountpoint: str) -> list[Proble
     return [
         Problem(
             msg(
-                "{source} is mounted on {mountpoint} here, the mount point of {source2}",
+                "{source} is mounted on {mountpoint} here, the mount point of {expected}",
                 source=current.source,
                 mountpoint=mountpoint,
-                source2=source,
+                expected=source,
             ),
             f"umount {mountpoint}",
         )

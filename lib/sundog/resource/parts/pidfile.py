@@ -67,12 +67,18 @@ def find_main_process(run: Run, fmri: str, path: str) -> PidFileContent:
     """Like `read_pidfile`, but accept only a running process of the instance. Raises OSError, CommandFailed."""
     content = read_pidfile(path)
     if content.pid and (content.pid == os.getpid() or content.pid not in unit_processes.list_members(run, fmri)):
-        problem = msg("was not started by this resource") if is_process_alive(content.pid) else msg("is not running")
+        problem = (
+            msg(
+                "pid file {path} names process {pid}, which was not started by this resource",
+                path=path,
+                pid=content.pid,
+            )
+            if is_process_alive(content.pid)
+            else msg("pid file {path} names process {pid}, which is not running", path=path, pid=content.pid)
+        )
         return content._replace(
             pid=0,
-            problem=msg(
-                "pid file {path} names process {pid}, which {problem}", path=path, pid=content.pid, problem=problem
-            ),
+            problem=problem,
         )
     return content
 
@@ -135,12 +141,10 @@ def wait_until_written(run: Run, fmri: str, path: str, stale: PidFileContent, de
 
 
 def not_written_error(path: str, content: PidFileContent, has_processes: bool, log_command: str) -> CommandStatus:
-    when = msg("and all its processes have exited") if not has_processes else msg("and the start timed out")
+    problem = content.problem or msg("pid file {path} was not rewritten", path=path)
     return CommandStatus(
-        msg(
-            "{problem}, {when}",
-            problem=content.problem or msg("pid file {path} was not rewritten", path=path),
-            when=when,
-        ),
-        msg("see the log of this instance ({log_command}); correct pidfile, or raise timeout", log_command=log_command),
+        msg("{problem}, and the start timed out", problem=problem)
+        if has_processes
+        else msg("{problem}, and all its processes have exited", problem=problem),
+        msg("see the log of this instance ({command}); correct pidfile, or raise timeout", command=log_command),
     )

@@ -6,7 +6,7 @@ from sundog import monitor, platforms, resource
 from sundog.config.model import Cluster
 from sundog.errors import ConfigProblem
 from sundog.kinds import Problem
-from sundog.messages import msg
+from sundog.messages import join, msg
 
 NO_CLUSTER_MODE = Problem(
     msg("cluster mode needs Solaris or illumos"),
@@ -23,7 +23,7 @@ class Limit(NamedTuple):
 
     def __str__(self) -> str:
         return (
-            msg("{places}: {problem}", places=", ".join(self.places), problem=self.problem)
+            msg("{places}: {problem}", places=join(", ", self.places), problem=self.problem)
             if self.places
             else str(self.problem)
         )
@@ -69,7 +69,7 @@ def require_supported(cluster: Cluster) -> None:
     limits = describe_host_limits(cluster)
     if limits:
         raise ConfigProblem(
-            "\n  ".join([msg("this host cannot run the configuration:"), *limits]),
+            join("\n  ", [msg("this host cannot run the configuration:"), *limits]),
             code=UNSUPPORTED,
             fields={"limits": limits},
         )

@@ -20,7 +20,7 @@ FILE_SCHEME = "file://"
 
 def identity_key(pool: str) -> str:
     """Return the key under which the ledger records the key files. Like programs, they must exist on every host."""
-    return exec_program_checks.identity_key(msg("keys of {tree}", tree=describe_tree(pool)))
+    return exec_program_checks.identity_key(f"keys of {'dataset' if '/' in pool else 'pool'} {pool}")
 
 
 def load_keys(host: Host, pool: str) -> bool:
@@ -29,10 +29,7 @@ def load_keys(host: Host, pool: str) -> bool:
     for key in missing:
         if key.place == "prompt":
             log(
-                msg(
-                    "sundog: {key} stays locked because its key needs a prompt: zfs load-key {key}; zfs mount -a",
-                    key=key.name,
-                )
+                f"sundog: {key.name} stays locked because its key needs a prompt: zfs load-key {key.name}; zfs mount -a"
             )
         else:
             zfs.load_key(host.run, key)

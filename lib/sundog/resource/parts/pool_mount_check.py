@@ -13,8 +13,9 @@ import json
 import os
 from typing import NamedTuple, Optional, Sequence
 
-from sundog.messages import msg
+from sundog.messages import msg, msg_plural
 from sundog.replication.store import is_in_copy, store_name
+from sundog.resource.parts.name_lists import abbreviate_names
 from sundog.solaris.storage import mnttab, pool_disk_cache, zfs
 from sundog.system.run import Run
 
@@ -70,28 +71,39 @@ def check_mounts(run: Run, pool: str) -> MountHealth:
         save_expected(pool, current)
     # Without a record (an earlier version started the pool), it is unknown whether they were ever mounted.
     if pool in unmounted or unmounted and not mounted and recorded is not None:
-        active = (
-            msg("dataset {pool} is taken over", pool=pool) if "/" in pool else msg("pool {pool} is imported", pool=pool)
+        failure = (
+            msg(
+                "dataset {dataset} is taken over, but its data is not mounted: {names}",
+                dataset=pool,
+                names=_format_names(unmounted),
+            )
+            if "/" in pool
+            else msg(
+                "pool {pool} is imported, but its data is not mounted: {names}",
+                pool=pool,
+                names=_format_names(unmounted),
+            )
         )
-        return MountHealth(
-            failure=msg("{active}, but its data is not mounted: {names}", active=active, names=_format_names(unmounted))
-        )
+        return MountHealth(failure=failure)
     if unmounted:
         return MountHealth(
-            warning=msg(
-                "{names_with_verb} not mounted: run 'zfs mount {unmounted}', or set canmount=noauto if that is "
-                "intended",
-                names_with_verb=_names_with_verb(unmounted),
-                unmounted=unmounted[0],
+            warning=msg_plural(
+                "{names} is not mounted: run 'zfs mount {dataset}', or set canmount=noauto if that is intended",
+                "{names} are not mounted: run 'zfs mount {dataset}', or set canmount=noauto if that is intended",
+                len(unmounted),
+                names=_format_names(unmounted),
+                dataset=unmounted[0],
             )
         )
     unshared = list(dict.fromkeys(entry.name for entry in zfs.find_unshared(shares)))
     if unshared:
         return MountHealth(
-            warning=msg(
-                "{names_with_verb} not shared as sharenfs or sharesmb asks: run 'zfs share {unshared}'",
-                names_with_verb=_names_with_verb(unshared),
-                unshared=unshared[0],
+            warning=msg_plural(
+                "{names} is not shared as sharenfs or sharesmb asks: run 'zfs share {dataset}'",
+                "{names} are not shared as sharenfs or sharesmb asks: run 'zfs share {dataset}'",
+                len(unshared),
+                names=_format_names(unshared),
+                dataset=unshared[0],
             )
         )
     return MountHealth()
@@ -116,9 +128,4 @@ def _record_path(pool: str) -> str:
 
 
 def _format_names(names: Sequence[str]) -> str:
-    more = msg(" and {count} more", count=len(names) - MAX_LISTED) if len(names) > MAX_LISTED else ""
-    return ", ".join(names[:MAX_LISTED]) + more
-
-
-def _names_with_verb(names: Sequence[str]) -> str:
-    return f"{_format_names(names)} {'is' if len(names) == 1 else 'are'}"
+    return abbreviate_names(names, MAX_LISTED)

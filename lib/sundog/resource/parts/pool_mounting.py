@@ -9,6 +9,7 @@ from sundog.errors import ConfigProblem, SundogError
 from sundog.messages import msg
 from sundog.replication.store import is_in_copy
 from sundog.resource.parts import pool_mount_check
+from sundog.resource.parts.name_lists import abbreviate_names
 from sundog.solaris.storage import mnttab, zfs
 from sundog.solaris.storage.dataset_trees import describe_tree
 from sundog.solaris.storage.mountpoints import ZONE_BOOT_LOG as ZONE_BOOT_LOG
@@ -36,13 +37,7 @@ def mount_and_share(run: Run, pool: str, replicas: Sequence[str] = ()) -> None:
     except SundogError as error:
         errors = [str(error)]
     for text in errors:
-        log(
-            msg(
-                "sundog: {tree} is mounted, but not all of its file systems are shared: {text}",
-                tree=describe_tree(pool),
-                text=text,
-            )
-        )
+        log(f"sundog: {describe_tree(pool)} is mounted, but not all of its file systems are shared: {text}")
 
 
 def mount_missing(run: Run, pool: str, replicas: Sequence[str] = ()) -> list[str]:
@@ -89,7 +84,7 @@ def mount_missing(run: Run, pool: str, replicas: Sequence[str] = ()) -> list[str
                 zfs.mount(run, entry.name)
                 mounted.add(entry.name)
             except zfs.NotMountable as skipped:
-                log(msg("sundog: skipping {entry}: {what}", entry=entry.name, what=skipped.what))
+                log(f"sundog: skipping {entry.name}: {skipped.what}")
     finally:
         for name in moved:
             zfs.mount(run, name)
@@ -127,12 +122,11 @@ def _refuse_occupied_in(mounted: Sequence[mnttab.Mount], pool: str, mountpoint: 
         other = mount.source.partition("/")[0] if is_zfs else mount.source
         raise MountpointNotEmpty(
             msg(
-                "{mountpoint}, a mount point of {tree}, contains the mount {place} of {value}{other}",
+                "{mountpoint}, a mount point of {tree}, contains the mount {place} of {other}",
                 mountpoint=mountpoint,
                 tree=describe_tree(pool),
                 place=mount.place,
-                value=msg("pool ") if is_zfs else "",
-                other=other,
+                other=msg("pool {pool}", pool=other) if is_zfs else other,
             ),
             msg("change one of the mount points: zfs set mountpoint=PLACE {source}", source=mount.source)
             if is_zfs
@@ -140,14 +134,12 @@ def _refuse_occupied_in(mounted: Sequence[mnttab.Mount], pool: str, mountpoint: 
         )
     entries = list_contents(mountpoint, frozenset(mount.place for mount in mounted))
     if entries:
-        more = msg(" and {count} more", count=len(entries) - MAX_LISTED) if len(entries) > MAX_LISTED else ""
         raise MountpointNotEmpty(
             msg(
-                "{mountpoint}, a mount point of {tree}, is not empty on this host: it contains {entries}{more}",
+                "{mountpoint}, a mount point of {tree}, is not empty on this host: it contains {entries}",
                 mountpoint=mountpoint,
                 tree=describe_tree(pool),
-                entries=", ".join(entries[:MAX_LISTED]),
-                more=more,
+                entries=abbreviate_names(entries, MAX_LISTED),
             ),
             msg("inspect it and move it away: ls -la {mountpoint}", mountpoint=mountpoint),
         )

@@ -14,6 +14,7 @@ from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import own_group
 from sundog.messages import msg
 from sundog.resource.parts import pool_labels
+from sundog.resource.parts.name_lists import abbreviate_names
 from sundog.solaris.storage import pool_disk_cache, pool_status, zpool
 from sundog.system.log import log
 from sundog.system.prefetch import Query
@@ -54,9 +55,9 @@ class StaleDeviceCheck:
     def __init__(self, run: Run, pool: str, known: Mapping[str, str]) -> None:
         self._run = run
         self._pool = pool
-        self._guid = known.get(msg("pool {pool}", pool=pool), "")
-        self._current = device_tags.current_tags(known, msg("pool {pool}", pool=pool))
-        self._accepted = device_tags.accepted_tags(known, msg("pool {pool}", pool=pool))
+        self._guid = known.get(f"pool {pool}", "")
+        self._current = device_tags.current_tags(known, f"pool {pool}")
+        self._accepted = device_tags.accepted_tags(known, f"pool {pool}")
 
     def first_queries(self) -> list[Query]:
         """Return the queries with which `is_complete_in` begins for the disks on which this host last saw the pool."""
@@ -154,13 +155,8 @@ class StaleDeviceCheck:
         for guid in stale_pool_devices.abandoned_guids(assessment):
             new_state = zpool.retire_device(self._run, self._pool, guid)
             log(
-                msg(
-                    "sundog: pool {pool} starts on stale devices because an operator accepted the loss; device "
-                    "{guid} is {new_state}",
-                    pool=self._pool,
-                    guid=guid,
-                    new_state=new_state,
-                )
+                f"sundog: pool {self._pool} starts on stale devices because an operator accepted the loss; device "
+                f"{guid} is {new_state}"
             )
 
     def assess_imported(self) -> ImportVerdict:
@@ -212,19 +208,19 @@ class StaleDeviceCheck:
 
         The ledger keeps the text up to the first semicolon.
         """
-        age = msg(", {age} old", age=_format_age(time.time() - written_at(assessment.stale))) if with_age else ""
+        age = ", " + msg("{age} old", age=_format_age(time.time() - written_at(assessment.stale))) if with_age else ""
         return PoolStale(
             msg(
-                "pool {pool} has only stale devices here, last written {last_written}; stale: {disk_names}{age}",
+                "pool {pool} has only stale devices here, last written {last_written}; stale: {disk_names}",
                 pool=self._pool,
                 last_written=format_last_written(assessment.stale),
                 disk_names=format_disk_names(assessment.stale),
-                age=age,
-            ),
+            )
+            + age,
             msg(
-                "the group starts automatically when a current device is back; to give up all newer data, run "
-                "'sundog group online {own_group} --accept-loss'",
-                own_group=own_group(),
+                "the group starts automatically when a current device is back; to give up all newer data, "
+                "run '{command}'",
+                command=f"sundog group online {own_group()} --accept-loss",
             ),
         )
 
@@ -234,8 +230,7 @@ def disk_names(labels: Sequence[DeviceLabel]) -> list[str]:
 
 
 def format_disk_names(labels: Sequence[DeviceLabel]) -> str:
-    more = msg(" and {count} more", count=len(labels) - _MAX_LISTED) if len(labels) > _MAX_LISTED else ""
-    return ", ".join(disk_names(labels[:_MAX_LISTED])) + more
+    return abbreviate_names(disk_names(labels), _MAX_LISTED)
 
 
 def written_at(labels: Sequence[DeviceLabel]) -> int:
@@ -248,7 +243,7 @@ def format_last_written(labels: Sequence[DeviceLabel]) -> str:
 
 
 def _format_age(seconds: float) -> str:
-    for unit, length in (("d", 86400), ("h", 3600), ("min", 60)):
+    for unit, length in ((msg("{count} d"), 86400), (msg("{count} h"), 3600), (msg("{count} min"), 60)):
         if seconds >= 2 * length:
-            return f"{int(seconds // length)} {unit}"
-    return f"{max(int(seconds), 0)} s"
+            return unit.format(count=int(seconds // length))
+    return msg("{count} s", count=max(int(seconds), 0))

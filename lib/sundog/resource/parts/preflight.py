@@ -9,7 +9,7 @@ from sundog import platforms, resource
 from sundog.config.model import Group, Resource
 from sundog.errors import SundogError
 from sundog.kinds import Problem, defect
-from sundog.messages import msg
+from sundog.messages import edit, msg
 from sundog.solaris.host import Host
 from sundog.system.log import log
 from sundog.system.run import CommandResult, Run, never_cancelled
@@ -52,11 +52,7 @@ def run_preflight(
                 *resource.RESOURCES.lacking(config.type),
                 *resource.module(config.type).preflight(host, config.params, known),
             ]
-            # A type does not know which group it is checked for (see `kinds.own_group`).
-            problems += [
-                (config.name, _COMMAND_FOR_GROUP.sub(rf"\1 {group.name}", str(problem)))
-                for problem in resource_problems
-            ]
+            problems += [(config.name, _name_group(str(problem), group.name)) for problem in resource_problems]
         except SundogError as error:
             problems.append((config.name, str(error)))
         except OSError as error:
@@ -73,6 +69,11 @@ def run_preflight(
         except Exception as error:  # noqa: BLE001  # a bug in one type must not abort the checks of all groups
             problems.append((config.name, str(defect(config.type, error))))
     return problems
+
+
+def _name_group(text: str, group: str) -> str:
+    """Complete the commands in a message. A type does not know which group it is checked for (`kinds.own_group`)."""
+    return edit(text, lambda part: _COMMAND_FOR_GROUP.sub(rf"\1 {group}", part))
 
 
 def find_standby_warnings(host: Host, group: Group, known: Mapping[str, str]) -> dict[str, list[Problem]]:
@@ -115,11 +116,4 @@ def tidy_standby(host: Host, groups: Sequence[Group], known: Mapping[str, Mappin
                     with contextlib.suppress(SundogError):  # the preflight or the start reports the problem
                         prepare(host, config.params, known.get(group.name, {}))
             except Exception as error:  # noqa: BLE001 (as above)
-                log(
-                    msg(
-                        "sundog: cannot clean up after {group}.{config} on this host: {error}",
-                        group=group.name,
-                        config=config.name,
-                        error=error,
-                    )
-                )
+                log(f"sundog: cannot clean up after {group.name}.{config.name} on this host: {error}")

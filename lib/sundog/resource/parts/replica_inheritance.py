@@ -27,7 +27,7 @@ class PropertySetting(NamedTuple):
 
 
 def identity_key(dataset: str) -> str:
-    return msg("dataset {dataset}", dataset=dataset)
+    return f"dataset {dataset}"
 
 
 def describe_inheritance(host: Host, dataset: str) -> dict[str, str]:
@@ -60,9 +60,7 @@ def _describe_difference(dataset: str, prop: str, value: str, wanted: str) -> Pr
     else:
         remedy = f"zfs set {prop}={shlex.quote(wanted)} {parent}"
     if prop == "mountpoint" and not value.startswith("/"):
-        remedy += msg(
-            "; zfs unmount {dataset}", dataset=dataset
-        )  # zfs mounts the file systems that get their first mount point
+        remedy += f"; zfs unmount {dataset}"  # zfs mounts the file systems that get their first mount point
     return Problem(
         msg(
             "{dataset} inherits {prop}={value} from {parent} on this host, unlike on its last owner",
@@ -71,10 +69,11 @@ def _describe_difference(dataset: str, prop: str, value: str, wanted: str) -> Pr
             value=value,
             parent=parent,
         ),
-        msg(
-            "{remedy}; if the group is offline and the change is intended, run 'sundog group accept {own_group}'",
-            remedy=remedy,
-            own_group=own_group(),
+        remedy
+        + "; "
+        + msg(
+            "if the group is offline and the change is intended, run '{command}'",
+            command=f"sundog group accept {own_group()}",
         ),
     )
 

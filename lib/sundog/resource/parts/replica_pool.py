@@ -13,6 +13,7 @@ from sundog.kinds import Problem
 from sundog.messages import msg
 from sundog.replication.store import store_name
 from sundog.resource.parts import pool_mounting, stop_blockers
+from sundog.resource.parts.name_lists import abbreviate_names
 from sundog.solaris.host import Host
 from sundog.solaris.storage import zfs, zpool
 from sundog.solaris.storage.dataset_trees import is_in_tree
@@ -37,14 +38,9 @@ def keep_from_boot(host: Host, dataset: ReplicatedDataset) -> None:
     try:
         if _is_imported_at_boot(host, dataset.pool) and not _list_other_datasets(host, dataset):
             zpool.uncache_pool(host.run, dataset.pool)
-            log(
-                msg(
-                    "sundog: pool {pool} is no longer imported at boot; the replication service imports it",
-                    pool=dataset.pool,
-                )
-            )
+            log(f"sundog: pool {dataset.pool} is no longer imported at boot; the replication service imports it")
     except SundogError as error:
-        log(msg("sundog: cannot keep pool {pool} from being imported at boot: {error}", pool=dataset.pool, error=error))
+        log(f"sundog: cannot keep pool {dataset.pool} from being imported at boot: {error}")
 
 
 def _is_imported_at_boot(host: Host, pool: str) -> bool:
@@ -98,7 +94,6 @@ def pool_problems(host: Host, dataset: ReplicatedDataset) -> Iterator[Problem]:
         )
     others = _list_other_datasets(host, dataset) if _is_imported_at_boot(host, pool) else []
     if others:
-        more = msg(" and {count} more", count=len(others) - _MAX_LISTED) if len(others) > _MAX_LISTED else ""
         yield Problem(
             msg(
                 "this host imports pool {pool} at boot, and would mount {dataset} outside the cluster",
@@ -106,11 +101,10 @@ def pool_problems(host: Host, dataset: ReplicatedDataset) -> Iterator[Problem]:
                 dataset=dataset,
             ),
             msg(
-                "run 'zpool set cachefile=none {pool}' if nothing needs {others}{more} before Sundog has "
-                "started; otherwise use another pool",
+                "run 'zpool set cachefile=none {pool}' if nothing needs {others} before Sundog has started; "
+                "otherwise use another pool",
                 pool=pool,
-                others=", ".join(others[:_MAX_LISTED]),
-                more=more,
+                others=abbreviate_names(others, _MAX_LISTED),
             ),
         )
 

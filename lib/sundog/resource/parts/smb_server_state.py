@@ -66,7 +66,7 @@ def remove_from_server(run: Run, place: str, name: str) -> None:
         shares.share(run, "smb", place, name, persistent=True)
     except CommandFailed as failed:
         if not failed.done.timed_out:
-            log(msg("sundog: the SMB server may still have the share {name}: {failed}", name=name, failed=failed))
+            log(f"sundog: the SMB server may still have the share {name}: {failed}")
             return
     except shares.ShareUnchanged:
         pass  # the share was stored, but not passed to the server

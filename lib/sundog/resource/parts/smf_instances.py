@@ -14,7 +14,6 @@ from sundog.config.smf_values import property_value as property_value
 from sundog.config.smf_values import with_host_paths as with_host_paths
 from sundog.control.operation_table import CONFIGURE, MANAGE
 from sundog.control.rights import AUTHORISATIONS, group_authorisations
-from sundog.messages import msg
 from sundog.resource import hook, module, trait
 from sundog.solaris import smf
 from sundog.solaris.smf import quote_value
@@ -71,9 +70,9 @@ def group_batch(
         if fmri not in present.instances:
             service, _, name = fmri.rpartition(":")
             lines += [
-                msg("select {service}", service=service),
-                msg("add {name}", name=name),
-                msg("select {name}", name=name),
+                f"select {service}",
+                f"add {name}",
+                f"select {name}",
                 *_full_definition(wanted, set()),
                 *_completion_lines(fmri),
                 "refresh",
@@ -92,7 +91,7 @@ def group_batch(
             changes = wanted.lines
         if changes:
             lines += [
-                msg("select {fmri}", fmri=fmri),
+                f"select {fmri}",
                 *changes,
                 *(_completion_lines(fmri) if fmri in present.unfinished else ()),
                 "refresh",
@@ -164,12 +163,7 @@ def service_batch(type_name: str) -> str:
     (lscf_service_import). An instance gets the change at its next refresh.
     """
     is_group = type_name == "group"
-    lines = [
-        msg(
-            "select {group_prefix}",
-            group_prefix=GROUP_PREFIX.rstrip(":") if is_group else fmris.RESOURCE_PREFIX + type_name,
-        )
-    ]
+    lines = [f"select {GROUP_PREFIX.rstrip(':') if is_group else fmris.RESOURCE_PREFIX + type_name}"]
     lines += [f'setprop sundog/{key} = astring: ""' for key in _property_names(type_name)]
     for method, timeout_s in zip(("start", "stop"), GROUP_METHODS_S if is_group else trait(type_name, "METHODS_S")):
         lines += [
@@ -207,15 +201,13 @@ def timeouts_batch(cluster: Cluster, factors: Mapping[str, float], separator: st
     lines = []
     resources = [(group.name, member) for group in cluster.groups.values() for member in group.resources]
     for type_name in dict.fromkeys(member.type for _, member in resources):
-        lines.append(
-            msg("select {resource_prefix}{type_name}", resource_prefix=fmris.RESOURCE_PREFIX, type_name=type_name)
-        )
+        lines.append(f"select {fmris.RESOURCE_PREFIX}{type_name}")
         lines += [
             f"setprop {method}/timeout_seconds = count: {timeout_s * largest:.0f}"
             for method, timeout_s in zip(("start", "stop"), trait(type_name, "METHODS_S"))
         ]
     for group, member in resources:
-        lines.append(msg("select {fmri_of}", fmri_of=fmris.fmri_of(member.unit(group), separator)))
+        lines.append(f"select {fmris.fmri_of(member.unit(group), separator)}")
         lines += [
             f"setprop {method}/timeout_seconds = count: {timeout_s * factors.get(group, 1.0):.0f}"
             for method, timeout_s in _instance_timeouts_s(member).items()
@@ -228,10 +220,7 @@ def _instance_timeouts_s(resource: Resource) -> dict[str, int]:
     """Return, by method, the timeouts with which the instance overrides those of its service."""
     in_smf = hook(resource.type, "in_smf")
     groups = in_smf(resource.params) if in_smf is not None else {}
-    limits = {
-        method: groups.get(msg("{method} method", method=method), {}).get("timeout_seconds")
-        for method in ("start", "stop")
-    }
+    limits = {method: groups.get(f"{method} method", {}).get("timeout_seconds") for method in ("start", "stop")}
     return {method: int(limit.removeprefix("count: ")) for method, limit in limits.items() if limit}
 
 
@@ -247,7 +236,7 @@ def running_groups(run: Run) -> list[str]:
 
 def deletion_batch(obsolete: AbstractSet[str]) -> str:
     """Return the batch that deletes instances. Sorting puts groups before the resources that they depend on."""
-    return "".join(msg("delete {fmri}\n", fmri=fmri) for fmri in sorted(obsolete))
+    return "".join(f"delete {fmri}\n" for fmri in sorted(obsolete))
 
 
 def instance_properties(group: Group, resource: Resource) -> Mapping[str, str]:
@@ -276,7 +265,7 @@ def base_definition(values: Mapping[str, str], needs: Sequence[str]) -> Instance
         "setprop needs/type = astring: service",
         f"setprop needs/entities = fmri: ({' '.join(quote_value(fmri) for fmri in entities)})",
     ]
-    return InstanceDefinition([msg("general framework"), "sundog application", msg("needs dependency")], lines)
+    return InstanceDefinition(["general framework", "sundog application", "needs dependency"], lines)
 
 
 def type_specific_definition(resource: Resource) -> InstanceDefinition:

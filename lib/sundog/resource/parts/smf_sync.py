@@ -161,4 +161,4 @@ def _is_timeout(error: SundogError) -> bool:
 
 
 def _describe_error(error: SundogError) -> str:
-    return msg("{what}: {said}", what=error.what, said=error.said) if error.said else error.what
+    return msg("{what}: {output}", what=error.what, output=error.said) if error.said else error.what

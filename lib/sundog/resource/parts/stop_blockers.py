@@ -4,10 +4,10 @@ Before a stop, those that belong to the cluster's own resources are omitted, bec
 failed stop, the caller passes `everybody` to list them all.
 """
 
-from typing import Collection, Sequence
+from typing import Collection, Mapping, Sequence
 
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.method_args import decode_value
 from sundog.solaris import process_contracts, smf
 from sundog.solaris.host import Host
@@ -47,17 +47,7 @@ def blocking_processes(host: Host, mountpoints: Sequence[str], everybody: bool =
         remaining = {user.pid for user in fuser.find_processes(host.run, mountpoints)} if blockers else set()
         blockers = [user for user in blockers if user.pid in remaining]
     names = fuser.command_names(host.run, [user.pid for user in blockers])
-    descriptions = [
-        msg(
-            "process {pid}{value}{value2} {how} {place}",
-            pid=user.pid,
-            value=f" ({names[user.pid]})" if user.pid in names else "",
-            value2=msg(" of {login}", login=user.login) if user.login else "",
-            how=user.how,
-            place=user.place,
-        )
-        for user in blockers
-    ]
+    descriptions = [_describe_process(user, names) for user in blockers]
     return (
         [*descriptions[:MAX_LISTED], msg("{count} more processes use it", count=len(descriptions) - MAX_LISTED)]
         if len(descriptions) > MAX_LISTED + 1
@@ -83,6 +73,19 @@ def _list_cluster_zones(host: Host) -> dict[str, zones.Zone]:
     return {name: zone for name, zone in listed.items() if name in names and zone.state in up}
 
 
+def _describe_process(user: fuser.FileSystemUser, names: Mapping[int, str]) -> str:
+    process = f"{user.pid} ({names[user.pid]})" if user.pid in names else user.pid
+    if user.login:
+        return msg(
+            "process {process} of {user} {how} {place}",
+            process=process,
+            user=user.login,
+            how=user.how,
+            place=user.place,
+        )
+    return msg("process {process} {how} {place}", process=process, how=user.how, place=user.place)
+
+
 def _list_zone_processes(host: Host) -> set[int]:
     """Return the processes in the cluster's zones, and the zoneadmd of each. Raises CommandFailed.
 
@@ -90,7 +93,7 @@ def _list_zone_processes(host: Host) -> set[int]:
     """
     pids: set[int] = set()
     for name in _list_cluster_zones(host):
-        for selection in (["-z", name], ["-f", msg("zoneadmd -z {name}$", name=name)]):
+        for selection in (["-z", name], ["-f", f"zoneadmd -z {name}$"]):
             result = host.run([PGREP, *selection], timeout_s=process_contracts.QUERY_TIMEOUT_S)
             pids.update(map(int, result.out.split()))
     return pids
@@ -184,4 +187,4 @@ def format_blocking_processes(host: Host, mountpoints: Sequence[str]) -> str:
     except SundogError as error:
         # Do not let this error hide the more important one, that the file system is busy.
         return msg(" (cannot list the blocking processes: {what})", what=error.what)
-    return f" ({', '.join(descriptions)})" if descriptions else ""
+    return msg(" ({blockers})", blockers=join(", ", descriptions)) if descriptions else ""

@@ -65,7 +65,7 @@ def is_exclusive_ip(host: Host, zone: str, start: bool = False) -> bool:
 
 def ip_type_key(zone: str) -> str:
     """Return the key of a zone's ip-type in the result of the `brings` hook."""
-    return msg("stack of zone {zone}", zone=zone)
+    return f"stack of zone {zone}"
 
 
 def will_be_exclusive_ip(host: Host, zone: str, known: Mapping[str, str]) -> bool:
@@ -103,7 +103,7 @@ def create_missing_interface(host: Host, zone: str, address: str) -> None:
         link = properties.get("physical", "")
         allowed = [entry.partition("/")[0] for entry in properties.get("allowed-address", "").split(",") if entry]
         if any(is_same_address(entry, address) for entry in allowed) and link not in ipadm.list_interfaces(run):
-            log(msg("sundog: creating the IP interface {link} in zone {zone}", link=link, zone=zone))
+            log(f"sundog: creating the IP interface {link} in zone {zone}")
             for arguments in (["create-if"], ["disable-if", "-t"], ["enable-if", "-t"]):
                 result = run([ipadm.IPADM, *arguments, link], timeout_s=ipadm.COMMAND_TIMEOUT_S)
                 if not result.ok:
@@ -155,9 +155,11 @@ def wait_for_address(host: Host, zone: str, address: str) -> None:
         msg(
             "address {address} is {state} in zone {zone}, which is an exclusive-IP zone",
             address=address,
-            state=state or "not",
+            state=state,
             zone=zone,
-        ),
+        )
+        if state
+        else msg("address {address} is not in zone {zone}, which is an exclusive-IP zone", address=address, zone=zone),
         msg(
             "configure it in the zone's file: add anet or net, set allowed-address; on illumos, its datalink "
             "must be persistent"

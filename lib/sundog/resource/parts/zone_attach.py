@@ -82,8 +82,14 @@ def not_installed_error(name: str, zonepath: str, output: Optional[str]) -> Zone
         missing = path
         path = os.path.dirname(path)
     return ZoneNotInstalled(
-        msg("zone {name} has no files at {zonepath}: ", name=name, zonepath=zonepath)
-        + (msg("{missing} does not exist", missing=missing) if missing else msg("it is empty")),
+        msg(
+            "zone {name} has no files at {zonepath}: {missing} does not exist",
+            name=name,
+            zonepath=zonepath,
+            missing=missing,
+        )
+        if missing
+        else msg("zone {name} has no files at {zonepath}: it is empty", name=name, zonepath=zonepath),
         msg(
             "its pool or file system must start first: name that resource in the zone's needs. Only for a new "
             "zone, once, where its pool is imported: zoneadm -z {name} install; then zoneadm -z {name} detach; "

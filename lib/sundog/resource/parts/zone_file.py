@@ -101,10 +101,10 @@ class ZoneFile(ZoneDescription):
             warnings.append(
                 (
                     msg(
-                        "line {number} of the zone's file has the character U+{ord:04X}, which zonecfg takes "
+                        "line {number} of the zone's file has the character U+{code_point:04X}, which zonecfg takes "
                         "for part of a word",
                         number=number,
-                        ord=ord(character),
+                        code_point=ord(character),
                     ),
                     msg("remove it, or write a plain space"),
                 )
@@ -185,7 +185,7 @@ def find_errors(text: str) -> list[tuple[str, str]]:
     if scopes and scopes[-1] in ("add", "select"):
         errors.append(
             (
-                msg("the last '{scopes}' of the zone's file has no 'end'", scopes=scopes[-1]),
+                msg("the last '{scope}' of the zone's file has no 'end'", scope=scopes[-1]),
                 msg("is the file complete?"),
             )
         )
@@ -390,20 +390,20 @@ def mismatch_problem(zone: str, text: str, existing: Zone) -> Optional[Problem]:
     if path and "%" not in path and os.path.normpath(path) != os.path.normpath(existing.path):
         return Problem(
             msg(
-                "zone {zone} was created by hand on this host, with the zonepath {path}; the group's is at {path2}",
+                "zone {zone} was created by hand on this host, with the zonepath {path}; the group's is at {group_path}",
                 zone=zone,
                 path=existing.path,
-                path2=path,
+                group_path=path,
             ),
             remedy,
         )
     if brand and existing.brand and brand != existing.brand:
         return Problem(
             msg(
-                "zone {zone} was created by hand on this host, of brand {brand}; the group's is of brand {brand2}",
+                "zone {zone} was created by hand on this host, of brand {brand}; the group's is of brand {group_brand}",
                 zone=zone,
                 brand=existing.brand,
-                brand2=brand,
+                group_brand=brand,
             ),
             remedy,
         )

@@ -92,7 +92,9 @@ def requirement_problems(host: Host, name: str, known: Mapping[str, str], text: 
                     wanted=wanted,
                     local_release=local_release,
                 ),
-                msg("update this host, because a zone cannot be downgraded; to try anyway: {accept}", accept=accept()),
+                msg(
+                    "update this host, because a zone cannot be downgraded; to try anyway: {command}", command=accept()
+                ),
             )
     paths = zone_file.host_paths(text)
     datasets = zone_file.datasets(text)
@@ -186,9 +188,9 @@ def used_link_problems(host: Host, name: str, borrowed: Sequence[str]) -> Iterat
 
 def identity_key(name: str) -> str:
     """Return the zone's key among the group's resource identities."""
-    return msg("zone {name}", name=name)
+    return f"zone {name}"
 
 
 def link_key(name: str) -> str:
     """Return the key of a datalink in the result of the `brings` hook."""
-    return msg("link {name}", name=name)
+    return f"link {name}"

@@ -30,14 +30,14 @@ def delete_vnics(host: Host, zone: str, texts: Sequence[str]) -> None:
     try:
         names = find_vnics(host, zone, texts)
     except SundogError as error:
-        log(msg("sundog: cannot list the VNICs of zone {zone}: {error}", zone=zone, error=error))
+        log(f"sundog: cannot list the VNICs of zone {zone}: {error}")
         return
     for name in names:
         try:
             dladm.delete_vnic(host.run, name)
-            log(msg("sundog: deleted VNIC {name}, which zone {zone} had left on this host", name=name, zone=zone))
+            log(f"sundog: deleted VNIC {name}, which zone {zone} had left on this host")
         except SundogError as error:
-            log(msg("sundog: cannot delete VNIC {name} of zone {zone}: {error}", name=name, zone=zone, error=error))
+            log(f"sundog: cannot delete VNIC {name} of zone {zone}: {error}")
 
 
 def leftover_problems(host: Host, zone: str, texts: Sequence[str]) -> Iterator[Problem]:

@@ -26,7 +26,11 @@ def parent_directory(zonepath: str) -> str:
 
 def parent_problem(zone: str, zonepath: str) -> Problem:
     above = parent_directory(zonepath)
-    otherwise = msg(", or give each host a dataset there: zfs create -o mountpoint={above} rpool/NAME", above=above)
+    either_remedy = msg(
+        "{remedy}, or give each host a dataset there: zfs create -o mountpoint={above} rpool/NAME",
+        remedy=REMEDY,
+        above=above,
+    )
     return Problem(
         msg(
             "zone {zone} cannot be attached: {above}, the parent of its zonepath, is not the mount point of a "
@@ -34,7 +38,7 @@ def parent_problem(zone: str, zonepath: str) -> Problem:
             zone=zone,
             above=above,
         ),
-        REMEDY if above == "/" else REMEDY + otherwise,
+        REMEDY if above == "/" else either_remedy,
     )
 
 

@@ -10,6 +10,7 @@ from abc import abstractmethod
 from typing import Any, Optional
 
 from sundog import version
+from sundog.message_codec import restore
 from sundog.messages import msg
 from sundog.method_args import format_param
 from sundog.monitor.parts import zone_shell
@@ -92,6 +93,7 @@ class IsolatedDatabase(Database):
                 msg("the driver's process exited without a reply"), msg("check the driver's installation"), tells=True
             ) from None
         call.progress()
+        reply = restore(reply)
         if "refused" in reply:
             cause, code, message = reply["refused"]
             raise DatabaseError(SqlErrorKind[cause], code, message)

@@ -43,15 +43,15 @@ class DatabaseError(SundogError):
     def to_check_error(self) -> SundogError:
         """Return the error that determines the check result."""
         if self.cause in (SqlErrorKind.FULL, SqlErrorKind.PASSING):
-            return CheckInconclusive(msg("the database reports {what}", what=self.what))
+            return CheckInconclusive(msg("the database reports {output}", output=self.what))
         if self.cause is SqlErrorKind.FAILURE:
-            return CheckFailed(msg("database failure: {what}", what=self.what))
+            return CheckFailed(msg("database failure: {output}", output=self.what))
         if self.cause in (SqlErrorKind.NO_TABLE, SqlErrorKind.NO_DATABASE) and _HIDDEN_TABLE not in self.what:
             return TargetMissing(
-                msg("the database refuses: {what}", what=self.what), msg("correct the monitor, or restore the data")
+                msg("the database refuses: {output}", output=self.what), msg("correct the monitor, or restore the data")
             )
         return CheckInconclusive(
-            msg("the database refuses: {what}", what=self.what),
+            msg("the database refuses: {output}", output=self.what),
             msg("correct the monitor, or its user's privileges"),
             tells=True,
         )
@@ -152,20 +152,20 @@ def _login(database: Database, call: CheckContext, password: str) -> Optional[Da
 
 
 def _query_reserved(database: Database, call: CheckContext, full: DatabaseError) -> str:
-    call.warn(msg("the database has no free connection: {what}", what=full.what))
+    call.warn(msg("the database has no free connection: {output}", output=full.what))
     if database.params.level == "connect":
         raise full
     try:
-        return _query(database, call) + msg(" on the reserved connection")
+        return msg("{summary} on the reserved connection", summary=_query(database, call))
     except (CheckFailed, DatabaseError) as error:
         if isinstance(error, DatabaseError) and error.cause is not SqlErrorKind.FAILURE:
             raise
         # A server may close an idle connection, which is not a failure.
         raise CheckInconclusive(
             msg(
-                "the database reports {what}, and the reserved connection fails: {what2}",
-                what=full.what,
-                what2=error.what,
+                "the database reports {output}, and the reserved connection fails: {error}",
+                output=full.what,
+                error=error.what,
             )
         ) from None
 
@@ -196,7 +196,7 @@ def _try_write(database: Database, call: CheckContext) -> bool:
     except DatabaseError as error:
         if error.cause is SqlErrorKind.READ_ONLY:
             call.warn(
-                msg("the database is read-only, so the monitor falls back to level read: {what}", what=error.what)
+                msg("the database is read-only, so the monitor falls back to level read: {output}", output=error.what)
             )
         elif error.cause is SqlErrorKind.NO_RIGHT:
             call.warn(
@@ -228,7 +228,7 @@ def _check_replicas(database: Database, call: CheckContext) -> None:
         if error.cause is SqlErrorKind.PASSING:
             raise
         if wanted is not None:
-            call.warn(msg("replication cannot be checked: {what}", what=error.what))
+            call.warn(msg("replication cannot be checked: {output}", output=error.what))
         return
     if wanted is not None and connected < int(wanted):
         call.warn(msg("{connected} of {wanted} replicas are connected", connected=connected, wanted=wanted))

@@ -18,6 +18,7 @@ from contextlib import ExitStack, suppress
 from typing import Any, Callable, Optional
 
 from sundog.kinds import MONITORS
+from sundog.message_codec import attach
 from sundog.messages import msg
 from sundog.method_args import build_params
 from sundog.monitor.parts import name_lookup, zone_shell
@@ -52,7 +53,7 @@ class DriverWorker:
             if self._driver is None:
                 return {
                     "not_told": [
-                        msg("the driver cannot be loaded: {error}", error=error),
+                        msg("the driver cannot be loaded: {output}", output=error),
                         msg("reinstall the driver"),
                         False,
                         True,
@@ -123,7 +124,7 @@ def main() -> None:
     channel = socket.socket(fileno=0)
 
     def send(message: dict[str, Any]) -> None:
-        channel.sendall(json.dumps(message, default=str).encode() + b"\n")
+        channel.sendall(json.dumps(attach(message), default=str).encode() + b"\n")
 
     worker = DriverWorker(send)
     requests: "queue.SimpleQueue[Optional[bytes]]" = queue.SimpleQueue()

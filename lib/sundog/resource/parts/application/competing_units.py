@@ -17,7 +17,7 @@ def stop_competing_units(server: Application, timeout_s: float) -> None:
     """Stop the units, because systemd might restart their processes. Raises SundogError."""
     run = server.shell.host.run
     for name in _find_competing_units(server):
-        log(msg("sundog: stopping {name}, because it also runs {title}", name=name, title=server.title))
+        log(f"sundog: stopping {name}, because it also runs {server.title}")
         if not run([systemctl.SYSTEMCTL, "stop", "--", name], timeout_s=timeout_s / server.shell.host.stretch).ok:
             raise SundogError(
                 msg("service {name} also runs {title}, and does not stop", name=name, title=server.title),

@@ -49,17 +49,17 @@ def find_user(server: Application) -> ServerAccount:
         return user
     if name is not None:
         raise ConfigProblem(
-            msg("there is no user {name} {where}", name=name, where=shell.where),
+            msg("there is no user {user} {where}", user=name, where=shell.where),
             msg("create the user, or correct the name"),
         )
     raise ConfigProblem(
         msg(
-            "{owned_path} belongs to user ID {status}, which does not exist {where}",
+            "{owned_path} belongs to user ID {uid}, which does not exist {where}",
             owned_path=server.owned_path,
-            status=status[0],
+            uid=status[0],
             where=shell.where,
         ),
-        msg("give the server's user the same ID on every node: usermod -u {status} USER", status=status[0]),
+        msg("give the server's user the same ID on every node: usermod -u {uid} USER", uid=status[0]),
     )
 
 
@@ -73,7 +73,7 @@ def _require_home(shell: ServerShell, user: ServerAccount) -> None:
                 user=user.name,
                 where=shell.where,
             ),
-            msg("create it, or run '{for_operator}'", for_operator=shell.for_operator(f"usermod -d / {user.name}")),
+            msg("create it, or run '{command}'", command=shell.for_operator(f"usermod -d / {user.name}")),
         )
 
 
@@ -83,9 +83,9 @@ def find_programs(server: Application) -> list[str]:
     if directory is not None:
         output = server.shell.require(_FIND_FIRST, *(f"{directory}/{name}" for name in server.PROGRAMS))
         problem = msg(
-            "there is no {directory}/{programs} {where}",
+            "there is no {directory}/{program} {where}",
             directory=directory,
-            programs=server.PROGRAMS[0],
+            program=server.PROGRAMS[0],
             where=server.shell.where,
         )
         remedy = msg("install {product} there, or correct the path", product=server.PRODUCT)
@@ -93,9 +93,7 @@ def find_programs(server: Application) -> list[str]:
         patterns = [f"{pattern}/{name}" for pattern in server.DIRECTORIES for name in server.PROGRAMS]
         output = server.shell.require(_FIND_BY_PATTERN, *patterns)
         problem = msg("{product} is not installed {where}", product=server.PRODUCT, where=server.shell.where)
-        remedy = msg(
-            "install its package, or set bin to the directory that has {programs}", programs=server.PROGRAMS[0]
-        )
+        remedy = msg("install its package, or set bin to the directory that has {program}", program=server.PROGRAMS[0])
     if not output:
         raise ConfigProblem(problem, remedy)
     return output.splitlines()

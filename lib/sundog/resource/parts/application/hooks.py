@@ -8,7 +8,6 @@ from math import ceil
 from typing import Any, Mapping, Optional
 
 from sundog.kinds import Activity, Permit, Problem, State
-from sundog.messages import msg
 from sundog.platforms.processes import StoppedProcesses
 from sundog.resource.parts.application.server import Application
 from sundog.resource.parts.application.shell import COMMAND_TIMEOUT_S, ServerShell
@@ -100,7 +99,7 @@ class ApplicationHooks:
         return params.zone is None
 
     def newer_keys(self, params: Any) -> list[str]:
-        return [msg("type: {type}", type=self._application.TYPE)]
+        return [f"type: {self._application.TYPE}"]
 
     def stopped_within_s(self, params: Any) -> int:
         return int(ceil(params.stop_timeout.seconds)) + METHOD_MARGIN_S

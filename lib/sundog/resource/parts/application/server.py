@@ -111,8 +111,13 @@ class Application(ABC):
         """The path or name that distinguishes this server from others of its type."""
 
     @property
+    def shown_subject(self) -> str:
+        """The subject in messages. `subject` itself names files and ledger keys, so it is never reworded."""
+        return self.subject
+
+    @property
     def title(self) -> str:
-        return msg("{product} ({subject})", product=self.PRODUCT, subject=self.subject)
+        return msg("{product} ({subject})", product=self.PRODUCT, subject=self.shown_subject)
 
     @property
     def owned_path(self) -> str:
@@ -163,8 +168,8 @@ class Application(ABC):
         if found is None:
             raise ConfigProblem(
                 msg(
-                    "there is no {candidates} {where}, which the health check needs",
-                    candidates=candidates[0],
+                    "there is no {program} {where}, which the health check needs",
+                    program=candidates[0],
                     where=self.shell.where,
                 ),
                 msg("install the client package of {product}", product=self.PRODUCT),

@@ -4,7 +4,7 @@ import re
 from typing import Mapping
 
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.resource.parts.application.server import Application, ServerSetup
 from sundog.text import clean
 
@@ -57,6 +57,11 @@ def read_since(server: Application, setup: ServerSetup, before: Mapping[str, int
 
 
 def explain_failure(server: Application, problem: str, output: str, log: str = "") -> ServerStartFailed:
+    """Like `explain_from_output`, for a `problem` that continues the server's title."""
+    return explain_from_output(server, join(" ", (server.title, problem)), output, log)
+
+
+def explain_from_output(server: Application, failure: str, output: str, log: str = "") -> ServerStartFailed:
     """Return an error that quotes the most telling line of `output`. `log` is the file that has the rest."""
     lines = [line for line in output.splitlines() if line.strip()]
     errors = [index for index, line in enumerate(lines) if re.search(server.ERROR_LINE, line)]
@@ -69,28 +74,16 @@ def explain_failure(server: Application, problem: str, output: str, log: str = "
         for index in errors:
             if re.search(pattern, lines[index]):
                 return ServerStartFailed(
-                    msg(
-                        "{title} {problem}: {quote_line}",
-                        title=server.title,
-                        problem=problem,
-                        quote_line=quote_line(lines[index]),
-                    ),
+                    msg("{failure}: {output}", failure=failure, output=quote_line(lines[index])),
                     remedy,
                 )
     if not lines:
-        return ServerStartFailed(
-            msg("{title} {problem}, and has logged nothing", title=server.title, problem=problem), fallback
-        )
+        return ServerStartFailed(msg("{failure}, and has logged nothing", failure=failure), fallback)
     chosen = errors[0] if errors else len(lines) - 1
     # A line that ends with a colon is continued, as in Apache's "Syntax error on line 3 of httpd.conf:".
     count = 2 if lines[chosen].rstrip().endswith(":") else 1
     return ServerStartFailed(
-        msg(
-            "{title} {problem}: {quote_line}",
-            title=server.title,
-            problem=problem,
-            quote_line=quote_line(" ".join(lines[chosen:][:count])),
-        ),
+        msg("{failure}: {output}", failure=failure, output=quote_line(" ".join(lines[chosen:][:count]))),
         fallback,
     )
 

@@ -57,7 +57,7 @@ class ServerShell:
 
     def for_operator(self, command: str) -> str:
         """Return a command as an operator types it in the global zone."""
-        return msg("zlogin {zone} {command}", zone=self.zone, command=command) if self.zone else command
+        return f"zlogin {self.zone} {command}" if self.zone else command
 
     def attempt(self, argv: Sequence[str], user: Optional[ServerAccount], timeout_s: float) -> CommandResult:
         """Run a command as `user` or root, and return its result even after a timeout.
@@ -75,7 +75,7 @@ class ServerShell:
             entry = pwd.getpwnam(account.name)
         except KeyError:
             raise ConfigProblem(
-                msg("there is no user {account} on this host", account=account.name), msg("create the user again")
+                msg("there is no user {user} on this host", user=account.name), msg("create the user again")
             ) from None
         return self.host.run_as(entry, argv, timeout_s=timeout_s)
 

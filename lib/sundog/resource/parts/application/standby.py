@@ -28,7 +28,7 @@ class ServerRequirements(NamedTuple):
 
 def identity_key(server: Application) -> str:
     """Return the server's key among the group's resource identities. For a "program", the latest report counts."""
-    return msg("program {server}", server=server.name)
+    return f"program {server.name}"
 
 
 def describe_requirements(server: Application) -> dict[str, str]:
@@ -82,8 +82,8 @@ def _check_user_and_programs(server: Application, required: Optional[ServerRequi
     if name and user is None:
         option = f"-u {required.uid} " if required and is_owners_user else ""
         raise ConfigProblem(
-            msg("there is no user {name} on this host", name=name),
-            msg("useradd {option}{name}", option=option, name=name),
+            msg("there is no user {user} on this host", user=name),
+            f"useradd {option}{name}",
         )
     if required is None or user is None:
         # Before the first start, a configured directory may be on storage that is not here yet.
@@ -93,11 +93,11 @@ def _check_user_and_programs(server: Application, required: Optional[ServerRequi
     if is_owners_user and str(user.uid) != required.uid:
         raise ConfigProblem(
             msg(
-                "user {name} has ID {uid} on this host, but the files of {title} belong to ID {uid2}",
-                name=name,
+                "user {user} has ID {uid} on this host, but the files of {title} belong to ID {owner_uid}",
+                user=name,
                 uid=user.uid,
                 title=server.title,
-                uid2=required.uid,
+                owner_uid=required.uid,
             ),
             f"usermod -u {required.uid} {name}",
         )
@@ -109,11 +109,11 @@ def _check_user_and_programs(server: Application, required: Optional[ServerRequi
     if not fitting:
         raise ConfigProblem(
             msg(
-                "{subject} was last run by {owners}, but this host has only {installed}",
-                subject=server.subject,
-                owners=owners,
+                "{subject} was last run by {version}, but this host has only {installed}",
+                subject=server.shown_subject,
+                version=owners,
                 installed=", ".join(map(str, installed)),
             ),
-            msg("install {owners} on this host", owners=owners),
+            msg("install {version} on this host", version=owners),
         )
     server.find_client(fitting[0])

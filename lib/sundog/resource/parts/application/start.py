@@ -48,7 +48,7 @@ def start_server(server: Application) -> None:
     # A supervised start finds only processes that someone else has started, and which the supervisor would not watch.
     must_be_own = not shell.zone and bool(supervisor.current_unit())
     if running and (must_be_own or not server.find_main(running, setup)):
-        log(msg("sundog: stopping the processes of {title} that this start has found", title=server.title))
+        log(f"sundog: stopping the processes of {server.title} that this start has found")
         stop_processes(server, setup)
         running = []
     discovery.save_setup(server, setup)
@@ -57,13 +57,8 @@ def start_server(server: Application) -> None:
         launched = 0
         if not running:
             log(
-                msg(
-                    "sundog: starting {program} as {user}; see {log_file} {where}",
-                    program=setup.installation.program,
-                    user=setup.user.name,
-                    log_file=server.log_file,
-                    where=shell.where,
-                )
+                f"sundog: starting {setup.installation.program} as {setup.user.name}; see {server.log_file} "
+                f"{shell.where}"
             )
             launched = server.launch(setup)
             tracker.follow(launched)
@@ -106,14 +101,16 @@ def _wait_until_ready(
         output = server_log.read_since(server, setup, log_sizes)
         main_log = [server.log_file, *server.list_logs(setup)][-1]
         if has_ended:
-            raise server_log.explain_failure(server, msg("has failed to start"), output, main_log)
+            raise server_log.explain_from_output(
+                server, msg("{title} has failed to start", title=server.title), output, main_log
+            )
         problem = (
-            msg("is not ready after {now:.0f} s", now=now - began_at)
+            msg("{title} is not ready after {elapsed_s:.0f} s", title=server.title, elapsed_s=now - began_at)
             if is_overdue
-            else msg("has made no progress for {timeout_s:g} s", timeout_s=timeout_s)
+            else msg("{title} has made no progress for {timeout_s:g} s", title=server.title, timeout_s=timeout_s)
         )
-        error = server_log.explain_failure(server, problem, output, main_log)
-        error.remedy += "" if is_overdue else msg("; if it needs more time, raise timeout")
+        error = server_log.explain_from_output(server, problem, output, main_log)
+        error.remedy += "" if is_overdue else "; " + msg("if it needs more time, raise timeout")
         raise error
 
 

@@ -35,7 +35,7 @@ def stop_server(server: Application) -> None:
     try:
         supervisor.disable_competing_services(server, server.params.stop_timeout.seconds * shell.host.stretch / 2)
     except SundogError as error:
-        log(msg("sundog: {error}", error=error))
+        log(f"sundog: {error}")
     stop_processes(server, discovery.load_setup(server), began_at)
 
 
@@ -57,23 +57,16 @@ def stop_processes(server: Application, setup: Optional[ServerSetup], began_at: 
         try:
             is_requested = server.request_stop(stage, running, setup, max(deadline - time.monotonic(), 1.0))
         except SundogError as error:
-            log(
-                msg(
-                    "sundog: {title}: {stage} cannot be requested: {error}",
-                    title=server.title,
-                    stage=stage.name,
-                    error=error,
-                )
-            )
+            log(f"sundog: {server.title}: {stage.name} cannot be requested: {error}")
             is_requested = False
         if is_requested:
-            log(msg("sundog: {title}: {stage}", title=server.title, stage=stage.name))
+            log(f"sundog: {server.title}: {stage.name}")
             running = _wait_for_exit(server, tracker, deadline, stage != server.STOP_STAGES[-1])
         else:
             running = tracker.list_current()
     deadline = time.monotonic() + KILL_TIMEOUT_S * shell.host.stretch
     if running:
-        log(msg("sundog: {title}: killing {count} remaining processes", title=server.title, count=len(running)))
+        log(f"sundog: {server.title}: killing {len(running)} remaining processes")
     while running:
         if time.monotonic() >= deadline:
             pid = running[0].pid

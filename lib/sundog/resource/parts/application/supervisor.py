@@ -30,11 +30,11 @@ def unit_properties(zone: str, start_s: int, stop_s: int) -> Mapping[str, Mappin
     """Return the properties of the resource's instance. A server replaces a crashed worker itself."""
     return {
         **host_dependencies.stop_before(*host_dependencies.ACCOUNT_SERVICES),
-        "start method": {"timeout_seconds": msg("count: {start_s}", start_s=start_s)},
-        "stop method": {"timeout_seconds": msg("count: {stop_s}", stop_s=stop_s)},
+        "start method": {"timeout_seconds": f"count: {start_s}"},
+        "stop method": {"timeout_seconds": f"count: {stop_s}"},
         "startd framework": {
-            "duration": msg("astring: {value}", value="transient" if zone else "contract"),
-            "ignore_error": msg('astring: "core,signal"'),
+            "duration": f"astring: {'transient' if zone else 'contract'}",
+            "ignore_error": 'astring: "core,signal"',
         },
     }
 
@@ -70,13 +70,7 @@ def wait_for_zone_services(shell: ServerShell, timeout_s: float) -> None:
         return
     while shell.run([smf.SVCS, "-H", "-o", "state", MULTI_USER]).out.strip() not in (smf.ONLINE, smf.DEGRADED):
         if time.monotonic() >= deadline:
-            log(
-                msg(
-                    "sundog: {multi_user} is not online {where}; starting the server anyway",
-                    multi_user=MULTI_USER,
-                    where=shell.where,
-                )
-            )
+            log(f"sundog: {MULTI_USER} is not online {shell.where}; starting the server anyway")
             return
         time.sleep(_POLL_INTERVAL_S)
 
@@ -91,14 +85,7 @@ def disable_competing_services(server: Application, timeout_s: float) -> None:
     run = _runner(server.shell)
     deadline = time.monotonic() + timeout_s
     for fmri in list(_find_competing_services(server)):
-        log(
-            msg(
-                "sundog: disabling {fmri} {where} until the next boot, because it also runs {title}",
-                fmri=fmri,
-                where=server.shell.where,
-                title=server.title,
-            )
-        )
+        log(f"sundog: disabling {fmri} {server.shell.where} until the next boot, because it also runs {server.title}")
         smf.disable(run, [fmri])
         while _is_active(smf.read_states(run, fmri).get(fmri)):
             if time.monotonic() >= deadline:
@@ -155,7 +142,7 @@ def _runner(shell: ServerShell) -> Run:
     def run(argv: list[str], *, timeout_s: float) -> CommandResult:
         result = shell.attempt(argv, None, timeout_s * shell.host.stretch)
         if result.rc == 127:
-            raise CommandMissing(msg("there is no {argv} {where}", argv=argv[0], where=shell.where))
+            raise CommandMissing(msg("there is no {program} {where}", program=argv[0], where=shell.where))
         return result
 
     return run

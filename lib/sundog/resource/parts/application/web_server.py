@@ -206,9 +206,7 @@ class WebServer(Application):
         if request == SERVER_REQUEST and not _GOOD_STATUS.match(status):
             # nginx and every TLS port refuse this request by design, and log that only at the level info.
             return ServerReply(ReplyKind.ANSWERS, msg("{where} answers requests", where=where))
-        return ServerReply(
-            ReplyKind.ANSWERS, msg("{where} answers {quote_output}", where=where, quote_output=quote_output(status))
-        )
+        return ServerReply(ReplyKind.ANSWERS, msg("{where} answers {output}", where=where, output=quote_output(status)))
 
     def _exchange(self, address: tuple[str, int], timeout_s: float, request: str) -> tuple[str, bytes]:
         """Return the address as text, and the status line, which is empty if the server closes the connection."""

@@ -23,7 +23,7 @@ PATH = "/usr/gnu/bin:/usr/sbin:/usr/bin:/sbin:/bin:/opt/ooce/bin:/opt/local/sbin
 EXIT_REASON_PREFIX = "ocf-exit-reason:"
 MAX_REASON_LENGTH = 200
 MAX_OUTPUT_BYTES = 1_000_000
-_LOG_HEADER = msg("sundog: action")
+_LOG_HEADER = "sundog: action"
 _ERROR_MESSAGE = re.compile(r"(?:ERROR|CRIT): *(\S.*)")
 _STANDARD_PATH = re.compile(r"(.+)/resource\.d/([^/]+)/[^/]+")
 
@@ -146,11 +146,7 @@ class OcfAgent:
 
         zlogin, zone, line = zone_shell.build_command(self.zone, "", argv, timeout_s)
         # No shell can set a variable with a dash in its name.
-        exports = [
-            msg("export {name}={value}\n", name=name, value=shlex.quote(value))
-            for name, value in environment.items()
-            if "-" not in name
-        ]
+        exports = [f"export {name}={shlex.quote(value)}\n" for name, value in environment.items() if "-" not in name]
         command = [zlogin, "-S", zone, f'eval "$(cat)" && {line}']
         result = run(command, timeout_s=timeout_s, input="".join(exports), most=limit)
         if result.rc == 1 and result.err.startswith("zlogin:"):

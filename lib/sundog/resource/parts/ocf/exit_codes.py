@@ -49,13 +49,29 @@ class ActionResult(NamedTuple):
 
     def __str__(self) -> str:
         if self.code is None:
-            outcome = msg("timed out after {timeout_s:g} s", timeout_s=self.timeout_s)
+            outcome = msg(
+                "{action} of agent {agent} timed out after {timeout_s:g} s",
+                action=self.action,
+                agent=self.agent,
+                timeout_s=self.timeout_s,
+            )
         elif self.code < 0:
-            outcome = msg("was killed by signal {value}", value=-self.code)
+            outcome = msg(
+                "{action} of agent {agent} was killed by signal {signal}",
+                action=self.action,
+                agent=self.agent,
+                signal=-self.code,
+            )
         elif self.code in list(OcfCode):
-            outcome = msg("returned OCF_{ocfcode} ({code})", ocfcode=OcfCode(self.code).name, code=self.code)
+            outcome = msg(
+                "{action} of agent {agent} returned {name} ({code})",
+                action=self.action,
+                agent=self.agent,
+                name=f"OCF_{OcfCode(self.code).name}",
+                code=self.code,
+            )
         else:
-            outcome = msg("returned status {code}", code=self.code)
-        return msg("{action} of agent {agent} {outcome}", action=self.action, agent=self.agent, outcome=outcome) + (
-            msg(": {reason}", reason=self.reason) if self.reason else ""
-        )
+            outcome = msg(
+                "{action} of agent {agent} returned status {code}", action=self.action, agent=self.agent, code=self.code
+            )
+        return msg("{outcome}: {output}", outcome=outcome, output=self.reason) if self.reason else outcome

@@ -34,7 +34,7 @@ class AgentMissing(ConfigProblem):
                 where=agent.where,
                 path=agent.path,
             ),
-            msg("{suggestion}install it on every node of the group, or correct its name", suggestion=self.suggestion),
+            self.suggestion + msg("install it on every node of the group, or correct its name"),
         )
 
 
@@ -92,11 +92,9 @@ def read_meta_data(agent: OcfAgent) -> AgentMetaData:
         meta_data = parse_meta_data(result.output)
     except ValueError as error:
         _require_interpreter(agent)
-        reason = msg(" ({reason})", reason=result.reason) if result.reason else ""
+        reason = msg(" ({output})", output=result.reason) if result.reason else ""
         raise ConfigProblem(
-            msg(
-                "agent {agent} prints no valid meta-data: {error}{reason}", agent=agent.name, error=error, reason=reason
-            ),
+            msg("agent {agent} prints no valid meta-data: {error}", agent=agent.name, error=error) + reason,
             remedy,
         ) from None
     if version is not None:
@@ -116,9 +114,9 @@ def _require_interpreter(agent: OcfAgent) -> None:
         is_crlf = match[1].endswith(b"\r")
         raise ConfigProblem(
             msg(
-                "agent {agent} needs the interpreter {fsdecode!r}, which does not exist {where}",
+                "agent {agent} needs the interpreter {shell!r}, which does not exist {where}",
                 agent=agent.name,
-                fsdecode=os.fsdecode(match[1]),
+                shell=os.fsdecode(match[1]),
                 where=agent.where,
             ),
             msg("save the agent with Unix line endings")
@@ -135,7 +133,7 @@ def _suggest_agent(agent: OcfAgent) -> str:
     with contextlib.suppress(OSError):
         names = {} if agent.zone else {name.lower(): name for name in os.listdir(directory) if name != wanted}
     near = closest_match(wanted, names)
-    return msg("did you mean '{names}'? ", names=names[near]) if near else ""
+    return msg("did you mean '{name}'? ", name=names[near]) if near else ""
 
 
 def parse_meta_data(text: str) -> AgentMetaData:

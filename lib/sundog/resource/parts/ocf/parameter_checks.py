@@ -60,19 +60,13 @@ def _check_parameter(agent: str, name: str, value: str, meta_data: AgentMetaData
         if name not in _UNDECLARED:
             names = {known.lower(): known for known in meta_data.parameters}
             near = closest_match(name, names)
-            suggestion = msg("did you mean '{names}'? ", names=names[near]) if near else ""
+            suggestion = msg("did you mean '{name}'? ", name=names[near]) if near else ""
             remedy = (
-                msg(
-                    "{suggestion}its parameters are {parameters}",
-                    suggestion=suggestion,
-                    parameters=", ".join(meta_data.parameters),
-                )
+                suggestion + msg("its parameters are {parameters}", parameters=", ".join(meta_data.parameters))
                 if names
                 else msg("it has none")
             )
-            yield ReviewFinding(
-                name, msg("{agent} has no parameter {quoted}", agent=agent, quoted=quoted(name)), remedy
-            )
+            yield ReviewFinding(name, msg("{agent} has no parameter {name}", agent=agent, name=quoted(name)), remedy)
         return
     if declared.is_deprecated:
         remedy = (
@@ -86,11 +80,11 @@ def _check_parameter(agent: str, name: str, value: str, meta_data: AgentMetaData
     expected = _describe_mismatch(declared, value)
     # An agent whose own default does not fit has declared the wrong type.
     if expected and not _describe_mismatch(declared, declared.default):
-        default = msg("; the default is {default}", default=declared.default) if declared.default else ""
+        default = "; " + msg("the default is {default}", default=declared.default) if declared.default else ""
         yield ReviewFinding(
             name,
-            msg("parameter {name} of {agent} cannot be {quoted}", name=name, agent=agent, quoted=quoted(value)),
-            msg("write {expected}{default}", expected=expected, default=default),
+            msg("parameter {name} of {agent} cannot be {value}", name=name, agent=agent, value=quoted(value)),
+            msg("write {expected}", expected=expected) + default,
         )
 
 

@@ -27,24 +27,33 @@ HOST_CHECK_LEVEL = 10
 
 def review_parameters(agent: OcfAgent) -> list[ReviewFinding]:
     """Return the findings for `sundog check`, which may run on a machine without the agent."""
-    unchecked = msg("the parameters of agent {agent} are not checked here", agent=agent.name)
     if agent.zone:
         return []
     try:
         return list(check_parameters(agent.params, read_meta_data(agent)))
     except AgentMissing as error:
-        remedy = msg("{suggestion}each node checks them at 'sundog apply'", suggestion=error.suggestion)
+        remedy = error.suggestion + msg("each node checks them at 'sundog apply'")
         return [
             ReviewFinding(
                 "",
-                msg("{unchecked}, because this machine has no executable {path}", unchecked=unchecked, path=agent.path),
+                msg(
+                    "the parameters of agent {agent} are not checked here, because this machine has no "
+                    "executable {path}",
+                    agent=agent.name,
+                    path=agent.path,
+                ),
                 remedy,
                 WARNING,
             )
         ]
     except SundogError as error:
         return [
-            ReviewFinding("", msg("{unchecked}: {what}", unchecked=unchecked, what=error.what), error.remedy, WARNING)
+            ReviewFinding(
+                "",
+                msg("the parameters of agent {agent} are not checked here: {what}", agent=agent.name, what=error.what),
+                error.remedy,
+                WARNING,
+            )
         ]
 
 

@@ -51,7 +51,7 @@ def start_resource(host: Host, agent: OcfAgent, unit: str) -> None:
     try:
         stop_resource(host, agent, unit)
     except SundogError as error:
-        log(msg("sundog: after the failed start: {error}", error=error))
+        log(f"sundog: after the failed start: {error}")
     if result.code in PERMANENT_ERRORS:
         raise ConfigProblem(str(result), PERMANENT_ERRORS[result.code])
     raise _describe_failure(agent, result, "timeout")
@@ -85,7 +85,7 @@ def stop_resource(host: Host, agent: OcfAgent, unit: str) -> None:
     except SundogError as error:
         if not _signal_processes(host, unit, signal.SIGKILL):
             raise
-        log(msg("sundog: {what}; killing its processes, and trying again", what=error.what))
+        log(f"sundog: {error.what}; killing its processes, and trying again")
         unit_processes.kill_all(host.run, unit)
         _run_stop_action(agent, timeout_s)
     if unit:
@@ -107,7 +107,7 @@ def _run_stop_action(agent: OcfAgent, timeout_s: float) -> None:
         return
     if was_started or result.code is None or agent.call("monitor", DEFAULT_TIMEOUT_S).is_success:
         raise _describe_failure(agent, result, "stop_timeout")
-    log(msg("sundog: ignored, because the resource has not been started: {result}", result=result))
+    log(f"sundog: ignored, because the resource has not been started: {result}")
 
 
 def _stop_timeout_s(agent: OcfAgent) -> float:
@@ -121,11 +121,11 @@ def _stop_timeout_s(agent: OcfAgent) -> float:
 
 def _describe_failure(agent: OcfAgent, result: ActionResult, timeout_key: str) -> ActionFailed:
     more_time = (
-        msg("; if it needs more time, raise {timeout_key}", timeout_key=timeout_key) if result.code is None else ""
+        "; " + msg("if it needs more time, raise {timeout_key}", timeout_key=timeout_key) if result.code is None else ""
     )
     return ActionFailed(
         str(result),
-        msg("see {log_file} {where}{more_time}", log_file=agent.log_file, where=agent.where, more_time=more_time),
+        msg("see {log} {where}", log=agent.log_file, where=agent.where) + more_time,
     )
 
 

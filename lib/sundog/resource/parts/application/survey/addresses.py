@@ -46,10 +46,10 @@ def find_address_warnings(
     if all(_is_refused(shell, address, listener) for listener in wildcards for address in addresses):
         yield (
             msg(
-                "{title} does not listen at {addresses}, and its group has no other server; let it listen "
+                "{title} does not listen at {address}, and its group has no other server; let it listen "
                 "there and restart it, or add the service that uses the address to the group",
                 title=server.title,
-                addresses=addresses[0],
+                address=addresses[0],
             )
         )
 

@@ -30,7 +30,7 @@ class HostPath(NamedTuple):
 
 
 def record_key(server: Application) -> str:
-    return msg("program {server} paths", server=server.name)
+    return f"program {server.name} paths"
 
 
 def read_host_name() -> str:
@@ -105,9 +105,12 @@ def _describe_missing(server: Application, missing: HostPath) -> Problem:
         return Problem(
             what,
             msg(
-                "move that data to the group's storage, or if it has moved or is lost, run '{accept}'", accept=accept()
+                "move that data to the group's storage, or if it has moved or is lost, run '{command}'",
+                command=accept(),
             ),
         )
     if missing.role == PathRole.START:
-        return Problem(what, msg("create it here as well, or if it is no longer used, run '{accept}'", accept=accept()))
+        return Problem(
+            what, msg("create it here as well, or if it is no longer used, run '{command}'", command=accept())
+        )
     return Problem(what, msg("create it here as well, or keep it on the group's pool"))

@@ -4,7 +4,6 @@ import posixpath
 import re
 from typing import Callable, Iterator, Mapping
 
-from sundog.messages import msg
 from sundog.resource.parts.application.facts import LOCAL_ONLY, PathRole, ServerFacts, ServerListener, ServerPath
 from sundog.resource.parts.application.server import Application, ServerSetup
 from sundog.resource.parts.application.survey import write_access
@@ -41,7 +40,7 @@ _INPUT_OPTIONS = {
 _READ_ONLY_OPTIONS = ("read-only", "super-read-only", "innodb-read-only", "transaction-read-only")
 _READ_ONLY_VARIABLES = ("read_only", "innodb_read_only", "transaction_read_only", "tx_read_only")
 _VARIABLES = (*_READ_ONLY_VARIABLES, "innodb_force_recovery", "bind_address", "skip_networking", "port")
-_QUERY = msg("show global variables where variable_name in {variables}", variables=_VARIABLES)
+_QUERY = f"show global variables where variable_name in {_VARIABLES}"
 _OFF = ("off", "0", "false")
 _INCLUDE = re.compile(r"(?m)^[ \t]*!include(dir)?[ \t]+(/.*\S)")
 #: Prints the databases and tables that are links, and the files of InnoDB tables with a DATA DIRECTORY.

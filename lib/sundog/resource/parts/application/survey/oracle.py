@@ -7,17 +7,13 @@ from sundog.resource.parts.application.facts import PathRole, ServerFacts, Serve
 from sundog.resource.parts.application.server import Application
 
 STATEMENTS = (
-    msg("set linesize 600"),
-    msg("select 'ACCESS=' || database_role || ',' || open_mode || ',' || logins from v$instance, v$database;"),
-    msg(
-        "select distinct 'DATA=' || substr(name, 1, instr(name, '/', -1)) from (select name from v$datafile "
-        "union select member from v$logfile union select name from v$controlfile);"
-    ),
-    msg(
-        "select 'PATH=' || value from v$parameter where name in ('spfile', 'audit_file_dest', "
-        "'diagnostic_dest', 'db_recovery_file_dest') union select 'PATH=' || destination from v$archive_dest "
-        "where status = 'VALID';"
-    ),
+    "set linesize 600",
+    "select 'ACCESS=' || database_role || ',' || open_mode || ',' || logins from v$instance, v$database;",
+    "select distinct 'DATA=' || substr(name, 1, instr(name, '/', -1)) from (select name from v$datafile "
+    "union select member from v$logfile union select name from v$controlfile);",
+    "select 'PATH=' || value from v$parameter "
+    "where name in ('spfile', 'audit_file_dest', 'diagnostic_dest', 'db_recovery_file_dest') "
+    "union select 'PATH=' || destination from v$archive_dest where status = 'VALID';",
 )
 
 

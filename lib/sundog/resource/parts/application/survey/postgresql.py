@@ -12,16 +12,12 @@ from sundog.resource.parts.application.survey.files import IncludeReader
 
 READ_ONLY = "default_transaction_read_only"
 #: sync_state is null for a user who may not see it.
-_COMMITS_WAIT = msg(
-    "current_setting('synchronous_standby_names') <> '' and current_setting('synchronous_commit') not in "
-    "('off', 'local') and not exists (select 1 from pg_stat_replication where sync_state is distinct from "
-    "'async')"
+_COMMITS_WAIT = (
+    "current_setting('synchronous_standby_names') <> '' "
+    "and current_setting('synchronous_commit') not in ('off', 'local') "
+    "and not exists (select 1 from pg_stat_replication where sync_state is distinct from 'async')"
 )
-_ACCESS_QUERY = msg(
-    "select pg_is_in_recovery(), current_setting('{read_only}'), {commits_wait}",
-    read_only=READ_ONLY,
-    commits_wait=_COMMITS_WAIT,
-)
+_ACCESS_QUERY = f"select pg_is_in_recovery(), current_setting('{READ_ONLY}'), {_COMMITS_WAIT}"
 _SETTING = re.compile(r"(?m)^[ \t]*([\w.]+)[ \t=]+(?:'((?:[^'\n]|'')*)'|([^\s#]+))")
 _INCLUDES = {"include": PathRole.START, "include_dir": PathRole.START, "include_if_exists": PathRole.OPTIONAL}
 _TLS_FILES = {"ssl_cert_file": "server.crt", "ssl_key_file": "server.key", "ssl_ca_file": "", "ssl_crl_file": ""}
