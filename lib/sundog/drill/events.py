@@ -1,12 +1,12 @@
 """The events that a drill reports, one JSON object on each line."""
 
 import contextlib
-import json
 import os
 import time
 from typing import Any, Callable
 
 from sundog.errors import SundogError
+from sundog.json_lines import encode_line
 from sundog.message_codec import attach
 from sundog.messages import msg
 from sundog.text import clean
@@ -33,7 +33,7 @@ class DrillReporter:
         if "text" in event:
             event["text"] = clean(event["text"], MAX_TEXT_LENGTH)
         with contextlib.suppress(OSError):
-            os.write(self._descriptor, f"{json.dumps(attach(event))}\n".encode())
+            os.write(self._descriptor, encode_line(attach(event)))
 
     def end_step(self, step: str, resource: str, outcome: str, text: str, seconds: float = 0.0) -> None:
         if outcome == FAILED:

@@ -4,6 +4,7 @@ import contextlib
 import os
 import time
 
+from sundog import polling
 from sundog.errors import SundogError
 from sundog.replication import drill_site
 from sundog.replication.drill_site import DrillSite
@@ -41,8 +42,9 @@ def clean(group: str = "") -> bool:
         try:
             if group and _read_group(site) not in ("", group):
                 continue
-            while not zfs.has_dataset(run, site.dataset.partition("/")[0]) and time.monotonic() < deadline:
-                time.sleep(1.0)
+            for _ in polling.attempts(polling.time_left(deadline), 1.0):
+                if zfs.has_dataset(run, site.dataset.partition("/")[0]):
+                    break
             with site.occupy(WAIT_S):
                 site.remove()
         except (SundogError, OSError) as error:

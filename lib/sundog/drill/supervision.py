@@ -3,7 +3,6 @@
 The worker leads a session, so that it can be killed at any point together with its commands.
 """
 
-import json
 import os
 import select
 import signal
@@ -12,12 +11,14 @@ import time
 import traceback
 from typing import Any, NoReturn, Optional
 
-from sundog.config.install import sync_directory, write_synced
+from sundog.atomic_files import sync_directory
+from sundog.config.install import write_synced
 from sundog.config.model import Group, ReplicaSpec
 from sundog.directories import make_directory
 from sundog.drill import clones
 from sundog.drill.events import ABORTED, FAILED, PASSED, SKIPPED, DrillReporter
 from sundog.drill.steps import DrillSteps
+from sundog.json_lines import LineBuffer, decode_line
 from sundog.message_codec import restore
 from sundog.messages import msg
 from sundog.replication.drill_site import MARKERS, DrillSite, kill_processes
@@ -94,7 +95,7 @@ class DrillSupervisor:
 
     def _relay(self, events: int, site: DrillSite) -> DrillEnding:
         """Pass the worker's events on until the drill ends."""
-        pending = b""
+        buffer = LineBuffer()
         last: dict[str, Any] = {}
         last_at = 0.0
         while (ending := self._find_interruption(site)) is None:
@@ -107,9 +108,8 @@ class DrillSupervisor:
             if not data:
                 ending = self._find_interruption(site) or (FAILED, msg("the process that runs the steps has died"))
                 break
-            *lines, pending = (pending + data).split(b"\n")
-            for line in lines:
-                last = restore(json.loads(line))
+            for line in buffer.feed(data):
+                last = restore(decode_line(line))
                 if last["event"] == "end":
                     interruption = None if last["outcome"] == PASSED else self._find_interruption(site)
                     return interruption or (last["outcome"], last["text"])

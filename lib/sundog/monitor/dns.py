@@ -79,7 +79,8 @@ def ask(p: Params, call: CheckContext) -> str:
     if not resolved:
         call.warn(
             msg(
-                "the answer has no IPv4 address for {name}; query a name that has one, or set expect to its IPv6 address",
+                "the answer has no IPv4 address for {name}; query a name that has one, "
+                "or set expect to its IPv6 address",
                 name=p.name,
             )
         )

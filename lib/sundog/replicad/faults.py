@@ -49,7 +49,7 @@ class SourceFull(FaultError):
     """The source has no space for a round. The standby is not to blame."""
 
     def __init__(self, node: str, dataset: str) -> None:
-        detail = msg("{node}: there is no space for a snapshot of {dataset}", node=node, dataset=dataset)
+        detail = on_node(node, msg("there is no space for a snapshot of {dataset}", dataset=dataset))
         remedy = msg(
             "delete files or your own snapshots in {dataset} on {node}; if that frees nothing within a "
             "minute, free space elsewhere in the pool, or add a disk",
@@ -63,9 +63,14 @@ def old_copy_fault(group: str, node: str, has_kept: bool) -> ReplicationFault:
     command = rebuild_command(group, node, has_kept)
     return ReplicationFault(
         FaultCode.NO_SPACE,
-        msg("{node}: the pool has no room for a new copy beside the old one", node=node),
+        on_node(node, msg("the pool has no room for a new copy beside the old one")),
         msg("to drop the old copy, run '{command}'", command=command),
     )
+
+
+def on_node(node: str, detail: str) -> str:
+    """Name the node of a fault. Where the node is already shown, the coordinator uses only the argument `detail`."""
+    return msg("{node}: {detail}", node=node, detail=detail)
 
 
 def limit_detail(detail: str, limit: int = MAX_DETAIL_LENGTH) -> str:
@@ -79,10 +84,10 @@ def refusal(detail: str, remedy: str = "") -> FaultError:
 def property_fault(node: str, rejections: Sequence[str]) -> ReplicationFault:
     """Return the fault for properties that the ZFS of `node` rejects. Only the first rejection is quoted."""
     more = ", " + msg("and {count} more", count=len(rejections) - 1) if len(rejections) > 1 else ""
+    room = MAX_DETAIL_LENGTH - len(on_node(node, more))
     return ReplicationFault(
         FaultCode.PROPERTY_REJECTED,
-        limit_detail(msg("{node}: {rejection}", node=node, rejection=rejections[0]), MAX_DETAIL_LENGTH - len(more))
-        + more,
+        on_node(node, limit_detail(rejections[0], room) + more),
         msg(
             "change the property on the source, or give the pool on {node} the feature ('zpool upgrade') or "
             "the space that it needs",
@@ -106,7 +111,7 @@ def classify_error(error: Exception, node: str, peer: str = msg("the peer")) -> 
     if isinstance(error, TransferCancelled):
         return ReplicationFault(FaultCode.REFUSED, msg("{node} has given up the round", node=node))
     if not isinstance(error, SundogError):
-        return ReplicationFault(FaultCode.FAILED, limit_detail(msg("{node}: {error}", node=node, error=error)))
+        return ReplicationFault(FaultCode.FAILED, limit_detail(on_node(node, str(error))))
     code, remedy = FaultCode.FAILED, error.remedy
     if isinstance(error, CopyInUse):
         code = FaultCode.REFUSED
@@ -116,7 +121,7 @@ def classify_error(error: Exception, node: str, peer: str = msg("the peer")) -> 
         code, template = _ZFS_FAILURES[error.failure]
         remedy = template.format(node=node)
     said = msg(" ({output})", output=error.said) if error.said else ""
-    return ReplicationFault(code, limit_detail(msg("{node}: {what}", node=node, what=error.what) + said), remedy)
+    return ReplicationFault(code, limit_detail(on_node(node, error.what + said)), remedy)
 
 
 def log_line(text: str) -> None:

@@ -11,6 +11,7 @@ from sundog.errors import SundogError
 from sundog.failfast.server import now
 from sundog.messages import msg
 from sundog.replicad.context import DatasetCopy, ServiceContext
+from sundog.replicad.faults import on_node
 from sundog.replication.duties import CopyState, FaultCode, ReplicaReport, ReplicationFault
 from sundog.replication.local_pool import is_pool_suspended, pool_of
 from sundog.replication.suspension import SuspensionLog
@@ -58,7 +59,7 @@ class PoolWatch:
             node = self._context.duties.node
             fault = ReplicationFault(
                 FaultCode.NO_POOL,
-                msg("{node}: pool {pool} is suspended", node=node, pool=self._pool),
+                on_node(node, msg("pool {pool} is suspended", pool=self._pool)),
                 msg("run 'zpool status -x' on {node}", node=node),
             )
             copy = replace(copy, state=CopyState.UNKNOWN, fault=fault)

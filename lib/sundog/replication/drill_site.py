@@ -10,7 +10,7 @@ import time
 import zlib
 from typing import Iterator, Sequence
 
-from sundog import directories
+from sundog import directories, polling
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.platforms.processes import is_process_alive, send_signal
@@ -142,9 +142,10 @@ def kill_processes(pids: Sequence[int]) -> None:
     servers = [pid for pid, name in names.items() if name.startswith(("postgres", "postmast"))]
     for pid in others:
         send_signal(pid, signal.SIGQUIT if pid in servers else signal.SIGKILL)
-    deadline = time.monotonic() + QUIT_TIMEOUT_S
-    while (servers := list(filter(is_process_alive, servers))) and time.monotonic() < deadline:
-        time.sleep(_POLL_INTERVAL_S)
+    for _ in polling.attempts(QUIT_TIMEOUT_S, _POLL_INTERVAL_S):
+        servers = list(filter(is_process_alive, servers))
+        if not servers:
+            return
     for pid in servers:
         send_signal(pid, signal.SIGKILL)
 

@@ -17,7 +17,7 @@ import signal
 import time
 from typing import Iterator, Optional
 
-from sundog import directories
+from sundog import directories, polling
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.system.lock import exclusive_lock
@@ -122,9 +122,8 @@ class ReceiveGuard:
         session = _read_number(self._receiver_path)
         if session is None:
             return
-        deadline = time.monotonic() + ORPHAN_TIMEOUT_S
-        while session != os.getpid() and list_session(session) and time.monotonic() < deadline:
-            time.sleep(_POLL_INTERVAL_S)
+        if session != os.getpid():
+            polling.wait_until(lambda: not list_session(session), ORPHAN_TIMEOUT_S, _POLL_INTERVAL_S)
         _remove(self._receiver_path)
 
 

@@ -8,6 +8,7 @@ import os
 import time
 from typing import Annotated, ContextManager, Mapping, NamedTuple, Optional
 
+from sundog import polling
 from sundog.config.fields import ZoneName
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import CARRIED, Activity, Condition, Permit, Problem, State
@@ -291,8 +292,8 @@ def shut_down(host: Host, zone: str, rules: Brand) -> bool:
         return True
     except ZoneFailed as failed:
         # svc:/system/zones shuts all zones down with the host. If its timeout is 0, zoneadmd does not wait at all.
-        while (failed.is_shutting_down or not service_timeout_s) and time.monotonic() < deadline and is_up(host, zone):
-            time.sleep(POLL_INTERVAL_S)
+        if failed.is_shutting_down or not service_timeout_s:
+            polling.wait_until(lambda: not is_up(host, zone), polling.time_left(deadline), POLL_INTERVAL_S)
     if rules.vm_process and is_up(host, zone):
         host.run([PKILL, "-KILL", "-z", zone, rules.vm_process], timeout_s=MARK_TIMEOUT_S)
     return False

@@ -161,8 +161,10 @@ def get_status_page(call: CheckContext, params: Any, path: str, remedy: str, bas
 
 
 def _get(call: CheckContext, params: Any, address: str, name: str, reads: bool, accept: str, login: str) -> HttpPage:
-    from http.client import HTTPException, HTTPResponse
+    from http.client import HTTPException
     from urllib.parse import urlsplit
+
+    from sundog.net.bounded_http import read_head
 
     url = urlsplit(address)
     path = (url.path or "/") + (f"?{url.query}" if url.query else "")
@@ -179,8 +181,8 @@ def _get(call: CheckContext, params: Any, address: str, name: str, reads: bool, 
         if url.scheme == "https":
             conn.encrypt(params.certificate, urlsplit(f"//{name}").hostname or "")
         conn.send("\r\n".join([*lines, "", ""]).encode())
-        response = HTTPResponse(conn)  # type: ignore[arg-type]
         try:
+            response = read_head(conn)
             body = _read_body(response, reads)
         except HTTPException as error:
             raise _translate_http_error(conn, error) from None
@@ -226,10 +228,6 @@ def _read_body(response: Any, wanted: bool) -> bytes:
     """
     from http.client import IncompleteRead
 
-    response.begin()
-    while response.status < 200 and response.status != 101:  # http.client skips only status 100
-        response.headers = None  # otherwise begin() assumes that the response was already read
-        response.begin()
     # For an error, the status matters more than a complete body.
     promised = response.length if response.status < 400 and response.length else 0
     if not wanted and not 0 < promised <= MAX_REPLY_BYTES:

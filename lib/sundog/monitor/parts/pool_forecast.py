@@ -7,7 +7,7 @@ import time
 from itertools import combinations
 from typing import Optional, Sequence
 
-from sundog.config.install import write_atomically
+from sundog.atomic_files import write_atomically
 from sundog.messages import msg
 
 SAMPLES_DIRECTORY = "/var/sundog/filling"

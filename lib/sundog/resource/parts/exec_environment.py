@@ -8,6 +8,7 @@ import contextlib
 import os
 from typing import Mapping, Optional
 
+from sundog.atomic_files import write_atomically
 from sundog.directories import PRIVATE, RUN, make_directory
 from sundog.errors import SundogError
 from sundog.messages import msg
@@ -97,9 +98,7 @@ def _path(fmri: str, suffix: str) -> str:
 def _write(path: str, text: str) -> None:
     try:
         make_directory(DIRECTORY, 0o700)
-        with open(f"{path}.new", "w", encoding="utf-8") as file:
-            file.write(text)
-        os.replace(f"{path}.new", path)
+        write_atomically(path, text.encode(), sync=False)
     except OSError as error:
         raise SundogError(
             msg("cannot write {path}: {error}", path=path, error=error.strerror), f"df -h {RUN}"

@@ -5,10 +5,10 @@ them as it does those of any instance (solaris/process_contracts.py). Their outp
 the pipes of zlogin close when the command returns. The zone's files are touched only from inside the zone.
 """
 
-import time
 from functools import cached_property
 from typing import Optional
 
+from sundog import polling
 from sundog.errors import ConfigProblem, SundogError
 from sundog.messages import msg
 from sundog.resource.parts import exec_environment, exec_program_checks, pidfile, unit_processes
@@ -118,8 +118,7 @@ class ZoneCommands:
         self._shell.script('kill -s TERM "$1"; kill -s CONT "$1"', str(pid))
 
     def wait_for_exit(self, pid: int, deadline: float) -> None:
-        while self.is_member(pid) and time.monotonic() < deadline:
-            time.sleep(_POLL_INTERVAL_S)
+        polling.wait_until(lambda: not self.is_member(pid), polling.time_left(deadline), _POLL_INTERVAL_S)
 
     def is_stopped(self, pid: int) -> bool:
         return self._shell.run([process_contracts.PS, "-o", "s=", "-p", str(pid)]).out.strip() in ("T", "t")
@@ -168,11 +167,11 @@ class ZoneCommands:
 
     def wait_for_pidfile(self, path: str, deadline: float) -> None:
         """Wait until the file names a process of this resource. Raises CommandStatus."""
-        while True:
+        for _ in polling.attempts(polling.time_left(deadline), _POLL_INTERVAL_S):
             has_processes = bool(unit_processes.signal_members(self._host.run, self._fmri))
             main = self.find_main_process(path)
             if main.pid:
                 return
-            if not has_processes or time.monotonic() >= deadline:
-                raise pidfile.not_written_error(path, main, has_processes, self.log_command)
-            time.sleep(_POLL_INTERVAL_S)
+            if not has_processes:
+                break
+        raise pidfile.not_written_error(path, main, has_processes, self.log_command)

@@ -9,6 +9,7 @@ import contextlib
 import os
 from typing import Iterable, Mapping, Sequence
 
+from sundog.atomic_files import sync_directory, write_atomically
 from sundog.directories import make_directory
 from sundog.errors import ConfigProblem
 from sundog.kinds import FIRST_IMPORT, Permit, Problem, accept
@@ -26,8 +27,6 @@ class PoolUnverified(ConfigProblem):
 
 def mark_pending(pools: Mapping[str, str]) -> None:
     """Mark pools, given as name -> GUID, as not yet served since the restore. Raises OSError."""
-    from sundog.config.install import write_atomically  # imported late: an ordinary start does not need it
-
     if pools:
         make_directory(os.path.dirname(DIRECTORY), 0o700)
         make_directory(DIRECTORY, 0o700)
@@ -46,8 +45,6 @@ def pending_pools() -> dict[str, str]:
 
 def release(pools: Iterable[str]) -> bool:
     """Treat these pools like any other from now on. Return whether any of them was pending. Raises OSError."""
-    from sundog.config.install import sync_directory
-
     released = pending_pools().keys() & set(pools)
     for pool in released:
         with contextlib.suppress(FileNotFoundError):

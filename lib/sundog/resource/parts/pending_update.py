@@ -18,6 +18,7 @@ _SENDER_LOCK = 0
 _PID_LOCK = 1
 _PID_BYTES = 12
 _REASON_BYTES = 1000
+_MESSAGE_IDS_BYTES = 4000
 
 
 class PendingUpdate:
@@ -33,13 +34,13 @@ class PendingUpdate:
     def set_reason(self, reason: str) -> None:
         """Record why the update is still pending, unless it has been removed."""
         with contextlib.suppress(FileNotFoundError), open(self._path, "r+b") as file:
-            os.pwrite(file.fileno(), reason.encode()[:_REASON_BYTES].ljust(_REASON_BYTES), _PID_BYTES)
+            os.pwrite(file.fileno(), _encode_reason(reason), _PID_BYTES)
 
     def read_reason(self) -> Optional[str]:
         """Return why the update is pending, or None if it is not."""
         try:
             with open(self._path, "rb") as file:
-                return file.read()[_PID_BYTES:].decode(errors="replace").rstrip()
+                return _decode_reason(file.read()[_PID_BYTES:])
         except FileNotFoundError:
             return None
 
@@ -54,6 +55,28 @@ class PendingUpdate:
     def guard(self) -> list[str]:
         """The words before a command that may run only while the update is pending."""
         return [sys.executable, "-I", "-S", __file__, self._path]
+
+
+def _encode_reason(reason: str) -> bytes:
+    """Return the English, and then the same with its IDs. The size is fixed, so one write replaces a reason."""
+    # As a program, this module cannot import sundog.
+    from sundog.json_lines import encode_line
+    from sundog.message_codec import attach
+
+    fields = ((reason.encode(), _REASON_BYTES), (encode_line(attach({"reason": reason})), _MESSAGE_IDS_BYTES))
+    return b"".join(data[:size].ljust(size) for data, size in fields)
+
+
+def _decode_reason(record: bytes) -> str:
+    from sundog.json_lines import MalformedLine, decode_line
+    from sundog.message_codec import restore
+
+    english = record[:_REASON_BYTES].decode(errors="replace").rstrip()
+    try:
+        reason = restore(decode_line(record[_REASON_BYTES:])).get("reason")
+    except MalformedLine:
+        return english
+    return reason if reason == english else english
 
 
 def _try_lock(descriptor: int, offset: int) -> bool:

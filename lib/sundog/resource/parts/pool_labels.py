@@ -1,6 +1,5 @@
 """Reads the ZFS labels of this host's devices, through solaris/storage/label_reader.py."""
 
-import json
 import os
 import sys
 from functools import lru_cache
@@ -8,6 +7,7 @@ from typing import Any, Sequence
 
 from sundog import version
 from sundog.core.group.stale_pool_devices import DeviceLabel, Vdev
+from sundog.json_lines import decode_line
 from sundog.solaris.storage import pool_disk_cache
 from sundog.system.run import CommandFailed, Run
 
@@ -47,7 +47,7 @@ def _run_reader(run: Run, paths: Sequence[str], timeout_s: float) -> tuple[Devic
 @lru_cache(maxsize=1)
 def _parse(output: str) -> tuple[DeviceLabel, ...]:
     """Parse the reader's output, whose last line may be cut off. The preflights of all pools share the result."""
-    records = (json.loads(line) for line in output.splitlines(keepends=True) if line.endswith("\n"))
+    records = (decode_line(line) for line in output.splitlines(keepends=True) if line.endswith("\n"))
     return tuple(
         sorted(
             (

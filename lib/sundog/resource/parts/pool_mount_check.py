@@ -13,6 +13,7 @@ import json
 import os
 from typing import NamedTuple, Optional, Sequence
 
+from sundog.atomic_files import write_atomically
 from sundog.messages import msg, msg_plural
 from sundog.replication.store import is_in_copy, store_name
 from sundog.resource.parts.name_lists import abbreviate_names
@@ -42,9 +43,7 @@ def save_expected(pool: str, expected: ExpectedMounts) -> None:
     path = _record_path(pool)
     with contextlib.suppress(OSError):
         os.makedirs(pool_disk_cache.CACHE_DIRECTORY, 0o700, exist_ok=True)
-        with open(f"{path}.new", "w", encoding="utf-8") as file:
-            json.dump(expected._asdict(), file)
-        os.replace(f"{path}.new", path)
+        write_atomically(path, json.dumps(expected._asdict()).encode(), sync=False)
 
 
 def delete_expected(pool: str) -> None:

@@ -10,6 +10,7 @@ from typing import Mapping, NamedTuple, Optional, Sequence
 from sundog.core.group import stale_pool_devices
 from sundog.core.group.stale_pool_devices import DeviceLabel, ImportVerdict
 from sundog.core.ledger import device_tags
+from sundog.durations import format_duration
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import own_group
 from sundog.messages import msg
@@ -208,7 +209,8 @@ class StaleDeviceCheck:
 
         The ledger keeps the text up to the first semicolon.
         """
-        age = ", " + msg("{age} old", age=_format_age(time.time() - written_at(assessment.stale))) if with_age else ""
+        age_s = max(time.time() - written_at(assessment.stale), 0)
+        age = ", " + msg("{age} old", age=format_duration(age_s)) if with_age else ""
         return PoolStale(
             msg(
                 "pool {pool} has only stale devices here, last written {last_written}; stale: {disk_names}",
@@ -240,10 +242,3 @@ def written_at(labels: Sequence[DeviceLabel]) -> int:
 
 def format_last_written(labels: Sequence[DeviceLabel]) -> str:
     return time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(written_at(labels)))
-
-
-def _format_age(seconds: float) -> str:
-    for unit, length in ((msg("{count} d"), 86400), (msg("{count} h"), 3600), (msg("{count} min"), 60)):
-        if seconds >= 2 * length:
-            return unit.format(count=int(seconds // length))
-    return msg("{count} s", count=max(int(seconds), 0))

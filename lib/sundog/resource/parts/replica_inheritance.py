@@ -9,7 +9,7 @@ import zlib
 from typing import Mapping, NamedTuple
 
 from sundog.kinds import Problem, own_group
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.solaris.host import Host
 from sundog.solaris.storage import zfs
 from sundog.system.run import CommandFailed
@@ -61,6 +61,10 @@ def _describe_difference(dataset: str, prop: str, value: str, wanted: str) -> Pr
         remedy = f"zfs set {prop}={shlex.quote(wanted)} {parent}"
     if prop == "mountpoint" and not value.startswith("/"):
         remedy += f"; zfs unmount {dataset}"  # zfs mounts the file systems that get their first mount point
+    alternative = msg(
+        "if the group is offline and the change is intended, run '{command}'",
+        command=f"sundog group accept {own_group()}",
+    )
     return Problem(
         msg(
             "{dataset} inherits {prop}={value} from {parent} on this host, unlike on its last owner",
@@ -69,12 +73,7 @@ def _describe_difference(dataset: str, prop: str, value: str, wanted: str) -> Pr
             value=value,
             parent=parent,
         ),
-        remedy
-        + "; "
-        + msg(
-            "if the group is offline and the change is intended, run '{command}'",
-            command=f"sundog group accept {own_group()}",
-        ),
+        join("; ", (remedy, alternative)),
     )
 
 

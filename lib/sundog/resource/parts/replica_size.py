@@ -42,7 +42,8 @@ def review_size(run: Run, spec: ReplicaSpec, timing: Timing) -> list[ReviewFindi
                 max_loss_s=route.max_loss_s,
             ),
             msg(
-                "set max_loss to {needed_s}s or more, destroy old snapshots, or divide the datasets among several groups",
+                "set max_loss to {needed_s}s or more, destroy old snapshots, "
+                "or divide the datasets among several groups",
                 needed_s=math.ceil(needed_s),
             ),
             WARNING,

@@ -8,6 +8,7 @@ contains it, and the kernel brings it up and announces it as the zone boots.
 import time
 from typing import Mapping, Optional, Sequence
 
+from sundog import polling
 from sundog.errors import SundogError
 from sundog.kinds import MOVE, RESTART, Condition, State
 from sundog.messages import msg
@@ -133,11 +134,10 @@ def check_address(host: Host, zone: str, address: str) -> State:
 
 def wait_for_address(host: Host, zone: str, address: str) -> None:
     """Wait until an exclusive-IP zone has the address. Raises ZoneNotUp."""
-    deadline = time.monotonic() + BOOT_TIMEOUT_S * host.stretch
     check_interface_at = time.monotonic() + INTERFACE_CHECK_INTERVAL_S
     state = ""
     error = ""
-    while time.monotonic() < deadline:
+    for _ in polling.attempts(BOOT_TIMEOUT_S * host.stretch, POLL_INTERVAL_S):
         try:
             state = next(
                 (entry.state for entry in list_addresses(host, zone) if is_same_address(entry.address, address)), ""
@@ -150,7 +150,6 @@ def wait_for_address(host: Host, zone: str, address: str) -> None:
             is_exclusive_ip(host, zone, start=True)  # raises if the zone has died
         if state == "ok":
             return
-        time.sleep(POLL_INTERVAL_S)
     raise ZoneNotUp(
         msg(
             "address {address} is {state} in zone {zone}, which is an exclusive-IP zone",

@@ -390,7 +390,8 @@ def mismatch_problem(zone: str, text: str, existing: Zone) -> Optional[Problem]:
     if path and "%" not in path and os.path.normpath(path) != os.path.normpath(existing.path):
         return Problem(
             msg(
-                "zone {zone} was created by hand on this host, with the zonepath {path}; the group's is at {group_path}",
+                "zone {zone} was created by hand on this host, with the zonepath {path}; "
+                "the group's is at {group_path}",
                 zone=zone,
                 path=existing.path,
                 group_path=path,

@@ -10,6 +10,7 @@ from abc import abstractmethod
 from typing import Any, Optional
 
 from sundog import version
+from sundog.json_lines import decode_line, encode_line
 from sundog.message_codec import restore
 from sundog.messages import msg
 from sundog.method_args import format_param
@@ -72,18 +73,16 @@ class IsolatedDatabase(Database):
         )
 
     def _request(self, call: CheckContext, subject: str, request: dict[str, Any], heard: bool = True) -> Any:
-        import json
-
         assert self._socket is not None
         self._socket.settimeout(call.left_s(subject, True))
         try:
-            self._socket.sendall(json.dumps({**request, "within_s": statement_timeout_s(call)}).encode() + b"\n")
+            self._socket.sendall(encode_line({**request, "within_s": statement_timeout_s(call)}))
             with self._socket.makefile("rb") as replies:
-                reply = json.loads(replies.readline(MAX_TOTAL_BYTES))
+                reply = decode_line(replies.readline(MAX_TOTAL_BYTES))
                 while "addresses" in reply:
                     call.note_addresses(reply["addresses"])
                     self._socket.settimeout(call.left_s(subject, True))
-                    reply = json.loads(replies.readline(MAX_TOTAL_BYTES))
+                    reply = decode_line(replies.readline(MAX_TOTAL_BYTES))
         except (socket.timeout, CheckInconclusive):
             self.close()
             raise (call.unanswered if "statement" in request else call.late)(subject, heard) from None

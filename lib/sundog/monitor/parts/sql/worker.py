@@ -17,6 +17,7 @@ import time
 from contextlib import ExitStack, suppress
 from typing import Any, Callable, Optional
 
+from sundog.json_lines import decode_line
 from sundog.kinds import MONITORS
 from sundog.message_codec import attach
 from sundog.messages import msg
@@ -130,7 +131,7 @@ def main() -> None:
     requests: "queue.SimpleQueue[Optional[bytes]]" = queue.SimpleQueue()
     threading.Thread(target=_listen, args=(channel, requests), daemon=True).start()
     for request in iter(requests.get, None):
-        send(worker.reply(json.loads(request)))
+        send(worker.reply(decode_line(request)))
     worker.logout()
     os._exit(0)
 

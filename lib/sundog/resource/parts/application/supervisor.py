@@ -9,7 +9,7 @@ import re
 import time
 from typing import Iterator, Mapping, Optional
 
-from sundog import platforms
+from sundog import platforms, polling
 from sundog.errors import SundogError
 from sundog.kinds import Problem
 from sundog.messages import msg
@@ -65,14 +65,12 @@ def kill_remaining(host: Host, unit: str) -> None:
 
 def wait_for_zone_services(shell: ServerShell, timeout_s: float) -> None:
     """Wait until a booting zone has its file systems and addresses. After the timeout, the start is tried anyway."""
-    deadline = time.monotonic() + timeout_s
     if not shell.exists(smf.SVCS):
         return
-    while shell.run([smf.SVCS, "-H", "-o", "state", MULTI_USER]).out.strip() not in (smf.ONLINE, smf.DEGRADED):
-        if time.monotonic() >= deadline:
-            log(f"sundog: {MULTI_USER} is not online {shell.where}; starting the server anyway")
+    for _ in polling.attempts(timeout_s, _POLL_INTERVAL_S):
+        if shell.run([smf.SVCS, "-H", "-o", "state", MULTI_USER]).out.strip() in (smf.ONLINE, smf.DEGRADED):
             return
-        time.sleep(_POLL_INTERVAL_S)
+    log(f"sundog: {MULTI_USER} is not online {shell.where}; starting the server anyway")
 
 
 def disable_competing_services(server: Application, timeout_s: float) -> None:
@@ -87,13 +85,14 @@ def disable_competing_services(server: Application, timeout_s: float) -> None:
     for fmri in list(_find_competing_services(server)):
         log(f"sundog: disabling {fmri} {server.shell.where} until the next boot, because it also runs {server.title}")
         smf.disable(run, [fmri])
-        while _is_active(smf.read_states(run, fmri).get(fmri)):
-            if time.monotonic() >= deadline:
-                raise SundogError(
-                    msg("service {fmri} also runs {title}, and does not stop", fmri=fmri, title=server.title),
-                    server.shell.for_operator(f"svcs -xp {fmri}"),
-                )
-            time.sleep(_POLL_INTERVAL_S)
+        for _ in polling.attempts(polling.time_left(deadline), _POLL_INTERVAL_S):
+            if not _is_active(smf.read_states(run, fmri).get(fmri)):
+                break
+        else:
+            raise SundogError(
+                msg("service {fmri} also runs {title}, and does not stop", fmri=fmri, title=server.title),
+                server.shell.for_operator(f"svcs -xp {fmri}"),
+            )
 
 
 def check_competing_services(server: Application) -> list[Problem]:
