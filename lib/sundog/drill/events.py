@@ -8,7 +8,7 @@ from typing import Any, Callable
 from sundog.errors import SundogError
 from sundog.json_lines import encode_line
 from sundog.message_codec import attach
-from sundog.messages import msg
+from sundog.messages import msg, text_of
 from sundog.text import clean
 
 PASSED = "passed"
@@ -57,6 +57,6 @@ class DrillReporter:
                 msg("{what}: {output}", what=error.what, output=error.said) if error.said else error.what,
             )
         except OSError as error:
-            outcome, text = FAILED, str(error)
+            outcome, text = FAILED, text_of(error)
         self.end_step(step, resource, outcome, text, time.monotonic() - began_at)
         return outcome == PASSED

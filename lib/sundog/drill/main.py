@@ -17,7 +17,7 @@ from sundog.drill import leftovers
 from sundog.drill.events import FAILED, PASSED, DrillReporter
 from sundog.drill.supervision import DrillSupervisor
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.messages import msg, text_of
 
 
 def run_drill(name: str, timeout_s: float, space: int) -> bool:
@@ -30,7 +30,7 @@ def run_drill(name: str, timeout_s: float, space: int) -> bool:
             raise SundogError(msg("there is no group {name} with a zfs-replica resource", name=name))
         outcome, text = supervisor.run(group, group.replica)
     except (SundogError, OSError) as error:
-        outcome, text = FAILED, str(error)
+        outcome, text = FAILED, text_of(error)
     reporter.send(event="end", outcome=outcome, text=text)
     return outcome == PASSED
 

@@ -4,7 +4,7 @@ import threading
 from typing import Optional, Sequence
 
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.messages import msg, text_of
 from sundog.replication.damage import rebuild_command
 from sundog.replication.duties import FaultCode, ReplicationFault
 from sundog.replication.model import PlanRefused, RefusalCode
@@ -111,7 +111,7 @@ def classify_error(error: Exception, node: str, peer: str = msg("the peer")) -> 
     if isinstance(error, TransferCancelled):
         return ReplicationFault(FaultCode.REFUSED, msg("{node} has given up the round", node=node))
     if not isinstance(error, SundogError):
-        return ReplicationFault(FaultCode.FAILED, limit_detail(on_node(node, str(error))))
+        return ReplicationFault(FaultCode.FAILED, limit_detail(on_node(node, text_of(error))))
     code, remedy = FaultCode.FAILED, error.remedy
     if isinstance(error, CopyInUse):
         code = FaultCode.REFUSED

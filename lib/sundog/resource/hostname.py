@@ -17,7 +17,7 @@ from sundog import runtime
 from sundog.config.fields import AbsPath, Address, Duration, Field, strangers
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Condition, Permit, Problem, State
-from sundog.messages import join, msg
+from sundog.messages import join, msg, strerror
 from sundog.resource.parts.pending_update import PendingUpdate
 from sundog.solaris.host import Host
 from sundog.system.log import log
@@ -206,7 +206,7 @@ def target_address(params: Params) -> str:
             sock.connect((str(params.server), PORT))
         except OSError as error:
             raise DnsQueryFailed(
-                msg("this host has no route to {host}: {error}", host=params.server, error=error.strerror),
+                msg("this host has no route to {host}: {error}", host=params.server, error=strerror(error)),
                 "netstat -rn; ipadm show-addr",
             ) from None
         return str(sock.getsockname()[0])
@@ -304,7 +304,7 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
                         "the key for {name}, {key_file}, cannot be read here: {error}",
                         name=params.name,
                         key_file=params.key_file,
-                        error=error.strerror,
+                        error=strerror(error),
                     ),
                     COPY_KEY_REMEDY,
                 ),

@@ -12,7 +12,7 @@ from contextlib import suppress
 from functools import lru_cache
 from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
-from sundog.messages import join, msg
+from sundog.messages import join, msg, strerror
 from sundog.monitor.parts import name_lookup, zone_shell
 from sundog.monitor.parts.check_errors import (
     CertificateUntrusted,
@@ -145,7 +145,7 @@ class CheckContext:
             return command.check(account, argv)
         except OSError as error:
             raise CheckInconclusive(
-                msg("{program} cannot be run: {error}", program=argv[0], error=error.strerror)
+                msg("{program} cannot be run: {error}", program=argv[0], error=strerror(error))
             ) from None
         finally:
             if self.reserve is None:
@@ -174,7 +174,7 @@ class CheckContext:
                 errors.append(error)
         if any(isinstance(error, ConnectionRefusedError) for error in errors):
             raise CheckFailed(msg("nothing is listening at {where}", where=where))
-        raise CheckInconclusive(msg("{where} cannot be reached: {error}", where=where, error=errors[-1].strerror))
+        raise CheckInconclusive(msg("{where} cannot be reached: {error}", where=where, error=strerror(errors[-1])))
 
     def _exchange_datagrams(self, sock: socket.socket, where: str, data: bytes, fits: Callable[[bytes], bool]) -> bytes:
         while True:
@@ -219,7 +219,7 @@ def _resolve(host: str, port: int, left_s: float = 60.0) -> list[Any]:
         return socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
     except (OSError, UnicodeError) as error:
         raise CheckInconclusive(
-            msg("{host} cannot be resolved: {error}", host=host, error=getattr(error, "strerror", None) or error),
+            msg("{host} cannot be resolved: {error}", host=host, error=strerror(error)),
             name_lookup.REMEDY,
             tells=True,
         ) from None
@@ -274,7 +274,7 @@ class ServerConnection:
             self._line, self._zlogin_pid = zone_shell.connect(self.call.zone, kind, host, port)
         except OSError as error:
             raise CheckInconclusive(
-                msg("zone {zone} cannot be entered: {error}", zone=self.call.zone, error=error.strerror)
+                msg("zone {zone} cannot be entered: {error}", zone=self.call.zone, error=strerror(error))
             ) from None
         try:
             self._wait_for_shell()
@@ -336,7 +336,7 @@ class ServerConnection:
             except OSError as error:
                 if error.errno != errno.EAFNOSUPPORT:  # a kernel without IPv6
                     raise
-                reason = error.strerror or str(error)
+                reason = strerror(error)
                 continue
             try:
                 sock.settimeout(self.call.left_s(self.where, False))
@@ -347,7 +347,7 @@ class ServerConnection:
                 if isinstance(error, socket.timeout):
                     raise self.call.late(self.where, False) from None
                 refused = refused or isinstance(error, (ConnectionError, FileNotFoundError))
-                reason = error.strerror or str(error)
+                reason = strerror(error)
             except BaseException:
                 sock.close()
                 raise
@@ -465,7 +465,7 @@ class ServerConnection:
                     tells=True,
                 ) from None
             raise CheckFailed(
-                msg("{where} aborted the connection: {error}", where=self.where, error=error.strerror or error)
+                msg("{where} aborted the connection: {error}", where=self.where, error=strerror(error))
             ) from None
 
     # ---- the socket interface, for drivers and http.client
@@ -526,7 +526,7 @@ class ServerConnection:
                 msg(
                     "{where} closed the connection during the TLS handshake: {error}",
                     where=self.where,
-                    error=error.strerror or error,
+                    error=strerror(error),
                 )
             ) from None
         # Discard data that arrived before the handshake, because it is not authenticated.

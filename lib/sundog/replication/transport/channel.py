@@ -15,7 +15,7 @@ import time
 from typing import Callable, Optional
 
 from sundog.json_types import Plain
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 
 KEEPALIVE_INTERVAL_S = 1.0
 IDLE_TIMEOUT_S = 10.0
@@ -40,7 +40,7 @@ class MessageTooLarge(ChannelBroken):
 def describe_socket_error(error: OSError) -> str:
     if isinstance(error, socket.timeout):
         return msg("timed out")
-    return error.strerror or str(error)
+    return strerror(error)
 
 
 class PeerChannel:

@@ -9,6 +9,7 @@ from collections import Counter
 from typing import AbstractSet, Callable
 
 from sundog.errors import SundogError
+from sundog.messages import strerror
 from sundog.net.tcp.certificate import TemporaryCertificate
 from sundog.replication.transport import handshake
 from sundog.replication.transport.channel import ChannelBroken, PeerChannel, describe_socket_error
@@ -54,7 +55,9 @@ class PeerListener:
             try:
                 server = socket.create_server(endpoint, family=handshake.address_family(endpoint[0]))
             except OSError as error:
-                errors[endpoint] = describe_socket_error(error).partition(" (")[0]
+                # create_server adds the address to the system's text.
+                reason = describe_socket_error(error).partition(" (")[0]
+                errors[endpoint] = strerror(OSError(error.errno, reason))
                 continue
             self._stops[endpoint], stop = socket.socketpair()
             threading.Thread(target=self._accept_until, args=(server, stop), daemon=True).start()

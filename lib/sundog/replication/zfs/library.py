@@ -9,7 +9,7 @@ import dataclasses
 import errno
 from typing import Iterator, Mapping, Optional, Protocol, Sequence
 
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.replication.zfs import mount_guard
 from sundog.replication.zfs.command import CommandZfs
 from sundog.replication.zfs.dialect import ZfsDialect
@@ -215,7 +215,7 @@ def _translate_errors(
             failure = ZfsFailure.CANCELLED
         # The system's text misleads where ZFS has given a number its own meaning.
         said = (
-            error.strerror
+            strerror(error)
             if failure is ZfsFailure.OTHER
             else msg("{failure}, error {errno}", failure=failure.value, errno=error.errno)
         )

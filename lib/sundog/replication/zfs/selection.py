@@ -3,6 +3,7 @@
 import contextlib
 from typing import Optional
 
+from sundog.messages import text_of
 from sundog.replication.zfs.command import CommandZfs
 from sundog.replication.zfs.dialect import ZfsDialect, detect_dialect
 from sundog.replication.zfs.interface import Zfs, ZfsError, ZfsFailure
@@ -39,4 +40,4 @@ def _open_library(dialect: ZfsDialect, implementation: str) -> Zfs:
     try:
         return LibraryZfs(dialect, PyzfsBinding() if implementation == "pyzfs" else CtypesBinding())
     except OSError as error:
-        raise ZfsError(ZfsFailure.UNSUPPORTED, action, implementation, str(error)) from error
+        raise ZfsError(ZfsFailure.UNSUPPORTED, action, implementation, text_of(error)) from error

@@ -6,7 +6,7 @@ from sundog import resource
 from sundog.config.model import Group, Resource
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import defect
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.resource.parts import activity_checks
 from sundog.resource.parts.preflight import provided_by_group
 from sundog.solaris.host import Host
@@ -81,7 +81,7 @@ def _run_hook(plan: PlannedResource, name: str, *arguments: object) -> list[Prec
         is_conflict = False
     except OSError as error:
         problems = [
-            msg("{filename}: {error}", filename=error.filename or msg("it cannot be checked"), error=error.strerror)
+            msg("{filename}: {error}", filename=error.filename or msg("it cannot be checked"), error=strerror(error))
         ]
         is_conflict = False
     except Exception as error:  # noqa: BLE001  # a bug in one type must not crash the coordinator

@@ -11,7 +11,7 @@ from typing import Mapping, Optional
 from sundog.atomic_files import write_atomically
 from sundog.directories import PRIVATE, RUN, make_directory
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.resource.parts.unit_processes import split_unit_name
 
 DIRECTORY = f"{RUN}/{PRIVATE}/exec"
@@ -101,5 +101,5 @@ def _write(path: str, text: str) -> None:
         write_atomically(path, text.encode(), sync=False)
     except OSError as error:
         raise SundogError(
-            msg("cannot write {path}: {error}", path=path, error=error.strerror), f"df -h {RUN}"
+            msg("cannot write {path}: {error}", path=path, error=strerror(error)), f"df -h {RUN}"
         ) from None

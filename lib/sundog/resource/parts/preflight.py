@@ -9,7 +9,7 @@ from sundog import platforms, resource
 from sundog.config.model import Group, Resource
 from sundog.errors import SundogError
 from sundog.kinds import Problem, defect
-from sundog.messages import edit, msg
+from sundog.messages import edit, msg, strerror
 from sundog.solaris.host import Host
 from sundog.system.log import log
 from sundog.system.run import CommandResult, Run, never_cancelled
@@ -62,7 +62,7 @@ def run_preflight(
                     msg(
                         "{filename}: {error}",
                         filename=error.filename or msg("it cannot be checked"),
-                        error=error.strerror,
+                        error=strerror(error),
                     ),
                 )
             )

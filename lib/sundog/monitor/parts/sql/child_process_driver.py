@@ -12,7 +12,7 @@ from typing import Any, Optional
 from sundog import version
 from sundog.json_lines import decode_line, encode_line
 from sundog.message_codec import restore
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.method_args import format_param
 from sundog.monitor.parts import zone_shell
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive
@@ -62,7 +62,7 @@ class IsolatedDatabase(Database):
             except OSError as error:
                 ours.close()
                 raise CheckInconclusive(
-                    msg("the driver's process cannot be started: {error}", error=error.strerror)
+                    msg("the driver's process cannot be started: {error}", error=strerror(error))
                 ) from None
         self._socket = ours
         params = {name: format_param(value) for name, value in self.params._asdict().items() if value is not None}
