@@ -10,7 +10,7 @@ ACCESS: dict[str, JournalCode] = {
         "the node that got the request",
         "a user requested a change without the required right, or too often; logged at most ten times a "
         "minute for each user",
-        msg("to grant the right, run 'sundog allow USER GROUP'"),
+        msg("to grant the right, run 'sundog allow USER {group}'", group="GROUP"),
     ),
     "REQUEST-FAILED": JournalCode(
         311,

@@ -173,8 +173,9 @@ CLUSTER: dict[str, JournalCode] = {
         "a group was active on both nodes during a split brain. With `on_double_owner: stop-both`, both "
         "stop it, and it stays offline until `sundog group online`",
         msg(
-            "compare the data on both nodes, then run 'sundog group online GROUP --node' with the node that "
-            "has the correct data"
+            "compare the data on both nodes, then run 'sundog group online {group} --node' with the node that "
+            "has the correct data",
+            group="GROUP",
         ),
     ),
     "QUORUM-FORCED": JournalCode(
@@ -196,7 +197,10 @@ CLUSTER: dict[str, JournalCode] = {
         WARNING,
         "leader",
         "an operator drained a node or suspended groups; the entry gives the operator and the reason",
-        msg("to end the maintenance, run 'sundog resume', 'sundog group resume GROUP' or 'sundog node resume NODE'"),
+        msg(
+            "to end the maintenance, run 'sundog resume', 'sundog group resume {group}' or 'sundog node resume NODE'",
+            group="GROUP",
+        ),
     ),
     "MAINTENANCE-OVER": JournalCode(115, NOTICE, "leader", "a drain or suspension expired, or an operator ended it"),
 }

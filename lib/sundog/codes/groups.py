@@ -30,14 +30,17 @@ GROUPS: dict[str, JournalCode] = {
         NOTICE,
         "leader",
         "a group is offline; the entry gives the reason, for each node if no node can run the group",
-        msg("if no node can run the group, run 'sundog explain GROUP' to see why"),
+        msg("if no node can run the group, run 'sundog explain {group}' to see why", group="GROUP"),
     ),
     "BLOCKED": JournalCode(
         30,
         ERROR,
         "leader",
         "a group failed to stop; it starts on no other node until its owner is down or an operator clears the failure",
-        msg("end the blocking processes on the owner and run 'sundog group clear GROUP', or reset that host"),
+        msg(
+            "end the blocking processes on the owner and run 'sundog group clear {group}', or reset that host",
+            group="GROUP",
+        ),
     ),
     "STRAY-ACTIVE": JournalCode(
         420,
@@ -194,7 +197,10 @@ GROUPS: dict[str, JournalCode] = {
         ERROR,
         "leader",
         "a group is unhealthy, restarts have not helped, and it does not fail over; the entry gives the reason",
-        msg("fix the reported problem; run 'sundog explain GROUP' to see why the group does not fail over"),
+        msg(
+            "fix the reported problem; run 'sundog explain {group}' to see why the group does not fail over",
+            group="GROUP",
+        ),
     ),
     "GROUP-WELL": JournalCode(42, NOTICE, "leader", "an unhealthy group is healthy again on the same node"),
     "FAILURE-CLEARED": JournalCode(
@@ -210,7 +216,10 @@ GROUPS: dict[str, JournalCode] = {
         "owner",
         "a graceful stop, requested by an operator or for a better placement, was aborted because the "
         "group is in use; all its resources keep running",
-        msg("end the blocking processes, or force the switchover with 'sundog group move GROUP --force'"),
+        msg(
+            "end the blocking processes, or force the switchover with 'sundog group move {group} --force'",
+            group="GROUP",
+        ),
     ),
     "STAYS": JournalCode(
         44,
@@ -218,7 +227,10 @@ GROUPS: dict[str, JournalCode] = {
         "leader",
         "an operator's switchover or stop was aborted because the group is in use; the entry names the "
         "node where it stays",
-        msg("end the blocking processes, or force the switchover with 'sundog group move GROUP --force'"),
+        msg(
+            "end the blocking processes, or force the switchover with 'sundog group move {group} --force'",
+            group="GROUP",
+        ),
     ),
     "STOP-FAILED": JournalCode(
         45,
@@ -256,8 +268,9 @@ GROUPS: dict[str, JournalCode] = {
         "leader",
         "the node of a suspended group is down, and the group does not fail over",
         msg(
-            "to allow the failover, run 'sundog resume', or 'sundog group resume GROUP' if the group itself is "
-            "suspended"
+            "to allow the failover, run 'sundog resume', or 'sundog group resume {group}' if the group itself is "
+            "suspended",
+            group="GROUP",
         ),
     ),
 }

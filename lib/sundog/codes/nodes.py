@@ -262,7 +262,7 @@ HOSTS: dict[str, JournalCode] = {
         "the node",
         "the coordinator was disabled on this node, but its shutdown waits for groups that are in use; the "
         "entry lists the blocking processes. It checks again after 5 s to a minute",
-        msg("end the blocking processes, or force the stop with 'sundog group offline GROUP --force'"),
+        msg("end the blocking processes, or force the stop with 'sundog group offline {group} --force'", group="GROUP"),
     ),
     "END-CALLED-OFF": JournalCode(
         104,

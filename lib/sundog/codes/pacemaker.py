@@ -34,7 +34,7 @@ PACEMAKER: dict[str, JournalCode] = {
         WARNING,
         "the agent",
         "the location constraint of a move stays, because Pacemaker would undo the move without it",
-        msg("to release the group, run 'crm_resource --clear --resource GROUP'"),
+        msg("to release the group, run 'crm_resource --clear --resource {group}'", group="GROUP"),
     ),
     "PCMK-EXPIRED": JournalCode(728, NOTICE, "the agent", "maintenance has expired, so the agent ends it"),
 }

@@ -2,9 +2,9 @@
 
 from sundog import platforms
 from sundog.codes import CODES
-from sundog.messages import msg
+from sundog.messages import Message, msg
 
-_READ_LOG = msg("read the resource's log: 'journalctl -u \"sundog-resource-*:GROUP.*\"'")
+_READ_LOG = msg("read the resource's log: 'journalctl -u \"sundog-resource-*:{group}.*\"'", group="GROUP")
 _CHECK_SYSTEMD = msg("check that systemd responds: run 'systemctl --failed', and read 'journalctl -b _PID=1'")
 _USE_SUNDOG = msg("start groups with 'sundog group online'; do not start their units with systemctl")
 #: The remedies that differ, by platform and code. Codes that only a cluster of several nodes logs are left out.
@@ -34,8 +34,16 @@ PLATFORM_REMEDIES = {
 }
 
 
-def find_remedy(code: str) -> str:
-    """Return the remedy. It is empty if no action is needed, or if the code is unknown."""
+def find_remedy(code: str, group: str = "", monitor: str = "") -> str:
+    """Return the remedy, with the names in its commands. It is empty if no action is needed or the code is unknown."""
     if code not in CODES:
         return ""
-    return PLATFORM_REMEDIES.get(platforms.current().name, {}).get(code, CODES[code].remedy)
+    remedy = PLATFORM_REMEDIES.get(platforms.current().name, {}).get(code, CODES[code].remedy)
+    return _insert_names(remedy, {"group": group, "monitor": monitor})
+
+
+def _insert_names(remedy: str, names: dict[str, str]) -> str:
+    if not isinstance(remedy, Message):
+        return remedy
+    arguments = {key: names.get(key) or _insert_names(value, names) for key, value in remedy.arguments.items()}
+    return msg(remedy.template, **arguments)

@@ -42,7 +42,7 @@ REPLICAS: dict[str, JournalCode] = {
         WARNING,
         "leader",
         "an operator has paused replication; the standbys fall out of step",
-        msg("run 'sundog replica resume GROUP'"),
+        msg("run 'sundog replica resume {group}'", group="GROUP"),
     ),
     "REPLICA-RESUMED": JournalCode(576, NOTICE, "leader", "an operator has resumed replication"),
 }

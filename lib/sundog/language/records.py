@@ -3,23 +3,15 @@
 The catalogue lists the English clauses of each code with their translations. A cause is rendered from its fields. A
 journal entry or a problem takes its cause from its fields too, and the other values from the clauses of its own code. A
 rendering replaces only English text that says exactly the same, so no fact is lost: whatever else the text holds, such
-as the wording of an earlier release, goes to the fallback. console/static/base/language.js does the same.
+as the wording of an earlier release, goes to matching.py.
 """
 
 import re
 from functools import lru_cache
 from typing import Any, Iterator, Mapping, Optional
 
-from sundog.language import (
-    ENGLISH,
-    PLACEHOLDER,
-    CodeTable,
-    current_language,
-    fill,
-    read_files,
-    translate_line,
-    translate_value,
-)
+from sundog.language import ENGLISH, current_language
+from sundog.language.matching import PLACEHOLDER, CodeTable, fill, read_files, translate_line, translate_value
 from sundog.language.translation import translate
 from sundog.message_codec import restore
 from sundog.messages import Message
@@ -47,7 +39,7 @@ def render_cause(cause: Record, language: str) -> Iterator[tuple[str, str]]:
         if not all(fields.get(name) for name in names):
             continue
         originals = {name: str(fields[name]) for name in names}
-        values = {name: translate_value(name, value, language) for name, value in originals.items()}
+        values = {name: translate_value(name, value, language, english) for name, value in originals.items()}
         checks = render_cause({**cause, "code": _CHECK_RESULT}, language) if "{check}" in english else [("", "")]
         for check, translated_check in checks:
             yield fill(english, {**originals, "check": check}), fill(translated, {**values, "check": translated_check})

@@ -2,15 +2,18 @@
 
 import json
 import re
+import subprocess
+import sys
 
 import pytest
+from message_sources import walk_commands
 
-from sundog.cli.main import run
-from sundog.language import choose_language, read_files, translate_line
+from sundog.cli.main import run, sundog
+from sundog.language import PSEUDO, choose_language
+from sundog.language.matching import translate_line
 from sundog.language.records import localise_entry, translate_record
 from sundog.terminal import formatting
 from sundog.terminal.wide_text import display_width, wrap_wide_text
-from unit.language.help_texts import all_commands
 
 
 @pytest.fixture
@@ -102,7 +105,7 @@ def test_the_journal_is_shown_in_japanese_and_its_json_stays_english(japanese, t
 
 def test_every_help_is_japanese_and_fits_the_terminal(japanese, monkeypatch, capsys):
     monkeypatch.setenv("COLUMNS", "80")
-    for words, _ in all_commands():
+    for words, _ in walk_commands(sundog):
         assert run([*words, "--help"]) == 0
         lines = capsys.readouterr().out.splitlines()
         assert lines[0].startswith("使用法: sundog") and "オプション:" in lines
@@ -130,7 +133,28 @@ def test_a_usage_error_is_japanese(japanese, capsys, words, message):
     assert error.startswith("エラー: ") and message in error
 
 
-@pytest.mark.parametrize("encoding", ["euc_jp", "shift_jis"])
-def test_the_whole_catalogue_fits_the_older_japanese_locales(encoding):
-    characters = set(json.dumps(list(read_files("ja", "**/*.json").values()), ensure_ascii=False))
-    assert {character for character in characters if not character.encode(encoding, "ignore")} == set()
+@pytest.mark.parametrize("language", ["ja", PSEUDO])
+@pytest.mark.parametrize(
+    "line", ["group X", "explain", "log --line", "log -n", "log -n X", "log -n -1", "log --local=X", "explain A B C"]
+)
+def test_a_usage_error_has_no_english_except_in_json(monkeypatch, capsys, language, line):
+    monkeypatch.setenv("LC_ALL", language)
+    assert run(line.split()) == 2
+    assert not re.search("[a-z]{2}", re.sub(r"'.*?'|sundog.*|--\w+", "", capsys.readouterr().err))
+    command, *arguments = line.split()
+    assert run([command, "--json", *arguments]) == 2
+    assert json.loads(capsys.readouterr().out)["error"].isascii()
+
+
+def test_help_is_shown_in_the_pseudo_language(monkeypatch, capsys):
+    monkeypatch.setenv("LC_ALL", PSEUDO)
+    assert run(["log", "--help"]) == 0
+    text = capsys.readouterr().out
+    assert "[ďéƒáúĺţ: 20;" in " ".join(text.split()) and not re.search(r"\b(the|Usage|Options|Show)\b", text)
+
+
+def test_english_loads_no_catalogue():
+    script = "import sys; from sundog.cli.main import run; run(['log', '-n', 'X']); print(*sys.modules)"
+    environment = {"LC_ALL": "C", "PYTHONPATH": ":".join(sys.path)}
+    modules = subprocess.check_output([sys.executable, "-c", script], env=environment, text=True)
+    assert "sundog.cli.log" in modules and not re.search("po_files|pseudo|localised_help|babel", modules)

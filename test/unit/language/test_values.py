@@ -4,10 +4,10 @@ import ast
 import re
 
 import pytest
+from message_sources import ROOT
 
 from sundog.config import fields
 from sundog.language import load_catalogue, translate_line
-from unit.language.source_messages import ROOT
 
 MISTYPED = {
     fields.Name: ("1n", "n1.example.com", "n" * 33),
