@@ -6,7 +6,7 @@ from sundog import platforms
 from sundog.codes import CODES
 from sundog.codes.remedies import PLATFORM_REMEDIES, find_remedy
 from sundog.incident.journal_entries import with_remedy
-from sundog.language import translate_line
+from sundog.language.translation import translate
 
 SMF_WORDS = re.compile("svc|SMF|FMRI|(ip|dl|fm|/var/)adm|pfiles|prstat|pstack|iostat -E|pkg ")
 
@@ -29,5 +29,5 @@ def test_solaris_keeps_the_advice_of_the_catalogue(monkeypatch):
 def test_the_advice_for_linux_has_its_japanese(monkeypatch):
     monkeypatch.setenv(platforms.OVERRIDE_VARIABLE, "linux")
     for code in PLATFORM_REMEDIES["linux"]:
-        japanese = translate_line(find_remedy(code), "ja")
+        japanese = translate(find_remedy(code), "ja")
         assert japanese and not re.search("[a-z]+ [a-z]+", re.sub("'.*?'", "", japanese)), code

@@ -14,7 +14,8 @@ from starlette.routing import Route
 
 from sundog.console import manual
 from sundog.console.service_remedies import explain_command
-from sundog.language import LANGUAGES, read_catalogue, read_files
+from sundog.language import LANGUAGES
+from sundog.language.matching import read_catalogue, read_files
 from sundog.version import VERSION
 
 HERE = Path(__file__).parent

@@ -332,7 +332,7 @@ def _iter_next_steps(incident: Incident) -> Iterator[str]:
         return
     if incident.finding and (incident.finding.warning or not incident.ended):
         name = incident.finding.name.rpartition(" ")[2]
-        yield _remedy(str(incident.entries[0]["code"])).replace("test NAME", f"test {name}")
+        yield _remedy(str(incident.entries[0]["code"]), monitor=name)
     if incident.leaderless:
         yield _remedy("NO-LEADER")
     failures = [
@@ -361,7 +361,7 @@ def _advice_for_group(outcome: GroupOutcome, failure: Optional[Cause]) -> Iterat
     The remedy of a journal code names neither an FMRI nor a monitor, so a known failure gets more specific advice.
     """
     if failure is None or not failure.resource or outcome.code == "GROUP-ILL":
-        yield _remedy(outcome.code).replace("GROUP", outcome.group)
+        yield _remedy(outcome.code, group=outcome.group)
     if failure is not None:
         yield _advice_for_failure(outcome.group, failure)
 
@@ -379,8 +379,8 @@ def _advice_for_failure(group: str, failure: Cause) -> str:
     return platforms.current().commands.describe_resource_log(failure.node, group, failure.resource or "*")
 
 
-def _remedy(code: str) -> str:
-    return find_remedy(code) or msg("see 'sundog status'")
+def _remedy(code: str, group: str = "", monitor: str = "") -> str:
+    return find_remedy(code, group, monitor) or msg("see 'sundog status'")
 
 
 def as_json(incident: Incident) -> dict[str, Any]:

@@ -7,7 +7,7 @@ from playwright.sync_api import expect
 
 from lab.console.fake_coordinator import fake_coordinator_at, healthy_status
 from lab.console.window import DESKTOP, PHONE
-from sundog.language import translate_line
+from sundog.language.matching import translate_line
 from unit.console.console_server import serve
 
 NOW = int(time.time())

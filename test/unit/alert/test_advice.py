@@ -8,7 +8,7 @@ import pytest
 from sundog.cli.main import run
 from sundog.incident import correlate, render
 from sundog.incident.history_files import FILE
-from sundog.language import translate_line
+from sundog.language.matching import translate_line
 from unit.alert.test_incident import BEGAN, db, entry, lost
 
 BY_MONITOR = "sql: monitor page: refused"

@@ -14,7 +14,7 @@ from sundog.errors import ConfigProblem
 from sundog.fence.parts.device import FenceFailed
 from sundog.fence.parts.required_files import check_fence_files
 from sundog.fence.scsi import ScsiDevice
-from sundog.language import translate_line
+from sundog.language.matching import translate_line
 from sundog.resource import parameters
 from sundog.support.host.prerequisites import check_quorum_device
 from unit.two_nodes import TWO

@@ -9,7 +9,7 @@ from sundog.core.ledger.ledger import GroupEntry
 from sundog.core.ledger.replicas import ReplicaRecord
 from sundog.health import replica_problems
 from sundog.health.problem import sort_worst_first
-from sundog.language import translate_line
+from sundog.language.matching import translate_line
 from sundog.replication.duties import CopyReport, CopyState, FaultCode, FullCopyProgress, ReplicationFault
 from unit.replica_statuses import FULL_POOL, KEPT, WITH_KEPT_DATA, replica
 

@@ -11,7 +11,7 @@ from sundog.core.ledger import replicas
 from sundog.daemon.failure_output import MAX_EXCERPT_LENGTH
 from sundog.incident.correlate import build_incidents
 from sundog.incident.history_files import read_history
-from sundog.language import translate_line
+from sundog.language.matching import translate_line
 from sundog.platforms.service_manager import FailedRun, UnitLog
 from sundog.support import bundle
 from unit.incident.history_cluster import Cluster

@@ -5,7 +5,7 @@ import re
 from sundog.cli.explain import format_method_log
 from sundog.cli.parts.availability_table import render_availability
 from sundog.core.placement.group_placement import describe_verdict
-from sundog.language import translate_line
+from sundog.language.matching import translate_line
 
 FAILURE = "failed here once (server: start command /bin/sh failed with status 1; see its output in the log: svcs -L x)"
 REMEDY = "to clear the failure, run 'sundog group clear app'"

@@ -7,7 +7,7 @@ import pytest
 from sundog.cli.health import format_summary
 from sundog.health.problem_codes import CRITICAL, DEGRADED, OK, STOPPED
 from sundog.incident.render import render_report
-from sundog.language import localise
+from sundog.language.matching import localise
 from sundog.language.records import localise_entry
 from sundog.terminal import formatting, status_overview
 

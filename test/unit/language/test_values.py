@@ -7,7 +7,8 @@ import pytest
 from message_sources import ROOT
 
 from sundog.config import fields
-from sundog.language import load_catalogue, translate_line
+from sundog.console.builder.field_help import build_form_schema
+from sundog.language.translation import translate
 
 MISTYPED = {
     fields.Name: ("1n", "n1.example.com", "n" * 33),
@@ -25,25 +26,27 @@ MISTYPED = {
 def test_no_english_remains(kind, text):
     with pytest.raises(fields.BadValue) as refused:
         kind.parse(text)
-    japanese = [translate_line(part, "ja") for part in (refused.value.what, refused.value.remedy)]
+    japanese = [translate(part, "ja") for part in (refused.value.what, refused.value.remedy)]
     assert not re.search(r"\b(it|is|an?|the|write)\b", " ".join(japanese))
 
 
 def test_every_kind_of_value_has_its_japanese():
+    build_form_schema()  # loads the kinds that the types define
+    classes = [fields.Field]
+    for known in classes:
+        classes += known.__subclasses__()
+    kinds = [one.kind for one in classes if one.__module__.startswith("sundog.") and re.match("(an?|the) ", one.kind)]
+    assert len(kinds) > 40 and [kind for kind in kinds if re.match("(an?|the) ", translate(kind, "ja"))] == []
+
+
+def test_every_objection_to_a_value_has_an_id():
     sources = (path.read_text(encoding="utf-8") for path in ROOT.rglob("*.py"))
-    kinds = {kind for source in sources for kind in re.findall(r'(?m)^    kind = "((?:an?|the) .+)"$', source)}
-    assert len(kinds) > 40 and sorted(kinds - load_catalogue("ja").keys()) == []
-
-
-def literal_objections():
-    """Yield the complete sentences in the methods of classes that object to a value."""
-    sources = (path.read_text(encoding="utf-8") for path in ROOT.rglob("*.py"))
-    for source in (source for source in sources if "def objection(cls" in source):
-        for method in ast.walk(ast.parse(source)):
-            if isinstance(method, ast.FunctionDef) and method.name in ("objection", "refusal"):
-                yield from re.findall(r'(?<!["f])"(its? [^"]+)"', ast.get_source_segment(source, method))
-
-
-def test_every_objection_to_a_value_has_its_japanese():
-    objections = set(literal_objections())
-    assert len(objections) > 60 and [text for text in objections if translate_line(text, "ja").isascii()] == []
+    methods = [
+        ast.unparse(node)
+        for source in sources
+        if "def objection(cls" in source
+        for node in ast.walk(ast.parse(source))
+        if isinstance(node, ast.FunctionDef) and node.name in ("objection", "refusal")
+    ]
+    objections = re.findall(r"""(msg\()?['"](its? [^'"]+)""", "\n".join(methods))
+    assert len(objections) > 60 and [text for call, text in objections if not call] == []

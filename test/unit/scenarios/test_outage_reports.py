@@ -5,7 +5,7 @@ import json
 import pytest
 
 from sundog.incident.render import format_duration
-from sundog.language import translate_line
+from sundog.language.matching import translate_line
 from sundog.monitord.health_state import BAD, GOOD, ProbeResult
 from unit.scenarios.test_apply_rollback import CHANGED, MONITOR, NODES, SERVER, Operator
 from virtual import threads

@@ -3,7 +3,7 @@
 import pytest
 
 from sundog.clusterpro.importer.bash_features import find_bash_features
-from sundog.language import translate_line
+from sundog.language.matching import translate_line
 from unit.clusterpro.importer.samples import SOURCE, added_todos, is_as_ready_as_sample, run
 
 START = "scripts/failover1/exec-db/start.sh"

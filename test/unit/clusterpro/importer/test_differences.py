@@ -6,7 +6,7 @@ import pytest
 import yaml
 
 from sundog.config.load import validate
-from sundog.language import translate_line
+from sundog.language.matching import translate_line
 from sundog.resource import parameters
 from unit.clusterpro.importer.samples import TEXT, add, ready, run, todo
 from unit.clusterpro.importer.test_sections import with_monitor, with_resource

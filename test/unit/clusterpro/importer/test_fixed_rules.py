@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from sundog.language import translate_line
+from sundog.language.matching import translate_line
 from unit.clusterpro.importer.samples import EQUIVALENT, SAMPLE_TODOS, TEXT, add, run
 from unit.clusterpro.importer.test_sections import with_monitor
 

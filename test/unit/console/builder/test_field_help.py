@@ -8,7 +8,7 @@ from sundog.config.load import validate
 from sundog.config.yaml_editor import with_value
 from sundog.console.builder import field_help
 from sundog.console.manual import Manual
-from sundog.language import load_catalogue
+from sundog.language.matching import load_catalogue
 from sundog.resource import parameters
 
 
