@@ -162,7 +162,7 @@ def _templates(code: str, least_words: int = 0) -> list[tuple[str, str]]:
 
 def _is_specific(key: str, least_words: int) -> bool:
     words = re.findall("[A-Za-z]+", re.sub(PLACEHOLDER, "", key))
-    return len(words) >= least_words or bool(re.search(_OWN_MARKS, key))
+    return not words or len(words) >= least_words or bool(re.search(_OWN_MARKS, key))
 
 
 def _rank_keys(keys: Iterable[str]) -> list[tuple[str, str]]:
