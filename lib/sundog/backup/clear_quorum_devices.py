@@ -82,9 +82,9 @@ class QuorumDeviceSurvey:
                 # This is safe, because a new cluster forms only after every device has reported that it has no ledger.
                 self.warnings.append(
                     msg(
-                        "quorum device {holder} was not checked: {error}. The cluster waits for it; if it "
-                        "returns with old votes, repeat the restore",
-                        holder=holder.name,
+                        "quorum device {device} was not checked: {error}. The cluster waits for it; if it returns "
+                        "with old votes, repeat the restore",
+                        device=holder.name,
                         error=error,
                     )
                 )
@@ -137,7 +137,7 @@ class QuorumDeviceSurvey:
             self.stale.append(
                 StaleQuorumDevice(
                     holder.name,
-                    msg("clear the old votes on witness {holder}", holder=holder.name),
+                    msg("clear the old votes on witness {device}", device=holder.name),
                     ledger,
                     activity,
                     witness.clear,
@@ -202,7 +202,7 @@ def require_unchanged(holders: list[StaleQuorumDevice], before: tuple[object, ..
     for holder, then, now in zip(holders, before, snapshot(holders)):
         if then != now:
             raise SundogError(
-                msg("quorum device {holder} is in use: a running cluster writes to it", holder=holder.name),
+                msg("quorum device {device} is in use: a running cluster writes to it", device=holder.name),
                 msg(
                     "if that is this cluster, repair the network to its nodes, or use --keep-votes; otherwise "
                     "disable its coordinators first"

@@ -5,6 +5,7 @@ import json
 from dataclasses import asdict, field
 from typing import Any, Mapping
 
+from sundog import message_codec
 from sundog.backup.envelope import BadBackup
 from sundog.errors import SundogError
 from sundog.messages import msg
@@ -90,6 +91,9 @@ def to_json(contents: BackupContents) -> str:
     files = plain["host_files"]
     plain["host_files"] = [file for file in files if file["kind"] != CONSOLE_RECORDS]
     plain["console_state"] = [file for file in files if file["kind"] == CONSOLE_RECORDS]
+    plain[message_codec.KEY] = [
+        message_codec.describe(text) for text in message_codec.find_messages(list(contents.omitted.items()))
+    ]
     return json.dumps(plain, default=lambda data: base64.b64encode(data).decode())
 
 
@@ -109,7 +113,7 @@ def from_json(text: str, path: str) -> BackupContents:
             secrets=parse_updates(plain["secrets"]),
             rights=tuple(map(_rights, plain["rights"])),
             pools=_texts(plain["pools"]),
-            omitted=_texts(plain["omitted"]),
+            omitted=_restore_omitted(plain),
         )
     except (ValueError, KeyError, TypeError, AttributeError, RecursionError, SundogError):
         raise BadBackup(
@@ -124,6 +128,12 @@ def _text(value: Any) -> str:
 
 def _texts(value: Any) -> dict[str, str]:
     return {_text(key): _text(text) for key, text in value.items()}
+
+
+def _restore_omitted(plain: Mapping[str, Any]) -> dict[str, str]:
+    """Return what was omitted. Its keys can be messages too, but the codec restores only values."""
+    pairs = [list(pair) for pair in _texts(plain["omitted"]).items()]
+    return dict(message_codec.restore({"pairs": pairs, message_codec.KEY: plain.get(message_codec.KEY)})["pairs"])
 
 
 def _host_file(plain: Any) -> HostFile:

@@ -41,7 +41,9 @@ def gather_contents(cluster: Cluster, author: str, host: Host) -> BackupContents
     store = SecretStore()
     secrets = store.updates()
     for name in store.versions().keys() - secrets.keys():
-        omitted[f"secret {name}"] = msg("its file is missing or was changed by hand; run 'sundog secret set' again")
+        omitted[msg("secret {name}", name=name)] = msg(
+            "its file is missing or was changed by hand; run 'sundog secret set' again"
+        )
     managed = {store.path(name) for name, update in secrets.items() if update.value is not None}
     files = [file for file in _host_files(cluster, host, omitted) if file.path not in managed]
     if os.path.lexists(cluster.key_file) and not any(file.kind == KEY for file in files):
@@ -161,9 +163,9 @@ def _pools(cluster: Cluster, omitted: dict[str, str]) -> dict[str, str]:
     pools = {}
     for group in cluster.groups.values():
         for pool in group.pools:
-            pools[pool] = known.get(msg("pool {pool}", pool=pool)) or pending.get(pool, "")
+            pools[pool] = known.get(f"pool {pool}") or pending.get(pool, "")
             if not pools[pool]:
-                omitted[f"the GUID of pool {pool}"] = msg("this host has not seen its group online yet")
+                omitted[msg("the GUID of pool {pool}", pool=pool)] = msg("this host has not seen its group online yet")
             for path in known.get(pool_keys.identity_key(pool), "").split():
                 omitted[path] = msg("it is an encryption key of pool {pool}; keep a copy elsewhere", pool=pool)
     return pools
@@ -172,9 +174,13 @@ def _pools(cluster: Cluster, omitted: dict[str, str]) -> dict[str, str]:
 def _note_other_software(cluster: Cluster, omitted: dict[str, str]) -> None:
     for group in cluster.groups.values():
         for resource in (one for one in group.resources if one.exclusive_names("service")):
-            omitted[f"the {platforms.current().manager_name} service of {group.name}.{resource.name}"] = msg(
-                "install it before a restore"
+            service = msg(
+                "the {manager} service of {group}.{resource}",
+                manager=platforms.current().manager_name,
+                group=group.name,
+                resource=resource.name,
             )
+            omitted[service] = msg("install it before a restore")
     if os.path.exists(f"{DIRECTORY}/witness.yaml"):
         omitted[f"{DIRECTORY}/witness.yaml"] = msg("a witness is not restored; set it up again")
 

@@ -91,7 +91,9 @@ def read(path: str) -> bytes:
         ) from None
     if not raw or not MAGIC.startswith(raw[: len(MAGIC)]):
         raise BadBackup(
-            msg("{path} is {value}not a Sundog backup", path=path, value="" if raw else msg("empty, and ")),
+            msg("{path} is not a Sundog backup", path=path)
+            if raw
+            else msg("{path} is empty, and not a Sundog backup", path=path),
             msg("name a file that 'sundog backup' has written"),
         )
     if len(raw) > MAX_BYTES:

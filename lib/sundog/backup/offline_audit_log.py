@@ -5,7 +5,6 @@ import syslog
 
 from sundog.directories import make_directory
 from sundog.journal.audit_journal import AuditedJournal
-from sundog.messages import msg
 from sundog.secret.store import VAR
 from sundog.system.log import log, sanitize
 
@@ -13,12 +12,12 @@ from sundog.system.log import log, sanitize
 def record(code: str, text: str, var: str = VAR) -> None:
     """Write a notice to the journal and to syslog. A journal that cannot be written does not fail the command."""
     syslog.openlog("sundog", 0, syslog.LOG_DAEMON)
-    syslog.syslog(syslog.LOG_NOTICE, sanitize(msg("{code} {text}", code=code, text=text)))
+    syslog.syslog(syslog.LOG_NOTICE, sanitize(f"{code} {text}"))
     try:
         make_directory(var, 0o700)
         journal = AuditedJournal(os.path.join(var, "journal"), log)
     except OSError as error:
-        log(msg("sundog: the journal in {var} cannot be written: {error}", var=var, error=error.strerror))
+        log(f"sundog: the journal in {var} cannot be written: {error.strerror}")
         return
     journal.add(code, "notice", text)
     journal.close()

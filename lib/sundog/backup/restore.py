@@ -119,7 +119,7 @@ def _decide_on_votes(plan: RestorePlan, wanted: str) -> None:
         plan.survivor, plan.cluster = survivor
         if wanted == RESET:
             raise SundogError(
-                msg("the cluster still runs on {survivor}, so its votes cannot be reset", survivor=plan.survivor),
+                msg("the cluster still runs on {node}, so its votes cannot be reset", node=plan.survivor),
                 msg("omit --reset-votes, or disable the coordinator there"),
             )
         if plan.node not in plan.cluster.nodes:
@@ -201,10 +201,10 @@ def _plan_files(plan: RestorePlan, has_key: bool) -> None:
     ]
     plan.warnings += [
         msg(
-            "{path} belongs to root, because its owner {owner}:{group} does not exist on this host",
+            "{path} belongs to root, because its owner {user}:{user_group} does not exist on this host",
             path=entry.path,
-            owner=entry.owner,
-            group=entry.group,
+            user=entry.owner,
+            user_group=entry.group,
         )
         for entry in plan.files
         if restore_staging.owner_ids(entry) is None
@@ -228,7 +228,7 @@ def _outdated_backup_warnings(plan: RestorePlan) -> list[str]:
         )
     known = {thing: value for entry in ledger.groups.values() for thing, value in entry.identities.items()}
     for pool, guid in plan.backup.contents.pools.items():
-        last = known.get(msg("pool {pool}", pool=pool), guid)
+        last = known.get(f"pool {pool}", guid)
         if guid and last != guid:
             signs.append(
                 msg(

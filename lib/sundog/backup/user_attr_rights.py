@@ -10,7 +10,7 @@ from sundog.messages import msg
 from sundog.solaris import rbac
 from sundog.system.run import Run
 
-PROFILES = (msg("Sundog Observation"), msg("Sundog Operation"), msg("Sundog Configuration"))
+PROFILES = ("Sundog Observation", "Sundog Operation", "Sundog Configuration")
 _AUTHORISATION = re.compile(r"solaris\.(?:sundog\.[a-z*]+|smf\.manage\.sundog(?:/[\w*-]+)?)")
 
 

@@ -89,9 +89,7 @@ def _check_entries(contents: BackupContents, cluster: Cluster, path: str) -> Non
     strays += sorted(contents.files.keys() - cluster.files.keys()) + sorted(contents.pools.keys() ^ pools)
     if strays:
         raise BadBackup(
-            msg(
-                "{path} has an entry outside the allowed places: {strays!r}", path=path, strays=shorten(strays[0], 200)
-            ),
+            msg("{path} has an entry outside the allowed places: {entry!r}", path=path, entry=shorten(strays[0], 200)),
             _GENUINE,
         )
     if not all(map(user_attr_rights.is_valid, contents.rights)):
@@ -124,8 +122,7 @@ def node_name(cluster: Cluster, force: Collection[str]) -> str:
                 addresses=", ".join(addresses),
             ),
             msg(
-                "configure them; or use --force {addresses}, and correct cluster.yaml after the restore",
-                addresses=ADDRESSES,
+                "configure them; or use --force {option}, and correct cluster.yaml after the restore", option=ADDRESSES
             ),
         )
     return host
@@ -150,14 +147,14 @@ def require_same_cluster(backup: Backup, configuration: Optional[bytes], key_tex
     if match and match[1].decode() != cluster.name:
         raise OtherCluster(
             msg(
-                "the backup is of another cluster: it is of {cluster}, and this host belongs to {match}",
+                "the backup is of another cluster: it is of {cluster}, and this host belongs to {other}",
                 cluster=cluster.name,
-                match=match[1].decode(),
+                other=match[1].decode(),
             ),
             msg(
-                "use a backup of {match}; if the host has left that cluster for good, remove what is in "
+                "use a backup of {other}; if the host has left that cluster for good, remove what is in "
                 "{directory} and /var/sundog",
-                match=match[1].decode(),
+                other=match[1].decode(),
                 directory=DIRECTORY,
             ),
         )
@@ -200,6 +197,6 @@ def require_inactive(coordinator_runs: bool, run: Run) -> None:
     ]
     if active:
         raise HostActive(
-            msg("a resource of the cluster is running on this host: {active}", active=active[0]),
+            msg("a resource of the cluster is running on this host: {resource}", resource=active[0]),
             msg("stop its group, or reboot the host with Sundog disabled"),
         )

@@ -24,7 +24,7 @@ class ZoneFmri(ApplicationValue, Fmri):
     """An SMF instance of a zone. Other zones and the host may have one of the same name."""
 
     exclusive = ""
-    unique_in_zone = "service"
+    unique_in_zone = msg("service")
 
 
 class ApplicationPath(ApplicationValue, AbsPath):
@@ -72,7 +72,7 @@ class ApplicationTimeout(Duration):
 
 
 ZoneKey = Annotated[
-    Optional[ApplicationZone], "the zone in which it runs, a resource of the same group", "the global zone"
+    Optional[ApplicationZone], msg("the zone in which it runs, a resource of the same group"), msg("the global zone")
 ]
-StartTimeoutKey = Annotated[ApplicationTimeout, "the time for which a start may make no progress"]
-StopTimeoutKey = Annotated[ApplicationTimeout, "the time after which a stop kills the remaining processes"]
+StartTimeoutKey = Annotated[ApplicationTimeout, msg("the time for which a start may make no progress")]
+StopTimeoutKey = Annotated[ApplicationTimeout, msg("the time after which a stop kills the remaining processes")]

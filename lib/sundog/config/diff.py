@@ -47,13 +47,13 @@ class ConfigDiff:
 
     def __str__(self) -> str:
         parts = (
-            ("added", self.added),
-            ("removed", self.removed),
-            ("changed", self.changed),
+            (msg("added"), self.added),
+            (msg("removed"), self.removed),
+            (msg("changed"), self.changed),
             (msg("placement changed"), self.preference),
             (msg("nodes added"), self.coming),
             (msg("nodes removed"), self.going),
-            ("settings", self.live + self.fixed),
+            (msg("settings"), self.live + self.fixed),
         )
         return join(
             "; ", (msg("{what}: {names}", what=what, names=", ".join(names)) for what, names in parts if names)

@@ -45,13 +45,13 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
             report.say(
                 place.mark,
                 msg(
-                    "{owner}: {word} seems to be a password, which every user of the host can read with svcprop",
+                    "{owner}: {variable} seems to be a password, which every user of the host can read with svcprop",
                     owner=owner,
-                    word=place.word.name,
+                    variable=place.word.name,
                 ),
                 msg(
-                    "put it into a file of mode 0600, and write 'secrets: {{{word}: {directory}/FILE}}'",
-                    word=place.word.name,
+                    "put it into a file of mode 0600, and write 'secrets: {{{variable}: {directory}/FILE}}'",
+                    variable=place.word.name,
                     directory=DIRECTORY,
                 ),
                 WARNING,
@@ -61,11 +61,10 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
             report.refuse(
                 place.mark,
                 msg(
-                    "{owner}: {quoted} is copied to every node, but line {local_paths} uses {path} as a local "
-                    "file of each host",
+                    "{owner}: {file} is copied to every node, but line {line} uses {path} as a local file of each host",
                     owner=owner,
-                    quoted=quoted(place.word),
-                    local_paths=local_paths[path],
+                    file=quoted(place.word),
+                    line=local_paths[path],
                     path=path,
                 ),
                 msg("rename one of the files"),

@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 
 from sundog.config.model import Cluster, DiskHolder, PingArbiter, ZooKeeperHolder
 from sundog.config.sections import ping_tie_breaker
-from sundog.messages import join, msg
+from sundog.messages import join, msg, msg_plural
 
 STOPS = msg("every group stops")
 ASSUMPTIONS = (
@@ -34,7 +34,13 @@ class Voter(NamedTuple):
     kind: str  # node, disk, witness, zookeeper, ping
 
     def __str__(self) -> str:
-        return {"node": self.name, "ping": msg("ping tie-breaker")}.get(self.kind, f"{self.kind} {self.name}")
+        labels = {
+            "node": self.name,
+            "ping": msg("ping tie-breaker"),
+            "disk": msg("disk {name}", name=self.name),
+            "witness": msg("witness {name}", name=self.name),
+        }
+        return labels.get(self.kind, f"{self.kind} {self.name}")
 
 
 class FaultTolerance(NamedTuple):
@@ -58,17 +64,20 @@ class FaultTolerance(NamedTuple):
         return len(self.voters) - self.majority
 
     def lines(self) -> tuple[str, ...]:
-        owners = (
-            msg("possible as described above, otherwise excluded") if PING_ASSUMPTION in self.assumes else "excluded"
-        )
+        if PING_ASSUMPTION in self.assumes:
+            split_brain = msg(
+                "split brain: possible as described above, otherwise excluded while the assumptions in "
+                "docs/safety.md hold (--explain lists them)"
+            )
+        else:
+            split_brain = msg(
+                "split brain: excluded while the assumptions in docs/safety.md hold (--explain lists them)"
+            )
         return (
             msg("votes: {votes}", votes=self.votes),
             msg("protects from: {protects}", protects=join("; ", self.protects)),
             msg("does not protect from: {leaves}", leaves=join("; ", self.leaves)),
-            msg(
-                "split brain: {owners} while the assumptions in docs/safety.md hold (--explain lists them)",
-                owners=owners,
-            ),
+            split_brain,
         )
 
     def assumptions(self) -> tuple[str, ...]:
@@ -115,13 +124,13 @@ def no_redundancy_warnings(cluster: Cluster) -> list[str]:
     if len(cluster.nodes) < 2 or len(all_voters) > 2 or any(voter.kind == "zookeeper" for voter in all_voters):
         return []
     return [
-        msg(
-            "{count} vote{value}: if {join_with_conjunction} fails, the cluster has no quorum and {stops}; add "
+        msg_plural(
+            "{count} vote: if {voters} fails, the cluster has no quorum and every group stops; add a "
+            "vote with 'sundog quorum add', or another node",
+            "{count} votes: if {voters} fails, the cluster has no quorum and every group stops; add "
             "a vote with 'sundog quorum add', or another node",
-            count=len(all_voters),
-            value="s" * (len(all_voters) > 1),
-            join_with_conjunction=join_with_conjunction(list(map(str, all_voters)), "or"),
-            stops=STOPS,
+            len(all_voters),
+            voters=join_with_conjunction(list(map(str, all_voters)), "or"),
         )
     ]
 
@@ -131,39 +140,46 @@ def _describe_majority(cluster: Cluster, all_voters: tuple[Voter, ...]) -> Toler
     names = list(map(str, all_voters))
     majority = count // 2 + 1
     voteless = [node.name for node in cluster.nodes.values() if not node.votes]
-    protects = [msg("the loss of {any} of them", any=_any(count - majority))] if count > majority else []
+    protects = (
+        [msg_plural("the loss of any one of them", "the loss of any {count} of them", count - majority)]
+        if count > majority
+        else []
+    )
     if voteless:
         protects.append(
-            msg(
-                "the loss of {join_with_conjunction}, which {value} no vote",
-                join_with_conjunction=join_with_conjunction(voteless),
-                value="has" if len(voteless) == 1 else "have",
+            msg_plural(
+                "the loss of {nodes}, which has no vote",
+                "the loss of {nodes}, which have no vote",
+                len(voteless),
+                nodes=join_with_conjunction(voteless),
             )
         )
     votes = msg(
-        "{join_with_conjunction}; {majority} of {count} are a majority",
-        join_with_conjunction=join_with_conjunction(names),
+        "{voters}; {majority} of {count} are a majority",
+        voters=join_with_conjunction(names),
         majority=majority,
         count=count,
     )
     if count == 1:
-        votes = msg("{names}; it is the majority by itself", names=names[0])
-        leaves = msg("the loss of {names}, the only vote", names=names[0])
+        votes = msg("{voter}; it is the majority by itself", voter=names[0])
+        leaves = msg("the loss of {voter}, the only vote", voter=names[0])
     elif count == majority:
-        leaves = msg("the loss of {join_with_conjunction}", join_with_conjunction=join_with_conjunction(names, "or"))
+        leaves = msg("the loss of {voters}", voters=join_with_conjunction(names, "or"))
     else:
         leaves = msg("the loss of {count} of them at once", count=count - majority + 1)
         outside = [str(voter) for voter in all_voters if voter.kind != "node"]
         if outside and count - majority == 1:
-            leaves += msg(
-                ", such as a node and the path of the other to {join_with_conjunction}",
-                join_with_conjunction=join_with_conjunction(outside, "or"),
+            leaves = msg(
+                "{loss}, such as a node and the path of the other to {devices}",
+                loss=leaves,
+                devices=join_with_conjunction(outside, "or"),
             )
-        leaves += msg(", or a split into equal halves") * (count % 2 == 0)
+        if count % 2 == 0:
+            leaves = msg("{loss}, or a split into equal halves", loss=leaves)
     return (
         votes,
         tuple(protects) or (msg("no failure of a vote"),),
-        (f"{leaves}: {STOPS}", *_disk_majority_risk(all_voters)),
+        (join(": ", (leaves, STOPS)), *_disk_majority_risk(all_voters)),
     )
 
 
@@ -177,9 +193,9 @@ def _disk_majority_risk(all_voters: tuple[Voter, ...]) -> tuple[str, ...]:
         return ()
     return (
         msg(
-            "a network failure that isolates the leader: with {join_with_conjunction} it keeps quorum, and "
-            "takes over the other nodes' groups; fewer disks avoid that",
-            join_with_conjunction=join_with_conjunction(disks),
+            "a network failure that isolates the leader: with {disks} it keeps quorum, and takes over the other "
+            "nodes' groups; fewer disks avoid that",
+            disks=join_with_conjunction(disks),
         ),
     )
 
@@ -188,32 +204,40 @@ def _describe_ensemble(servers: int) -> ToleranceText:
     majority = servers // 2 + 1
     protects: list[str] = [msg("the loss of all nodes but one")]
     if servers == 1:
-        votes = msg("one server")
-        lost = msg("the server, or of every node's path to it")
+        votes = msg("ZooKeeper alone, one server; no node votes")
+        lost = msg("the loss of the server, or of every node's path to it")
     else:
-        votes = msg("{servers} servers of which {majority} are a majority", servers=servers, majority=majority)
-        lost = msg("{servers} of the servers, or of every node's path to them", servers=servers - majority + 1)
+        votes = msg(
+            "ZooKeeper alone, {count} servers of which {majority} are a majority; no node votes",
+            count=servers,
+            majority=majority,
+        )
+        lost = msg("the loss of {count} of the servers, or of every node's path to them", count=servers - majority + 1)
     if servers > majority:
-        protects.append(msg("the loss of {any} of the servers", any=_any(servers - majority)))
+        protects.append(
+            msg_plural(
+                "the loss of any one of the servers", "the loss of any {count} of the servers", servers - majority
+            )
+        )
     return (
-        msg("ZooKeeper alone, {votes}; no node votes", votes=votes),
+        votes,
         tuple(protects),
-        (msg("the loss of {lost}: {stops}", lost=lost, stops=STOPS),),
+        (join(": ", (lost, STOPS)),),
     )
 
 
 def _describe_ping(all_voters: tuple[Voter, ...], ping: PingArbiter) -> ToleranceText:
     nodes = [voter.name for voter in all_voters if voter.kind == "node"]
-    targets = f"{len(ping.targets)} target{'s' if len(ping.targets) > 1 else ''}"
+    targets = msg_plural("{count} target", "{count} targets", len(ping.targets))
     return (
         msg(
-            "{nodes} and the ping tie-breaker, for which {threshold} of {targets} must answer; {count} of "
-            "{count2} are a majority",
+            "{nodes} and the ping tie-breaker, for which {threshold} of {targets} must answer; {majority} of "
+            "{count} are a majority",
             nodes=", ".join(nodes),
             threshold=ping.threshold,
             targets=targets,
-            count=len(all_voters) // 2 + 1,
-            count2=len(all_voters),
+            majority=len(all_voters) // 2 + 1,
+            count=len(all_voters),
         ),
         (
             msg("the failure of either node, or its isolation (it resets itself), while the other reaches the targets"),
@@ -227,9 +251,8 @@ def _describe_ping(all_voters: tuple[Voter, ...], ping: PingArbiter) -> Toleranc
     )
 
 
-def _any(count: int) -> str:
-    return msg("any one") if count == 1 else msg("any {count}", count=count)
-
-
 def join_with_conjunction(words: list[str], last: str = "and") -> str:
-    return f" {last} ".join([", ".join(words[:-1]), words[-1]]) if len(words) > 1 else "".join(words)
+    if len(words) < 2:
+        return join("", words)
+    conjunction = {"and": msg(" and "), "or": msg(" or ")}.get(last, f" {last} ")
+    return join(conjunction, (join(", ", words[:-1]), words[-1]))

@@ -3,7 +3,6 @@
 from typing import Mapping
 
 from sundog.config.hypervisors import KVM, VMWARE, VirtualMachine
-from sundog.messages import msg
 
 #: For each type, the settings that suit most sites.
 USUAL_SETTINGS: Mapping[str, Mapping[str, str]] = {
@@ -42,5 +41,5 @@ def format_offers(node: str, machine: VirtualMachine) -> list[str]:
         keys = {"type": device["type"], "hosts": "[<HOSTS>]", guest_key: f"<{guest_key.upper()}>", **device}
         settings = ", ".join(f"{key}: {value}" for key, value in keys.items())
         # A dead hypervisor cannot confirm anything, so an operator must be able to.
-        lines.append(msg("{node}: [{{{settings}}}, {{type: manual}}]", node=node, settings=settings))
+        lines.append(f"{node}: [{{{settings}}}, {{type: manual}}]")
     return lines

@@ -35,8 +35,8 @@ def quoted(text: str) -> str:
 class Field(str):
     """The base class of value types. `kind` is the type's name in messages, and `example` is a valid value."""
 
-    kind: ClassVar[str] = "text"
-    example: ClassVar[str] = "text"
+    kind: ClassVar[str] = msg("text")
+    example: ClassVar[str] = msg("text")
     #: The category ("pool", "zone", "address") if only one resource in the cluster may own the value; otherwise empty.
     exclusive: ClassVar[str] = ""
     #: The platform on which the value has a meaning, "solaris" or "linux"; empty if it has one on both.
@@ -61,7 +61,7 @@ class Field(str):
         reason = cls.objection(text)
         if reason:
             raise BadValue(
-                msg("{told} is not {kind}: {reason}", told=cls.told(text), kind=cls.kind, reason=reason),
+                msg("{value} is not {kind}: {reason}", value=cls.told(text), kind=cls.kind, reason=reason),
                 remedy=msg("write {hint}", hint=cls.hint()),
             )
         return cls(text)
@@ -120,7 +120,7 @@ class Name(Field):
 def strangers(text: str, also: str) -> str:
     """Return an objection that names the first character that is not an ASCII letter, a digit or in `also`; or ""."""
     invalid = next((c for c in text if c not in LETTERS and c not in DIGITS and c not in also), "")
-    return msg("it contains {quoted}", quoted=quoted(invalid)) if invalid else ""
+    return msg("it contains {character}", character=quoted(invalid)) if invalid else ""
 
 
 class Assignment(Field):
@@ -467,7 +467,7 @@ class Quantity(Field):
         if not unit:
             return msg("it has no unit ({units})", units=", ".join(cls.units))
         if unit not in cls.units:
-            return msg("{quoted} is not a unit ({units})", quoted=quoted(unit), units=", ".join(cls.units))
+            return msg("{unit} is not a unit ({units})", unit=quoted(unit), units=", ".join(cls.units))
         return "" if float(number) > 0 or cls.may_be_zero else msg("it is zero")
 
 

@@ -23,6 +23,23 @@ from sundog.messages import join, msg
 #: Returns the contents of a file that the configuration references. Raises BadValue.
 Fetch = Callable[[str], str]
 
+#: How messages name the categories of `Field.exclusive`.
+_CATEGORY_LABELS = {
+    "address": msg("address"),
+    "dataset": msg("dataset"),
+    "disk": msg("disk"),
+    "iSCSI target": msg("iSCSI target"),
+    "MAC address": msg("MAC address"),
+    "mountpoint": msg("mountpoint"),
+    "name": msg("name"),
+    "pool": msg("pool"),
+    "service": msg("service"),
+    "SMB folder": msg("SMB folder"),
+    "SMB share": msg("SMB share"),
+    "volume": msg("volume"),
+    "zone": msg("zone"),
+}
+
 
 class ResourceValue(NamedTuple):
     """One parameter value of one resource, with its position."""
@@ -78,9 +95,9 @@ def check_nodes(group: str, spec: ParsedSection, nodes: ParsedSection, report: P
             near = closest_match(name, nodes.names)
             report.say(
                 mark,
-                msg("group {group} names node {quoted}, which does not exist", group=group, quoted=quoted(name)),
+                msg("group {group} names node {node}, which does not exist", group=group, node=quoted(name)),
                 (msg("did you mean '{near}'? ", near=near) if near else "")
-                + msg("nodes are {names}", names=", ".join(nodes.names)),
+                + msg("nodes are {nodes}", nodes=", ".join(nodes.names)),
             )
         elif name in seen:
             report.say(
@@ -171,13 +188,13 @@ def check_needs(group: str, resources: ParsedSection, report: ProblemCollector) 
                 report.say(
                     found.mark,
                     msg(
-                        "resource {group}.{resource} needs {quoted}, which is not in group {group}",
+                        "resource {group}.{resource} needs {needed}, which is not in group {group}",
                         group=group,
                         resource=resource,
-                        quoted=quoted(name),
+                        needed=quoted(name),
                     ),
                     (msg("did you mean '{near}'? ", near=near) if near else "")
-                    + msg("its resources are {names}", names=", ".join(resources.names)),
+                    + msg("its resources are {resources}", resources=", ".join(resources.names)),
                 )
             elif any(name == other.value for other in known):
                 report.say(
@@ -227,7 +244,7 @@ def check_refusals(top: ParsedSection, report: ProblemCollector) -> None:
         if word.refusal:
             report.refuse(
                 place.mark,
-                msg("{told} is not {kind}: {refusal}", told=word.told(word), kind=word.kind, refusal=word.refusal),
+                msg("{value} is not {kind}: {reason}", value=word.told(word), kind=word.kind, reason=word.refusal),
                 msg("write {hint}", hint=word.hint()),
             )
 
@@ -248,10 +265,10 @@ def check_exclusive(top: ParsedSection, report: ProblemCollector) -> None:
             report.say(
                 place.mark,
                 msg(
-                    "{key} {quoted} of {here} is already used by {owner} on line {line}",
-                    key=key[0],
-                    quoted=quoted(place.word),
-                    here=here,
+                    "{kind} {value} of {resource} is already used by {owner} on line {line}",
+                    kind=_describe_category(place.word),
+                    value=quoted(place.word),
+                    resource=here,
                     owner=owner,
                     line=where.line,
                 ),
@@ -259,6 +276,10 @@ def check_exclusive(top: ParsedSection, report: ProblemCollector) -> None:
             )
         else:
             owners[key] = (here, place.mark)
+
+
+def _describe_category(value: Field) -> str:
+    return _CATEGORY_LABELS.get(value.exclusive, value.exclusive)
 
 
 def check_partitions(top: ParsedSection, report: ProblemCollector) -> None:
@@ -277,11 +298,11 @@ def check_partitions(top: ParsedSection, report: ProblemCollector) -> None:
                 report.say(
                     place.mark,
                     msg(
-                        "{word} of {group}.{resource} is the partition of {user}",
-                        word=place.word,
+                        "{device} of {group}.{resource} is the partition of {other}",
+                        device=place.word,
                         group=place.group,
                         resource=place.resource,
-                        user=user,
+                        other=user,
                     ),
                     msg("use a separate partition for each"),
                 )
@@ -308,25 +329,32 @@ def check_implied_dependencies(top: ParsedSection, texts: dict[str, str], report
         if not use.sure and (base.group != place.group or place.resource in all_dependencies(base.resource, resources)):
             continue
         reported.add((here, base[:2]))
-        what = msg(
-            "{shown} of {group}.{resource} is on {group2}.{resource2}",
-            shown=use.shown,
-            group=place.group,
-            resource=place.resource,
-            group2=base.group,
-            resource2=base.resource,
-        )
         if base.group != place.group:
             report.say(
                 place.mark,
-                msg("{what}, which may stop or move without it", what=what),
+                msg(
+                    "{path} of {group}.{resource} is on {other_group}.{other_resource}, which may stop or "
+                    "move without it",
+                    path=use.shown,
+                    group=place.group,
+                    resource=place.resource,
+                    other_group=base.group,
+                    other_resource=base.resource,
+                ),
                 msg("put both into one group"),
                 WARNING,
             )
         elif base.resource not in all_dependencies(place.resource, resources):
             report.say(
                 place.mark,
-                msg("{what} and does not need it: they start and stop in any order", what=what),
+                msg(
+                    "{path} of {group}.{resource} is on {group}.{other_resource} and does not need it: they "
+                    "start and stop in any order",
+                    path=use.shown,
+                    group=place.group,
+                    resource=place.resource,
+                    other_resource=base.resource,
+                ),
                 msg("add {resource} to its needs", resource=base.resource),
                 WARNING,
             )
@@ -368,8 +396,8 @@ def check_floating_addresses(
                 report.say(
                     place.mark,
                     msg(
-                        "address {word} of {group}.{resource} is outside every network of the cluster ({networks})",
-                        word=place.word,
+                        "address {address} of {group}.{resource} is outside every network of the cluster ({networks})",
+                        address=place.word,
                         group=place.group,
                         resource=place.resource,
                         networks=topology.describe_networks(),
@@ -409,12 +437,12 @@ def _check_prefix(
     report.say(
         place.mark,
         msg(
-            "address {word} of {group}.{resource} has a different prefix length than network {net} {net2}",
-            word=place.word,
+            "address {address} of {group}.{resource} has a different prefix length than network {network} {subnet}",
+            address=place.word,
             group=place.group,
             resource=place.resource,
-            net=net.name,
-            net2=net.net,
+            network=net.name,
+            subnet=net.net,
         ),
         remedy,
         ERROR if hides_route else WARNING,
@@ -433,10 +461,11 @@ def _check_node_subnet(
         report.say(
             place.mark,
             msg(
-                "node {node} is not in subnet {net}, so clients could not reach {word} of {group}.{resource} there",
+                "node {node} is not in subnet {subnet}, so clients could not reach {address} of "
+                "{group}.{resource} there",
                 node=node,
-                net=net.net,
-                word=place.word,
+                subnet=net.net,
+                address=place.word,
                 group=place.group,
                 resource=place.resource,
             ),
@@ -446,17 +475,17 @@ def _check_node_subnet(
         report.say(
             place.mark,
             msg(
-                "node {node} has no address in network {net}, so it cannot host {word} of {group}.{resource}",
+                "node {node} has no address in network {network}, so it cannot host {address} of {group}.{resource}",
                 node=node,
-                net=net.name,
-                word=place.word,
+                network=net.name,
+                address=place.word,
                 group=place.group,
                 resource=place.resource,
             ),
             msg(
-                "give {node} an address in {net}, or remove it from groups.{group}.nodes",
+                "give {node} an address in {subnet}, or remove it from groups.{group}.nodes",
                 node=node,
-                net=net.net,
+                subnet=net.net,
                 group=place.group,
             ),
         )
@@ -502,10 +531,10 @@ def check_zone_addresses(group: str, resources: ParsedSection, texts: dict[str, 
             report.say(
                 zone_value.mark,
                 msg(
-                    "{group}.{name} is for zone {quoted}, which is not in group {group}",
+                    "{group}.{resource} is for zone {zone}, which is not in group {group}",
                     group=group,
-                    name=name,
-                    quoted=quoted(zone),
+                    resource=name,
+                    zone=quoted(zone),
                 ),
                 msg("its zones are {zones}", zones=", ".join(zones)) if zones else msg("add a resource of type zone"),
             )
@@ -513,22 +542,22 @@ def check_zone_addresses(group: str, resources: ParsedSection, texts: dict[str, 
             report.say(
                 zone_value.mark,
                 msg(
-                    "{group}.{name} is for zone {zone} and does not need it: an address can be added only to a "
-                    "running zone",
+                    "{group}.{resource} is for zone {zone} and does not need it: an address can be added only to "
+                    "a running zone",
                     group=group,
-                    name=name,
+                    resource=name,
                     zone=zone,
                 ),
-                msg("write needs: [{zones}]", zones=zones[zone]),
+                msg("write needs: [{resource}]", resource=zones[zone]),
             )
         elif zone_value is not None and address_refusals.get(zone):
             report.refuse(
                 zone_value.mark,
                 msg(
-                    "{group}.{name} cannot start: {address_refusals}",
+                    "{group}.{resource} cannot start: {reason}",
                     group=group,
-                    name=name,
-                    address_refusals=address_refusals[zone],
+                    resource=name,
+                    reason=address_refusals[zone],
                 ),
                 removal_remedy,
             )
@@ -539,14 +568,14 @@ def check_zone_addresses(group: str, resources: ParsedSection, texts: dict[str, 
             report.say(
                 resources.record(name).mark,
                 msg(
-                    "{group}.{name} answers ping, but requests to it do not reach zone {one}",
+                    "{group}.{resource} answers ping, but requests to it do not reach zone {zone}",
                     group=group,
-                    name=name,
-                    one=one,
+                    resource=name,
+                    zone=one,
                 ),
                 removal_remedy
                 if address_refusals.get(one)
-                else msg("write zone: {one}, needs: [{zones}]", one=one, zones=zones[one]),
+                else msg("write zone: {zone}, needs: [{resource}]", zone=one, resource=zones[one]),
                 WARNING,
             )
 
@@ -623,12 +652,12 @@ def check_address_order(group: str, resources: ParsedSection, report: ProblemCol
             report.say(
                 resources.record(name).mark,
                 msg(
-                    "{group}.{name} may be up before {late}, so clients that connect early would get errors",
+                    "{group}.{resource} may be up before {resources}, so clients that connect early would get errors",
                     group=group,
-                    name=name,
-                    late=join(msg(" and "), late),
+                    resource=name,
+                    resources=join(msg(" and "), late),
                 ),
-                msg("write needs: [{late}]", late=", ".join(late)),
+                msg("write needs: [{resources}]", resources=", ".join(late)),
                 WARNING,
             )
 
@@ -652,23 +681,23 @@ def check_unfenced_storage(top: ParsedSection, report: ProblemCollector) -> None
     for place in resource_values(top):
         if not place.word.fragile:
             continue
-        category = place.word.exclusive
+        category = _describe_category(place.word)
         nodes = [str(found.value) for found in top.record("groups").record(place.group).value("nodes", ())]
         unfenced = [node for node in dict.fromkeys(nodes) if not is_required or node not in top.record("fence").names]
         if not unfenced:
             continue
-        which = "nodes" if len(unfenced) == len(set(nodes)) else ", ".join(unfenced)
+        which = msg("nodes") if len(unfenced) == len(set(nodes)) else ", ".join(unfenced)
         lacking = msg("a fence device") if is_required else msg("required fencing (recovery.fencing: tried)")
         report.say(
             place.mark,
             msg(
-                "{category} {word} of {group}.{resource} is on {which} without {lacking}: pausing a host can "
+                "{category} {name} of {group}.{resource} is on {nodes} without {lacking}: pausing a host can "
                 "corrupt the {category}, because the host writes to it again after a failover",
                 category=category,
-                word=place.word,
+                name=place.word,
                 group=place.group,
                 resource=place.resource,
-                which=which,
+                nodes=which,
                 lacking=lacking,
             ),
             msg("only fencing before the failover prevents that; without it, never suspend or pause these hosts"),

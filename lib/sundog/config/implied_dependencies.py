@@ -28,14 +28,14 @@ def implied_uses(word: Field, texts: Mapping[str, str]) -> Iterator[ImpliedUse]:
     if isinstance(word, ZoneDescription):
         text = texts.get(word, "")
         yield from (
-            ImpliedUse(msg("{path} in {word}", path=path, word=word), under_path(path)) for path in word.paths(text)
+            ImpliedUse(msg("{path} in {file}", path=path, file=word), under_path(path)) for path in word.paths(text)
         )
         yield from (
-            ImpliedUse(msg("{name} in {word}", name=name, word=word), under_dataset(name))
+            ImpliedUse(msg("{dataset} in {file}", dataset=name, file=word), under_dataset(name))
             for name in word.datasets(text)
         )
         yield from (
-            ImpliedUse(msg("{link} in {word}", link=link, word=word), (("vnic", link),)) for link in word.links(text)
+            ImpliedUse(msg("{link} in {file}", link=link, file=word), (("vnic", link),)) for link in word.links(text)
         )
     if isinstance(word, Command):
         program, *rest = (part for argument in shlex.split(word) for part in re.split("[;&|<>=]", argument))

@@ -43,10 +43,10 @@ def add_implied_needs(top: ParsedSection, report: ProblemCollector) -> None:
                 report.say(
                     zone.mark,
                     msg(
-                        "{group}.{resource} runs in zone {quoted}, which is not in group {group}",
+                        "{group}.{resource} runs in zone {zone}, which is not in group {group}",
                         group=use.group,
                         resource=use.resource,
-                        quoted=quoted(zone.word),
+                        zone=quoted(zone.word),
                     ),
                     msg("add a resource of type zone to the group, or correct the name"),
                 )
@@ -88,16 +88,17 @@ def _check_unique(applications: list[ApplicationUse], report: ProblemCollector) 
                 report.say(
                     value.mark,
                     msg(
-                        "{what} {quoted} of {group}.{resource} is already used by {group2}.{resource2} on line {line}",
-                        what=what,
-                        quoted=quoted(value.word),
+                        "{kind} {value} of {group}.{resource} is already used by {other_group}.{other_resource} "
+                        "on line {line}",
+                        kind=what,
+                        value=quoted(value.word),
                         group=use.group,
                         resource=use.resource,
-                        group2=first.group,
-                        resource2=first.resource,
+                        other_group=first.group,
+                        other_resource=first.resource,
                         line=first.mark.line,
                     ),
-                    msg("give each resource its own {what}", what=what),
+                    msg("give each resource its own {kind}", kind=what),
                 )
 
 
@@ -117,12 +118,13 @@ def _add_storage(
             report.say(
                 path.mark,
                 msg(
-                    "{word} of {group}.{resource} is on {group2}.{resource2}, which may stop or move without it",
-                    word=path.word,
+                    "{path} of {group}.{resource} is on {other_group}.{other_resource}, which may stop or "
+                    "move without it",
+                    path=path.word,
                     group=use.group,
                     resource=use.resource,
-                    group2=foreign.group,
-                    resource2=foreign.resource,
+                    other_group=foreign.group,
+                    other_resource=foreign.resource,
                 ),
                 msg("put both into one group"),
                 WARNING,

@@ -42,7 +42,7 @@ def install(source: str, files: Mapping[str, str], directory: str = DIRECTORY) -
             commit_temp_file(path)
     except OSError as error:
         discard_temp_files(texts)
-        remedy = msg("run it as root, and {write_failure_hint}", write_failure_hint=write_failure_hint(directory))
+        remedy = msg("run it as root, and {advice}", advice=write_failure_hint(directory))
         raise SundogError(msg("{filename}: {error}", filename=error.filename, error=error.strerror), remedy) from error
     return os.path.join(directory, FILE)
 

@@ -75,7 +75,7 @@ def parse(text: str, *, name: str, types: Mapping[str, type], files: Mapping[str
     def fetch(file: str) -> str:
         if file not in files:
             raise BadValue(
-                msg("file {quoted} was not sent with the configuration", quoted=quoted(file)),
+                msg("file {file} was not sent with the configuration", file=quoted(file)),
                 msg("apply both together"),
             )
         return files[file]
@@ -195,7 +195,7 @@ def with_size_limits(fetch: group_checks.Fetch, source: str, in_force: bool) -> 
         text = fetch(file)
         if size_limits.size_of(text) > MAX_FILE_BYTES:
             raise BadValue(
-                size_limits.larger_than_limit(msg("file {quoted}", quoted=quoted(file))), msg("is it the right file?")
+                size_limits.larger_than_limit(msg("file {file}", file=quoted(file))), msg("is it the right file?")
             )
         total += size_limits.transfer_size(file, text)
         if total > size_limits.MAX_TOTAL_BYTES and not in_force:
@@ -230,7 +230,7 @@ def _decode_member(members: Mapping[str, bytes], name: str) -> str:
     raw = members.get(Path(name).as_posix())
     if raw is None:
         raise BadValue(
-            msg("file {quoted} is not in the archive", quoted=quoted(name)), msg("create the file, or correct its name")
+            msg("file {file} is not in the archive", file=quoted(name)), msg("create the file, or correct its name")
         )
     if len(raw) > MAX_FILE_BYTES:
         raise BadValue(size_limits.larger_than_limit(name), msg("is it the right file?"))
@@ -266,7 +266,7 @@ def _decode_text(path: Path, raw: bytes) -> str:
     except UnicodeDecodeError as error:
         line = raw.count(b"\n", 0, error.start) + 1
         raise BadValue(
-            msg("{path} is not UTF-8: byte 0x{raw:02x} on line {line}", path=path, raw=raw[error.start], line=line),
+            msg("{path} is not UTF-8: byte 0x{byte:02x} on line {line}", path=path, byte=raw[error.start], line=line),
             msg("save it as UTF-8, or use only ASCII"),
         ) from error
 

@@ -93,7 +93,7 @@ def _node_names(text: str) -> list[str]:
 
 def _require_node(values: dict[str, Any], name: str) -> None:
     if name not in _section(values, "nodes"):
-        raise CannotEdit(msg("there is no node {name} in the configuration", name=name), "sundog node list")
+        raise CannotEdit(msg("there is no node {node} in the configuration", node=name), "sundog node list")
 
 
 def _node_list(section: dict[str, Any]) -> list[str]:

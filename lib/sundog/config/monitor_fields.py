@@ -75,7 +75,7 @@ class TextPattern(Field):
 class Url(Field):
     """An HTTP or HTTPS URL."""
 
-    kind = "a URL"
+    kind = msg("a URL")
     example = msg("http://10.0.0.100/ or https://10.0.0.100:8443/health")
     follows_site = True
 

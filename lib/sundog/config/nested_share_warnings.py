@@ -41,13 +41,11 @@ def check_nesting(
             continue
         if not group_nodes(groups, outer.group) & group_nodes(groups, inner.group):
             continue
-        where = "" if outer.group == inner.group else msg(" on a node that runs both groups")
-        what = msg("{inner} is inside {outer}: if both are on one file system, ", inner=inner, outer=outer)
         if outer.protocol == inner.protocol:
             report.say(
                 inner.mark,
-                msg("{what}NFS refuses the one that starts second{where}", what=what, where=where),
-                msg("share only {path}, or make {path2} a separate file system", path=outer.path, path2=inner.path),
+                _describe_nfs_conflict(outer, inner),
+                msg("share only {outer}, or make {inner} a separate file system", outer=outer.path, inner=inner.path),
                 WARNING,
             )
             continue
@@ -55,19 +53,46 @@ def check_nesting(
         if nfs.group != smb.group:
             remedy = msg("make {path} a separate file system", path=inner.path)
         elif nfs.resource not in needs(smb.resource, groups.record(smb.group).record("resources")):
-            remedy = msg("add {resource} to the needs of {resource2}", resource=nfs.resource, resource2=smb.resource)
+            remedy = msg("add {needed} to the needs of {resource}", needed=nfs.resource, resource=smb.resource)
         else:
             continue
         report.say(
             smb.mark,
-            msg(
-                "{what}the SMB share is unshared for a moment when the NFS share starts after it{where}",
-                what=what,
-                where=where,
-            ),
+            _describe_smb_conflict(outer, inner),
             remedy,
             WARNING,
         )
+
+
+def _describe_nfs_conflict(outer: SharedPath, inner: SharedPath) -> str:
+    if outer.group == inner.group:
+        return msg(
+            "{inner} is inside {outer}: if both are on one file system, NFS refuses the one that starts second",
+            inner=inner,
+            outer=outer,
+        )
+    return msg(
+        "{inner} is inside {outer}: if both are on one file system, NFS refuses the one that "
+        "starts second on a node that runs both groups",
+        inner=inner,
+        outer=outer,
+    )
+
+
+def _describe_smb_conflict(outer: SharedPath, inner: SharedPath) -> str:
+    if outer.group == inner.group:
+        return msg(
+            "{inner} is inside {outer}: if both are on one file system, the SMB share is unshared "
+            "for a moment when the NFS share starts after it",
+            inner=inner,
+            outer=outer,
+        )
+    return msg(
+        "{inner} is inside {outer}: if both are on one file system, the SMB share is unshared "
+        "for a moment when the NFS share starts after it on a node that runs both groups",
+        inner=inner,
+        outer=outer,
+    )
 
 
 def nested_pairs(shares: list[SharedPath]) -> Iterator[tuple[SharedPath, SharedPath]]:

@@ -72,7 +72,7 @@ def with_new_node(cluster: Cluster, node: NewNode, remark: str = "") -> str:
     if node.subnet:
         changes.append((("links", node.link, "network"), [*cluster.subnets[node.link], node.subnet]))
     quoted = ", ".join(f'"{address}"' if ":" in address else address for address in node.addresses)
-    text = with_node(cluster.source, node.name, msg("{{addresses: [{quoted}]}}", quoted=quoted), remark)
+    text = with_node(cluster.source, node.name, f"{{addresses: [{quoted}]}}", remark)
     if site:
         changes.append((("nodes", node.name, "site"), site))
     # A vote at a standby site would make the main site's quorum depend on the WAN.

@@ -10,12 +10,12 @@ OCF_ROOT = "/usr/lib/ocf"
 _AGENT_NAME = re.compile(r"(?:ocf::?)?(\w[\w.+-]*):(\w[\w.+-]*)", re.ASCII)
 #: Pacemaker's other classes of resources, and what replaces each.
 _OTHER_CLASSES = {
-    "lsb": msg("type: exec"),
+    "lsb": "type: exec",
     "nagios": msg("a monitor of type command"),
-    "service": msg("type: service"),
+    "service": "type: service",
     "stonith": msg("the section fence"),
-    "systemd": msg("type: service"),
-    "upstart": msg("type: service"),
+    "systemd": "type: service",
+    "upstart": "type: service",
 }
 
 
@@ -33,9 +33,9 @@ class OcfAgentName(ApplicationPath):
         prefix = text.partition(":")[0]
         if prefix in _OTHER_CLASSES:
             return msg(
-                "{prefix} is another class of resource, for which Sundog has {other_classes}",
+                "{prefix} is another class of resource, for which Sundog has {alternative}",
                 prefix=prefix,
-                other_classes=_OTHER_CLASSES[prefix],
+                alternative=_OTHER_CLASSES[prefix],
             )
         name = _AGENT_NAME.fullmatch(text)
         return "" if name and name[1] != "ocf" else msg("it is neither PROVIDER:NAME nor an absolute path")

@@ -43,7 +43,7 @@ class Overlay:
             if key.value not in KEYS:
                 raise self._error_at(
                     key,
-                    msg("unknown key {value!r}", value=key.value),
+                    msg("unknown key {key!r}", key=key.value),
                     msg("an overlay has {keys}", keys=", ".join(KEYS)),
                 )
             if key.value == "cluster":
@@ -116,7 +116,7 @@ class Overlay:
         seen = set()
         for key, _ in node.value:
             if self._word(key) in seen:
-                raise self._error_at(key, msg("{value} is given twice", value=key.value), msg("keep one"))
+                raise self._error_at(key, msg("{key} is given twice", key=key.value), msg("keep one"))
             seen.add(key.value)
         return list(node.value)
 

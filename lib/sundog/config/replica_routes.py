@@ -28,7 +28,7 @@ _ENTRY = Section(
     }
 )
 STANDBYS = Key(
-    Named(_ENTRY, least=1), False, msg("`every`, `max_loss`, `link` and `limit` for single nodes or sites"), "none"
+    Named(_ENTRY, least=1), False, msg("`every`, `max_loss`, `link` and `limit` for single nodes or sites"), msg("none")
 )
 
 

@@ -98,7 +98,7 @@ def check(top: ParsedSection, topology: Topology, timing: Timing, report: Proble
         if "drill" in spec and not any(replica.group == name for replica in replicas):
             report.say(
                 spec["drill"].key,
-                msg("group {name} has no resource of type zfs-replica", name=name),
+                msg("group {group} has no resource of type zfs-replica", group=name),
                 msg("remove 'drill', because a drill needs a standby's copy"),
             )
     if single_mode.is_single_mode(top):
@@ -154,11 +154,11 @@ def _check_against_earlier(
             report.say(
                 replica.mark,
                 msg(
-                    "dataset {dataset} of {replica} and {dataset2} of {other} on line {line} are nested, but a "
-                    "dataset is replicated with everything below it",
+                    "dataset {dataset} of {replica} and {other_dataset} of {other} on line {line} are nested, but "
+                    "a dataset is replicated with everything below it",
                     dataset=replica.dataset,
                     replica=replica.name,
-                    dataset2=other.dataset,
+                    other_dataset=other.dataset,
                     other=other.name,
                     line=other.mark.line,
                 ),
@@ -168,11 +168,11 @@ def _check_against_earlier(
             report.say(
                 replica.mark,
                 msg(
-                    "group {group} has two replicas, {resource} and {resource2}, whose data would be from "
-                    "different instants after a failover",
+                    "group {group} has two replicas, {first} and {second}, whose data would be from different "
+                    "instants after a failover",
                     group=replica.group,
-                    resource=other.resource,
-                    resource2=replica.resource,
+                    first=other.resource,
+                    second=replica.resource,
                 ),
                 msg("put both datasets below one parent, and replicate that"),
             )
@@ -302,7 +302,7 @@ def _check_link(
         near = closest_match(link, networks)
         report.say(
             mark,
-            msg("{replica} names link {quoted}, which does not exist", replica=replica.name, quoted=quoted(link)),
+            msg("{replica} names link {link}, which does not exist", replica=replica.name, link=quoted(link)),
             (msg("did you mean '{near}'? ", near=near) if near else "") + choices,
         )
 
@@ -330,10 +330,10 @@ def _check_max_loss(
         report.say(
             max_loss.mark,
             msg(
-                "{replica} cannot meet max_loss {value}: a write waits up to {every_s:g} s for its round, and "
+                "{replica} cannot meet max_loss {max_loss}: a write waits up to {every_s:g} s for its round, and "
                 "an owner that is cut off can write for {timeout_s:g} s more (timing.timeout)",
                 replica=replica.name,
-                value=max_loss.value,
+                max_loss=max_loss.value,
                 every_s=route.every_s,
                 timeout_s=timing.timeout_s,
             ),

@@ -138,9 +138,9 @@ def key_locations(top: Section) -> dict[str, str]:
         if isinstance(shape, Section):
             for key, known in shape.keys.items():
                 places.setdefault(key, []).append(path or msg("the top of the file"))
-                visit(known.shape, f"{path}.{key}" if path else key)
+                visit(known.shape, join(".", (path, key)) if path else key)
         elif isinstance(shape, Named):
-            visit(shape.item, f"{path}.NAME")
+            visit(shape.item, path + ".NAME")
         elif isinstance(shape, Typed):
             kinds = usable(shape.kinds)
             for kind, section in kinds.items():

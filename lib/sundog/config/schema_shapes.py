@@ -13,7 +13,7 @@ from yaml.nodes import MappingNode, Node, ScalarNode, SequenceNode
 from sundog.config.fields import Assignment, BadValue, Field, Name, quoted
 from sundog.config.validation_errors import ERROR, WARNING, Problem, SourcePosition
 from sundog.errors import SundogError
-from sundog.messages import join, msg
+from sundog.messages import Message, edit, join, msg, msg_in
 from sundog.records import dataclass
 
 TOP = msg("the file")
@@ -64,7 +64,7 @@ def describe_node(node: Node, path: str = "") -> str:
         return msg("a mapping")
     if isinstance(node, SequenceNode):
         return msg("a list")
-    return "nothing" if is_plain(node, NULL) else quoted(_hide_secret(node.value, path))
+    return msg_in("YAML value", "nothing") if is_plain(node, NULL) else quoted(_hide_secret(node.value, path))
 
 
 def _hide_secret(text: str, path: str) -> str:
@@ -126,21 +126,22 @@ class Scalar:
         if not isinstance(node, ScalarNode) or is_plain(node, NULL):
             report.say(
                 mark_of(node),
-                msg("{path} is {node}, not {kind}", path=path, node=describe_node(node), kind=self.kind.kind),
+                msg("{path} is {value}, not {kind}", path=path, value=describe_node(node), kind=self.kind.kind),
                 msg("write {hint}", hint=self.kind.hint()),
             )
             return None
         if is_plain(node, BOOL) and not self.kind.is_boolean:
             report.say(
                 mark_of(node),
-                msg("{path} is {node}, which YAML reads as a boolean", path=path, node=describe_node(node)),
+                msg("{path} is {value}, which YAML reads as a boolean", path=path, value=describe_node(node)),
                 msg("put it in quotes if it is meant as text"),
             )
             return None
         try:
             return self.kind.parse(node.value)
         except BadValue as error:
-            what = error.what.replace(quoted(node.value), quoted(_hide_secret(node.value, path)))
+            shown = quoted(_hide_secret(node.value, path))
+            what = edit(error.what, lambda text: text.replace(quoted(node.value), shown))
             report.say(mark_of(node), msg("{path}: {what}", path=path, what=what), error.remedy)
             return None
 
@@ -183,7 +184,7 @@ class Integer:
         if not digits.isdecimal() or not digits.isascii() or len(digits) > 12:
             report.say(
                 mark_of(node),
-                msg("{path} is {node}, not a whole number", path=path, node=describe_node(node)),
+                msg("{path} is {value}, not a whole number", path=path, value=describe_node(node)),
                 msg("write {bounds}", bounds=self.bounds),
             )
             return None
@@ -217,7 +218,9 @@ class ListOf:
             )
             if isinstance(node, MappingNode):
                 remedy = msg("put it in brackets, [{key: value}], or a '- ' before it")
-            report.say(mark_of(node), msg("{path} is {node}, not a list", path=path, node=describe_node(node)), remedy)
+            report.say(
+                mark_of(node), msg("{path} is {value}, not a list", path=path, value=describe_node(node)), remedy
+            )
             return None
         if len(node.value) < self.least:
             report.say(mark_of(node), msg("{path} is an empty list", path=path), msg("add at least one item"))
@@ -298,7 +301,7 @@ class Section:
             known = self.keys.get(key)
             if known is None:
                 remedy = QUOTE_COMMAS if child in rests else self.remedy(key, report, path)
-                report.say(key_mark, msg("unknown key {quoted} in {path}", quoted=quoted(key), path=path), remedy)
+                report.say(key_mark, msg("unknown key {key} in {path}", key=quoted(key), path=path), remedy)
                 continue
             value = known.shape.read(child, report, join_key_path(path, key))
             if value is not None:
@@ -307,20 +310,20 @@ class Section:
             if known.required and key not in record.names:
                 report.say(
                     record.mark,
-                    msg("{path} has no {quoted}", path=path, quoted=quoted(key)),
+                    msg("{path} has no {key}", path=path, key=quoted(key)),
                     msg("add '{key}: …'", key=key),
                 )
         chosen = [key for key in self.one_of if key in record.names]
         if self.one_of and not chosen:
             report.say(
                 record.mark,
-                msg("{path} has no {one_of}", path=path, one_of=join(msg(" or "), map(quoted, self.one_of))),
+                msg("{path} has no {keys}", path=path, keys=join(msg(" or "), map(quoted, self.one_of))),
                 msg("add one of them"),
             )
         elif chosen[1:]:
             report.say(
                 record.names[chosen[1]],
-                msg("{path} has both '{chosen}' and '{chosen2}'", path=path, chosen=chosen[0], chosen2=chosen[1]),
+                msg("{path} has both '{first}' and '{second}'", path=path, first=chosen[0], second=chosen[1]),
                 msg("remove one of them"),
             )
         return record
@@ -328,28 +331,17 @@ class Section:
     def remedy(self, key: str, report: ProblemCollector, path: str) -> str:
         """Return the remedy for an unknown key, with a suggestion if there is a likely one."""
         if key in self.meant:
-            return msg(
-                "did you mean '{meant}'? {allowed_keys_hint}",
-                meant=self.meant[key],
-                allowed_keys_hint=allowed_keys_hint(self.keys),
-            )
+            return msg("did you mean '{near}'? {allowed}", near=self.meant[key], allowed=allowed_keys_hint(self.keys))
         synonym = _KEY_SYNONYMS.get(key, key)
         for likely in (synonym, f"{key}s", f"{synonym}s"):
             if likely in self.keys:
-                return msg(
-                    "did you mean '{likely}'? {allowed_keys_hint}",
-                    likely=likely,
-                    allowed_keys_hint=allowed_keys_hint(self.keys),
-                )
+                return msg("did you mean '{near}'? {allowed}", near=likely, allowed=allowed_keys_hint(self.keys))
         if key in report.elsewhere():
             places = report.elsewhere()[key]
-            place = next((each for each in places.split(" or ") if path.endswith(f".{each}")), places)
+            choices = places.parts if isinstance(places, Message) else ()
+            place = next((each for each in choices if path.endswith(f".{each}")), places)
             whole = msg("{place} of the whole cluster", place=place) if path.endswith(f".{place}") else place
-            return msg(
-                "it belongs in {whole}; {allowed_keys_hint}",
-                whole=whole,
-                allowed_keys_hint=allowed_keys_hint(self.keys),
-            )
+            return msg("it belongs in {place}; {allowed}", place=whole, allowed=allowed_keys_hint(self.keys))
         near = closest_match(key, self.keys)
         return (msg("did you mean '{near}'? ", near=near) if near else "") + allowed_keys_hint(self.keys)
 
@@ -428,7 +420,7 @@ class Typed:
         near = closest_match(kind.value, self.kinds) if isinstance(kind, ScalarNode) else ""
         report.say(
             mark_of(kind),
-            msg("{path}: unknown type {node}", path=path, node=describe_node(kind)),
+            msg("{path}: unknown type {value}", path=path, value=describe_node(kind)),
             (msg("did you mean '{near}'? ", near=near) if near else "")
             + msg("known types are {kinds}", kinds=", ".join(self.kinds)),
         )
@@ -448,7 +440,7 @@ class Switch:
                 return ParsedSection(mark_of(node))
             report.say(
                 mark_of(node),
-                msg("{path} is {node}, neither off nor a mapping", path=path, node=describe_node(node)),
+                msg("{path} is {value}, neither off nor a mapping", path=path, value=describe_node(node)),
                 msg("write off, or {{{keys}}}", keys=", ".join(f"{key}: …" for key in self.section.keys)),
             )
             return None
@@ -465,7 +457,7 @@ class OnOff:
             return OFF if word in ("off", "no", "false") else "on"
         report.say(
             mark_of(node),
-            msg("{path} is {node}, neither on nor off", path=path, node=describe_node(node)),
+            msg("{path} is {value}, neither on nor off", path=path, value=describe_node(node)),
             msg("write on or off"),
         )
         return None
@@ -482,9 +474,9 @@ def read_mapping(
         report.say(
             mark_of(node),
             msg(
-                "{path} is {node}, not a mapping {expected}",
+                "{path} is {value}, not a mapping {expected}",
                 path=path,
-                node=describe_node(node, path),
+                value=describe_node(node, path),
                 expected=expected,
             ),
             msg("write 'key: value' below it"),
@@ -501,23 +493,23 @@ def read_mapping(
             entry = f"{name}:{shown}"
             report.say(
                 mark,
-                msg("{path}: no space after the colon in {quoted}", path=path, quoted=quoted(entry)),
+                msg("{path}: no space after the colon in {entry}", path=path, entry=quoted(entry)),
                 msg("write {name}: {shown}", name=name, shown=shown),
             )
             key, value = (ScalarNode(TEXT, text, key.start_mark, key.end_mark) for text in (name, rest))
         if not isinstance(key, ScalarNode) or is_plain(key, BOOL, NULL):
             report.say(
                 mark,
-                msg("{path} has a key that is {node}", path=path, node=describe_node(key)),
+                msg("{path} has a key that is {value}", path=path, value=describe_node(key)),
                 msg("put the key in quotes, if it is meant as text"),
             )
         elif key.value in first:
             report.say(
                 mark,
                 msg(
-                    "{path} has {quoted} twice, first on line {line}",
+                    "{path} has {key} twice, first on line {line}",
                     path=path,
-                    quoted=quoted(key.value),
+                    key=quoted(key.value),
                     line=first[key.value].line,
                 ),
                 msg("keep one of them"),

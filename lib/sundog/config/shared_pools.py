@@ -45,14 +45,14 @@ def check_change(old: Cluster, new: Cluster) -> None:
         if local and (group.pool_group or len(sharing) > 1):
             raise ConfigProblem(
                 msg(
-                    "{local} would import the shared pool {pool} as its own, for the replica of group {group}",
-                    local=local[-1],
+                    "{node} would import the shared pool {pool} as its own, for the replica of group {group}",
+                    node=local[-1],
                     pool=pool,
                     group=group.name,
                 ),
                 msg(
-                    "remove {local} from groups.{group}.nodes until it has a local pool instead",
-                    local=local[-1],
+                    "remove {node} from groups.{group}.nodes until it has a local pool instead",
+                    node=local[-1],
                     group=group.name,
                 ),
             )
@@ -69,13 +69,13 @@ def check(
         report.say(
             mark,
             msg(
-                "pool {pool} must stay imported to receive the replica while group {owner} runs on another copy",
+                "pool {pool} must stay imported to receive the replica while group {pool_group} runs on another copy",
                 pool=pool,
-                owner=owner,
+                pool_group=owner,
             ),
             msg(
-                "move the zpool resource to a group of its own, on the nodes that share its disks: {write_example}",
-                write_example=_write_example(nodes[:2], pool),
+                "move the zpool resource to a group of its own, on the nodes that share its disks: {example}",
+                example=_write_example(nodes[:2], pool),
             ),
         )
     elif not set(pool_nodes) <= set(nodes):
@@ -83,22 +83,22 @@ def check(
         report.say(
             mark,
             msg(
-                "group {owner} can move pool {pool} to {missing}, where group {user} cannot follow",
-                owner=owner,
+                "group {pool_group} can move pool {pool} to {missing}, where group {group} cannot follow",
+                pool_group=owner,
                 pool=pool,
                 missing=missing,
-                user=user,
+                group=user,
             ),
-            msg("add {missing} to groups.{user}.nodes", missing=missing, user=user),
+            msg("add {missing} to groups.{group}.nodes", missing=missing, group=user),
         )
     elif set(pool_nodes) == set(nodes):
         report.say(
             mark,
-            msg("all nodes of group {user} share pool {pool}, so its replica has no standby", user=user, pool=pool),
+            msg("all nodes of group {group} share pool {pool}, so its replica has no standby", group=user, pool=pool),
             msg(
-                "in groups.{owner}.nodes, list only the nodes that share the disks; a standby needs a local "
+                "in groups.{pool_group}.nodes, list only the nodes that share the disks; a standby needs a local "
                 "pool {pool}",
-                owner=owner,
+                pool_group=owner,
                 pool=pool,
             ),
         )
@@ -108,9 +108,9 @@ def check(
         report.say(
             mark,
             msg(
-                "group {user} fails back, and prefers other nodes than group {owner}, which has its pool",
-                user=user,
-                owner=owner,
+                "group {group} fails back, and prefers other nodes than group {pool_group}, which has its pool",
+                group=user,
+                pool_group=owner,
             ),
             msg("list their common nodes in the same order"),
         )
@@ -126,15 +126,15 @@ def _check_relations(groups: ParsedSection, user: str, owner: str, report: Probl
                     report.say(
                         mark,
                         msg(
-                            "group {owner} has the pool of group {user}, so this '{key}' rule cannot hold",
-                            owner=owner,
-                            user=user,
+                            "group {pool_group} has the pool of group {group}, so this '{key}' rule cannot hold",
+                            pool_group=owner,
+                            group=user,
                             key=key,
                         ),
                         msg(
-                            "remove it: on the pool's nodes, {user} starts after {owner} and moves with it",
-                            user=user,
-                            owner=owner,
+                            "remove it: on the pool's nodes, {group} starts after {pool_group} and moves with it",
+                            group=user,
+                            pool_group=owner,
                         ),
                     )
 

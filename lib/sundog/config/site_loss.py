@@ -9,7 +9,7 @@ from sundog.config.model import Cluster, DiskHolder, ZooKeeperHolder
 from sundog.config.sections import ping_tie_breaker
 from sundog.messages import join, msg
 
-_PING_TARGETS = msg("ping targets")  # the place of the ping tie-breaker, which is not a valid name of a site
+_PING_TARGETS = "ping targets"  # the place of the ping tie-breaker, which is not a valid name of a site
 
 
 class SiteLoss(NamedTuple):
@@ -121,7 +121,7 @@ def _forecast_wan_loss(cluster: Cluster, third_places: set[str]) -> WanLoss:
     if cluster.arbiter is not None:
         clauses = [msg("loss of the WAN: each site that reaches the ping targets continues, which risks a split brain")]
     elif alone:
-        clauses = [msg("loss of the WAN: site {alone} keeps quorum", alone=alone[0])]
+        clauses = [msg("loss of the WAN: site {site} keeps quorum", site=alone[0])]
     elif able:
         clauses = [
             msg(

@@ -52,7 +52,7 @@ def _check_values(path: str, values: SiteValues, known: set[str], needed: set[st
         if site not in known:  # no error, so that the last node of a site can be removed
             report.say(
                 mark,
-                msg("{path}: no node is at site {quoted}", path=path, quoted=quoted(site)),
+                msg("{path}: no node is at site {site}", path=path, site=quoted(site)),
                 msg("sites are {known}", known=", ".join(sorted(known))),
                 WARNING,
             )

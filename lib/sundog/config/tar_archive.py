@@ -26,13 +26,11 @@ def read_members(name: str, raw: bytes) -> dict[str, bytes]:
                     members[PurePosixPath(member.name)] = raw[member.offset_data : member.offset_data + member.size]
     except (tarfile.TarError, ValueError, OverflowError, IndexError, RecursionError) as error:
         raise BadValue(
-            msg("{quoted} is not a tar archive", quoted=quoted(name)), msg("create it with 'tar cf', uncompressed")
+            msg("{file} is not a tar archive", file=quoted(name)), msg("create it with 'tar cf', uncompressed")
         ) from error
     roots = sorted((path.parent for path in members if path.name == FILE), key=lambda path: len(path.parts))
     if not roots:
-        raise BadValue(
-            msg("{quoted} has no cluster.yaml", quoted=quoted(name)), msg("check that you chose the right file")
-        )
+        raise BadValue(msg("{file} has no cluster.yaml", file=quoted(name)), msg("check that you chose the right file"))
     # macOS adds a ._NAME with the attributes of each file.
     return {
         str(path.relative_to(roots[0])): content

@@ -77,11 +77,11 @@ class Topology:
                 report.say(
                     other.mark,
                     msg(
-                        "network {net} of {other} overlaps {net2} of {name}, line {line}",
-                        net=other.net,
-                        other=other.name,
-                        net2=one.net,
-                        name=one.name,
+                        "network {subnet} of {name} overlaps {other_subnet} of {other}, line {line}",
+                        subnet=other.net,
+                        name=other.name,
+                        other_subnet=one.net,
+                        other=one.name,
                         line=one.mark.line,
                     ),
                     msg("give every link and network its own addresses"),
@@ -130,10 +130,10 @@ class Topology:
             report.say(
                 mark,
                 msg(
-                    "node {node} has two addresses in network {net}, {addresses} and {address}",
+                    "node {node} has two addresses in network {network}, {first} and {address}",
                     node=node,
-                    net=net.name,
-                    addresses=addresses[0],
+                    network=net.name,
+                    first=addresses[0],
                     address=address,
                 ),
                 msg("keep only the address at which the node should be reached"),
@@ -149,7 +149,7 @@ class Topology:
             if links and self.is_complete and not node_links[one] & node_links[other]:
                 report.say(
                     nodes[other]["addresses"].mark,
-                    msg("nodes {one} and {other} have no link in common", one=one, other=other),
+                    msg("nodes {node} and {other} have no link in common", node=one, other=other),
                     msg(
                         "give both an address in one link's network; a link may list routed subnets, as in "
                         "'network: [A, B]'"
@@ -177,10 +177,7 @@ def check_votes(top: ParsedSection, report: ProblemCollector) -> None:
         voter_names += top.record("quorum").record("holders").names
         report.say(
             top["nodes"].key,
-            msg(
-                "{voter_names} has the only vote: when it fails, every group stops on every node",
-                voter_names=voter_names[0],
-            ),
+            msg("{voter} has the only vote: when it fails, every group stops on every node", voter=voter_names[0]),
             msg("use three voting nodes, or two and a quorum disk or witness under quorum.holders"),
             WARNING,
         )

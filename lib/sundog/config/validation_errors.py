@@ -3,11 +3,12 @@
 from typing import Any, NamedTuple, Optional
 
 from sundog.errors import ConfigProblem
-from sundog.messages import msg
+from sundog.messages import join, msg
 
 ERROR = "error"
 WARNING = "warning"
 RISK = "risk"
+SEVERITY_LABELS = {ERROR: msg("error"), WARNING: msg("warning"), RISK: msg("risk")}
 
 
 class SourcePosition(NamedTuple):
@@ -32,7 +33,7 @@ class Problem(NamedTuple):
             file=self.file,
             line=self.mark.line,
             column=self.mark.column,
-            severity=self.severity,
+            severity=SEVERITY_LABELS.get(self.severity, self.severity),
             text=self.text,
         )
         return msg("{line}; {remedy}", line=line, remedy=self.remedy) if self.remedy else line
@@ -58,4 +59,4 @@ class ConfigError(ConfigProblem):
         self.problems = problems
 
     def __str__(self) -> str:
-        return "\n".join(str(problem) for problem in self.problems)
+        return join("\n", map(str, self.problems))

@@ -19,7 +19,7 @@ EMPTY_FILE_REMEDY = msg("begin with 'cluster: NAME'; see docs/reference/configur
 
 
 class UnsupportedYaml(yaml.MarkedYAMLError):
-    """Well-formed YAML that a configuration may not use."""
+    """Well-formed YAML that a configuration may not use. Its `note` is the remedy."""
 
 
 class RestrictedComposer(yaml.SafeLoader):
@@ -33,10 +33,16 @@ class RestrictedComposer(yaml.SafeLoader):
         event = self.peek_event()  # type: ignore[no-untyped-call]
         if isinstance(event, yaml.AliasEvent) or getattr(event, "anchor", None):
             raise UnsupportedYaml(
-                None, None, msg("anchors and aliases are not supported; write the value out"), event.start_mark
+                None,
+                None,
+                msg("anchors and aliases are not supported"),
+                event.start_mark,
+                note=msg("write the value out"),
             )
         if getattr(event, "tag", None):
-            raise UnsupportedYaml(None, None, msg("tags are not supported; remove the tag"), event.start_mark)
+            raise UnsupportedYaml(
+                None, None, msg("tags are not supported"), event.start_mark, note=msg("remove the tag")
+            )
         if self.depth >= MAX_DEPTH:
             raise UnsupportedYaml(
                 None,
@@ -66,7 +72,7 @@ def compose(text: str, name: str, begin: str = EMPTY_FILE_REMEDY) -> Node:
     except yaml.reader.ReaderError as error:
         raise fail(
             position_of_index(text, error.position),
-            msg("character {ascii} is not allowed in YAML", ascii=ascii(text[error.position])[1:-1]),
+            msg("character {character} is not allowed in YAML", character=ascii(text[error.position])[1:-1]),
             msg("remove it"),
         ) from error
     except yaml.MarkedYAMLError as error:
@@ -78,7 +84,7 @@ def compose(text: str, name: str, begin: str = EMPTY_FILE_REMEDY) -> Node:
         raise fail(
             SourcePosition(1, 1),
             msg("the file is not YAML ({error})", error=error),
-            "look for a '\\U' or '%YAML' in it",
+            msg("look for a '\\U' or '%YAML' in it"),
         ) from error
     if root is None:
         raise fail(SourcePosition(1, 1), msg("the file is empty"), begin)
@@ -144,13 +150,12 @@ YAML_ERROR_MESSAGES: dict[str, tuple[str, str]] = {
 
 def explain_yaml_error(error: yaml.MarkedYAMLError) -> tuple[str, str]:
     """Return the problem and the remedy for a parser error, in plainer words if the error is a known one."""
-    message = error.problem or "unknown"
+    message = error.problem or msg("unknown")
     if isinstance(error, UnsupportedYaml):
-        what, _, remedy = message.partition("; ")
-        return what, remedy
+        return message, error.note or ""
     for fragment, explanation in YAML_ERROR_MESSAGES.items():
         if fragment in message:
             return explanation
-    return msg("this is not YAML: {message}", message=message) + (
-        msg(" {context}", context=error.context) if error.context else ""
-    ), msg("see docs/reference/configuration.md")
+    return msg("this is not YAML: {output}", output=f"{message} {error.context}" if error.context else message), msg(
+        "see docs/reference/configuration.md"
+    )

@@ -22,6 +22,18 @@ class TrialFailed(SundogError):
     """A step did not behave as expected, or the self-test cannot run on this host."""
 
 
+def label_object(kind: str) -> str:
+    """Return how messages name a kind of object that the trial creates."""
+    labels = {
+        "address": msg("address"),
+        "coordinator": msg("coordinator"),
+        "network": msg("network"),
+        "pool": msg("pool"),
+        "zone": msg("zone"),
+    }
+    return labels.get(kind, kind)
+
+
 class CreatedObjects:
     """The persistent record of created objects.
 

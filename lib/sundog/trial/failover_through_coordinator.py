@@ -71,23 +71,18 @@ def configuration(zone: bool, address: str) -> str:
     lines = [
         "groups:",
         f"  {NAME}:",
-        msg("    resources:"),
-        msg("      data: {{type: zpool, pool: {name}}}", name=NAME),
+        "    resources:",
+        f"      data: {{type: zpool, pool: {NAME}}}",
     ]
     if zone:
         config = os.path.basename(ZONE_FILE)
-        lines.append(
-            msg("      zone: {{type: zone, zone: {name}, config: {config}, needs: [data]}}", name=NAME, config=config)
-        )
+        lines.append(f"      zone: {{type: zone, zone: {NAME}, config: {config}, needs: [data]}}")
     if address:
-        lines.append(msg("      ip: {{type: floating-ip, address: '{address}', needs: [data]}}", address=address))
+        lines.append(f"      ip: {{type: floating-ip, address: '{address}', needs: [data]}}")
     lines += [
-        msg(
-            "      server: {{type: exec, start: '/usr/bin/sleep 1000000 & echo $! >> {starts}', needs: [data]}}",
-            starts=STARTS,
-        ),
-        msg("    monitors:"),
-        msg("      started: {{type: command, run: '/usr/bin/test -s {starts}'}}", starts=STARTS),
+        f"      server: {{type: exec, start: '/usr/bin/sleep 1000000 & echo $! >> {STARTS}', needs: [data]}}",
+        "    monitors:",
+        f"      started: {{type: command, run: '/usr/bin/test -s {STARTS}'}}",
     ]
     return empty_configuration() + "".join(f"{line}\n" for line in lines)
 
@@ -222,9 +217,7 @@ class TrialCoordinator:
 
     def _apply(self, text: str) -> None:
         with open(DRAFT, "w", encoding="utf-8") as file:
-            file.write(
-                msg("{text}timing: {{timeout: {scale:g}s}}\n", text=text, scale=host_speed.scale(CLUSTER_TIMEOUT_S))
-            )
+            file.write(f"{text}timing: {{timeout: {host_speed.scale(CLUSTER_TIMEOUT_S):g}s}}\n")
         self._command(SUNDOG, "apply", DRAFT, "--yes")
 
     def _command(self, *argv: str) -> None:
@@ -269,7 +262,11 @@ class TrialCoordinator:
             in_smf = "online" if state == "online" else "disabled"
             return group.get("state") == state and self._are_all(in_smf, *INSTANCES)
 
-        self._wait(msg("group {name} is not {state}", name=NAME, state=state), has_state, GROUP_TIMEOUT_S)
+        if state == "online":
+            problem = msg("group {group} is not online", group=NAME)
+        else:
+            problem = msg("group {group} is not offline", group=NAME)
+        self._wait(problem, has_state, GROUP_TIMEOUT_S)
 
     def _wait(self, problem: str, is_done: Callable[[], bool], timeout_s: float) -> None:
         deadline = time.monotonic() + host_speed.scale(timeout_s)
@@ -278,7 +275,7 @@ class TrialCoordinator:
             if time.monotonic() > deadline:
                 self._collect_evidence()
                 raise TrialFailed(
-                    msg("{problem} after {scale:.0f} s", problem=problem, scale=host_speed.scale(timeout_s)),
+                    msg("{problem} after {seconds:.0f} s", problem=problem, seconds=host_speed.scale(timeout_s)),
                     msg("the report has the logs"),
                 )
             time.sleep(host_speed.scale(POLL_S))

@@ -14,10 +14,11 @@ from sundog.solaris.host import Host
 from sundog.solaris.storage import zpool
 from sundog.solaris.zone import zones
 from sundog.trial import address, failover_through_coordinator, pool, zone
-from sundog.trial.cleanup import NAME, TRIAL_DIRECTORY, CreatedObjects, TrialFailed
+from sundog.trial.cleanup import NAME, TRIAL_DIRECTORY, CreatedObjects, TrialFailed, label_object
 from sundog.trial.command_recorder import CommandRecorder
 from sundog.version import VERSION
 
+_STATE_LABELS = {"online": msg("online"), "offline": msg("offline")}
 CLEAN_COMMAND = "sundog trial --clean"
 #: With less free space than this, ZFS stops writing.
 MIN_FREE_BYTES = 1 << 20
@@ -85,7 +86,10 @@ class TrialActions:
         self.made.open()
         if self.made.things:
             raise TrialFailed(
-                msg("an earlier trial has left objects on this host: {things}", things=", ".join(self.made.things)),
+                msg(
+                    "an earlier trial has left objects on this host: {objects}",
+                    objects=join(", ", map(label_object, self.made.things)),
+                ),
                 msg("remove them with: {clean_command}", clean_command=CLEAN_COMMAND),
             )
         taken = [msg("a pool {name}", name=NAME)] if NAME in zpool.list_imported(self.run) else []
@@ -110,7 +114,7 @@ class TrialActions:
                     free=free >> 20,
                     size=size >> 20,
                 ),
-                msg("free some space") + (msg(", or skip the zone with --no-zone") if zone else ""),
+                msg("free some space, or skip the zone with --no-zone") if zone else msg("free some space"),
             )
 
     def do_free(self, cidr: str) -> None:
@@ -155,7 +159,12 @@ class TrialActions:
         actual = self.things[thing].probe()
         if actual != state:
             raise TrialFailed(
-                msg("the {thing} is {actual} and should be {state}", thing=thing, actual=actual, state=state)
+                msg(
+                    "the {kind} is {actual} and should be {expected}",
+                    kind=label_object(thing),
+                    actual=_STATE_LABELS.get(actual, actual),
+                    expected=_STATE_LABELS.get(state, state),
+                )
             )
 
     def do_write(self, thing: str, text: str) -> None:
@@ -167,8 +176,8 @@ class TrialActions:
         if actual != wanted:
             raise TrialFailed(
                 msg(
-                    "the {thing} does not contain the data that was written: found '{actual}', expected '{wanted}'",
-                    thing=thing,
+                    "the {kind} does not contain the data that was written: found '{actual}', expected '{wanted}'",
+                    kind=label_object(thing),
                     actual=actual,
                     wanted=wanted,
                 )
@@ -181,14 +190,14 @@ class TrialActions:
         return self.pool.check_blocking_process()
 
     def do_heard(self) -> str:
-        return msg("{wait_for_responder} answers for it", wait_for_responder=self.address.wait_for_responder())
+        return msg("{responder} answers for it", responder=self.address.wait_for_responder())
 
     def do_quiet(self) -> None:
         """Raise TrialFailed if any machine still answers for the address."""
         responders = self.address.answers(self.address.cidr)
         if responders:
             raise TrialFailed(
-                msg("{responders} answers for {cidr}, which is down", responders=responders[0], cidr=self.address.cidr)
+                msg("{responder} answers for {cidr}, which is down", responder=responders[0], cidr=self.address.cidr)
             )
 
     def do_place(self) -> None:
@@ -221,7 +230,7 @@ class TrialActions:
             self.pool.start() if thing == "pool" else self.address.start()
         except (zpool.PoolInUse, AddressInUse) as refused:
             return refused.what
-        raise TrialFailed(msg("the {thing} was brought up here while the other host has it", thing=thing))
+        raise TrialFailed(msg("the {kind} was brought up here while the other host has it", kind=label_object(thing)))
 
     def do_know_zone(self, brand: str) -> None:
         self.zone.configure(brand)

@@ -6,7 +6,7 @@ from typing import NamedTuple
 from sundog.messages import msg
 from sundog.trial.steps import TrialHost, TrialStep, step
 
-ZONE = msg("zone pool")  # a zone depends on its pool
+ZONE = "zone pool"  # a zone depends on its pool
 
 
 class TrialOptions(NamedTuple):
@@ -61,7 +61,7 @@ def one_host_steps(here: TrialHost, wanted: TrialOptions) -> list[TrialStep]:
             do("stop", thing="pool"),
             do("take_crashed"),
             do("start", thing="pool", force=True),
-            do("read", thing="pool", wanted=msg("made crash")),
+            do("read", thing="pool", wanted="made crash"),
         ),
         *(
             [
@@ -69,7 +69,7 @@ def one_host_steps(here: TrialHost, wanted: TrialOptions) -> list[TrialStep]:
                     ZONE,
                     msg("take over the zone that was not detached"),
                     do("start", thing="zone", force=True),
-                    do("read", thing="zone", wanted=msg("first second")),
+                    do("read", thing="zone", wanted="first second"),
                 ),
                 step(ZONE, msg("stop the zone"), do("stop", thing="zone")),
             ]
@@ -87,11 +87,13 @@ def coordinator_steps(host: TrialHost, wanted: TrialOptions, where: str = "") ->
         return []
     do = partial(partial, host.do)
     act = partial(do, "coordinator")
-    own = partial(step, msg("coordinator pool"))
+    own = partial(step, "coordinator pool")
     is_exported = do("expect", thing="pool", state="offline")
     return [
         own(
-            msg("start Sundog's services{where} with a temporary configuration", where=where),
+            msg("start Sundog's services on {host} with a temporary configuration", host=where)
+            if where
+            else msg("start Sundog's services with a temporary configuration"),
             do("stop", thing="pool"),
             do("show_disk"),
             act(action="start"),
@@ -160,7 +162,7 @@ def setup_steps(here: TrialHost, wanted: TrialOptions) -> list[TrialStep]:
 
 def address_steps(here: TrialHost, wanted: TrialOptions) -> list[TrialStep]:
     do = partial(partial, here.do)
-    place = [step(msg("address zone"), msg("place the address into the zone"), do("place"))] if wanted.brand else []
+    place = [step("address zone", msg("place the address into the zone"), do("place"))] if wanted.brand else []
     if wanted.address:
         return [
             step("address", msg("check that the address is unused"), do("make_address", cidr=wanted.address)),

@@ -3,6 +3,7 @@
 import errno
 import glob
 import os
+import re
 import shutil
 import subprocess
 import zlib
@@ -11,7 +12,7 @@ from typing import Any, Iterator, Optional
 
 from sundog.config.fields import PoolName
 from sundog.kinds import Permit
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.resource import zpool as resource
 from sundog.resource.parts import pool_mounting
 from sundog.solaris.host import Host
@@ -89,14 +90,15 @@ class TrialPool:
         with subprocess.Popen([CAT], cwd=MOUNT_POINT, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL) as user:
             try:
                 blockers = resource.holders(self.host, PARAMS)
-                if not any(f"process {user.pid} " in blocker for blocker in blockers):
+                if not any(str(user.pid) in re.findall(r"\d+", blocker) for blocker in blockers):
                     raise TrialFailed(
                         msg(
-                            "process {pid} uses {mount_point}, but is not among the blocking processes found:",
+                            "process {pid} uses {mount_point}, but is not among the blocking processes "
+                            "found:{blockers}",
                             pid=user.pid,
                             mount_point=MOUNT_POINT,
-                        )
-                        + (", ".join(blockers) or "none"),
+                            blockers=join(", ", blockers) or msg("none"),
+                        ),
                         msg("check the output of 'fuser -cu'"),
                     )
                 try:

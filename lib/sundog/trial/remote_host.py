@@ -15,6 +15,7 @@ import threading
 from typing import Any, Callable, Optional
 
 from sundog.errors import SundogError
+from sundog.message_codec import attach, restore
 from sundog.messages import msg
 from sundog.system.run import CommandResult
 from sundog.trial.cleanup import TrialFailed
@@ -62,7 +63,7 @@ class RemoteTrialHost:
     def do(self, name: str, **given: Any) -> Any:
         """Run an action on the remote host, and return its result. Raises Ended, TrialFailed."""
         self.send_request({"do": name, "given": given})
-        answer = json.loads(self.read_line())
+        answer = restore(json.loads(self.read_line()))
         self.log += [(self.name, CommandResult(tuple(done[0]), *done[1:])) for done in answer["commands"]]
         if answer.get("ended") or self.ended():
             raise TrialInterrupted
@@ -132,7 +133,7 @@ class TrialServer:
                 if request["do"] == "clean":
                     self.run.finish()
                 answer, commands = self.answer(request)
-                text = json.dumps({**answer, "commands": commands}).encode() + b"\n"
+                text = json.dumps({**attach(answer), "commands": commands}).encode() + b"\n"
                 while text:
                     text = text[os.write(target, text) :]
         except OSError:

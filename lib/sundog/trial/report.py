@@ -7,7 +7,7 @@ import re
 import shlex
 from typing import Any, Mapping, Sequence
 
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.solaris.parsable_output import split_fields
 from sundog.system.run import CommandResult
 from sundog.text import shorten
@@ -61,18 +61,11 @@ def render_report(
     for outcome in outcomes:
         for _, done in outcome.commands:
             learn_foreign_names(standins, done)
-    lines = [msg("Sundog trial report"), ""]
+    lines = ["Sundog trial report", ""]
     for name, about in facts.items():
         lines.append(
-            msg(
-                "{name}: {release} ({machine}), sundog {sundog}, python {python}, brands: {brands}",
-                name=name,
-                release=about["release"],
-                machine=about["machine"],
-                sundog=about["sundog"],
-                python=about["python"],
-                brands=" ".join(about["brands"]) or msg("not known"),
-            )
+            f"{name}: {about['release']} ({about['machine']}), sundog {about['sundog']}, python {about['python']}, "
+            f"brands: {' '.join(about['brands']) or 'not known'}"
         )
     lines += [
         "",
@@ -93,23 +86,22 @@ def summary(outcomes: Sequence[StepOutcome]) -> str:
     count: dict[str, int] = {
         verdict: sum(outcome.verdict == verdict for outcome in outcomes) for verdict in (PASSED, FAILED, SKIPPED)
     }
-    counts = ", ".join(f"{number} {verdict}" for verdict, number in count.items() if number)
+    templates = {PASSED: msg("{count} passed"), FAILED: msg("{count} failed"), SKIPPED: msg("{count} skipped")}
+    counts = join(", ", (templates[verdict].format(count=number) for verdict, number in count.items() if number))
     return msg(
-        "{count} steps: {counts}; {sum:.0f} s",
+        "{count} steps: {counts}; {seconds:.0f} s",
         count=len(outcomes),
         counts=counts,
-        sum=sum(outcome.took_s for outcome in outcomes),
+        seconds=sum(outcome.took_s for outcome in outcomes),
     )
 
 
 def step_row(number: int, one: StepOutcome) -> str:
-    return f"{number:2d} {one.verdict:7s} {one.took_s:6.1f} s  {one.text}" + (
-        msg(": {said}", said=one.said) if one.said else ""
-    )
+    return f"{number:2d} {one.verdict:7s} {one.took_s:6.1f} s  {one.text}" + (f": {one.said}" if one.said else "")
 
 
 def command_lines(prompt: str, done: CommandResult, ours: Sequence[str]) -> list[str]:
-    status = msg("timed out") if done.timed_out else msg("status {rc}", rc=done.rc)
+    status = "timed out" if done.timed_out else f"status {done.rc}"
     command = " ".join(map(shlex.quote, done.argv))
     about_us = any(word in command for word in ours) or done.argv[0].rpartition("/")[2] in UNFILTERED_COMMANDS
     lines = [f"{prompt}{command}    [{status}, {done.took_s:.2f} s]"]
@@ -120,10 +112,10 @@ def command_lines(prompt: str, done: CommandResult, ours: Sequence[str]) -> list
         if len(kept) > MAX_LINES:
             kept = [
                 *kept[: MAX_LINES // 2],
-                msg("(left out: {count})", count=len(kept) - MAX_LINES),
+                f"(left out: {len(kept) - MAX_LINES})",
                 *kept[-MAX_LINES // 2 :],
             ]
         lines += [f"  {shorten(line, MAX_LINE_LENGTH)}" for line in kept]
         if len(output) > len(kept) and not about_us and done.ok:
-            lines.append(msg("  (left out as unrelated: {count})", count=len(output) - len(kept)))
+            lines.append(f"  (left out as unrelated: {len(output) - len(kept)})")
     return lines

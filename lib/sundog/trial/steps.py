@@ -6,6 +6,7 @@ from typing import Any, Callable, NamedTuple, Protocol, Sequence
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.system.run import CommandResult
+from sundog.trial.cleanup import label_object
 from sundog.trial.command_recorder import TrialInterrupted
 
 PASSED = "passed"
@@ -64,7 +65,9 @@ def run_steps(
         missing = [thing for thing in current.things if thing in failed]
         if ended or missing:
             message = (
-                msg("the trial was interrupted") if ended else msg("the {missing} failed earlier", missing=missing[0])
+                msg("the trial was interrupted")
+                if ended
+                else msg("the {kind} failed earlier", kind=label_object(missing[0]))
             )
             outcome = StepOutcome(current.text, SKIPPED, message, 0.0, ())
         else:

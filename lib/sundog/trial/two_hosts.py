@@ -25,13 +25,13 @@ def two_host_steps(here: TrialHost, there: TrialHost, wanted: TrialOptions) -> l
     return [
         *setup_steps(here, wanted),
         *(address_switchover_steps(here, there, wanted) if wanted.address else address_steps(here, wanted)),
-        *zone(msg("check that {there} can run the zone", there=there.name), fits),
+        *zone(msg("check that {host} can run the zone", host=there.name), fits),
         *zone(msg("shut the zone down and detach it"), do("stop", thing="zone", twice=True)),
         *coordinator_steps(here, wanted),
         step("pool", msg("detect a process that blocks the pool's export"), do("start", thing="pool"), do("hold")),
         step(
             "pool",
-            msg("export the pool, and import it on {there}", there=there.name),
+            msg("export the pool, and import it on {host}", host=there.name),
             do("start", thing="pool"),
             do("stop", thing="pool"),
             partial(transfer_disk, here, there),
@@ -39,7 +39,7 @@ def two_host_steps(here: TrialHost, there: TrialHost, wanted: TrialOptions) -> l
             remote("read", thing="pool", wanted="made"),
         ),
         *zone(
-            msg("attach and boot the zone on {there}, with its data", there=there.name),
+            msg("attach and boot the zone on {host}, with its data", host=there.name),
             remote("start", thing="zone", twice=True),
             remote("read", thing="zone", wanted="first"),
             remote("write", thing="zone", text="second"),
@@ -47,7 +47,7 @@ def two_host_steps(here: TrialHost, there: TrialHost, wanted: TrialOptions) -> l
         ),
         step(
             "pool",
-            msg("refuse the pool while {there} has it", there=there.name),
+            msg("refuse the pool while {host} has it", host=there.name),
             remote("write", thing="pool", text="crash"),
             remote("crash", thing="pool"),
             partial(transfer_disk, there, here, crashed=True),
@@ -55,35 +55,35 @@ def two_host_steps(here: TrialHost, there: TrialHost, wanted: TrialOptions) -> l
         ),
         step(
             "pool",
-            msg("take it over by force, as after a crash of {there}, with its latest data", there=there.name),
+            msg("take it over by force, as after a crash of {host}, with its latest data", host=there.name),
             do("start", thing="pool", force=True),
-            do("read", thing="pool", wanted=msg("made crash")),
+            do("read", thing="pool", wanted="made crash"),
             remote("stop", thing="pool"),
             remote("give_away"),
         ),
         *zone(
-            msg("take over the zone that {there} has not detached", there=there.name),
+            msg("take over the zone that {host} has not detached", host=there.name),
             do("start", thing="zone", force=True),
-            do("read", thing="zone", wanted=msg("first second")),
+            do("read", thing="zone", wanted="first second"),
             do("write", thing="zone", text="third"),
             do("stop", thing="zone"),
         ),
         step(
             "pool",
-            msg("give the pool back to {there}", there=there.name),
+            msg("give the pool back to {host}", host=there.name),
             do("stop", thing="pool"),
             partial(transfer_disk, here, there),
             remote("start", thing="pool"),
-            remote("read", thing="pool", wanted=msg("made crash")),
+            remote("read", thing="pool", wanted="made crash"),
         ),
         *zone(
-            msg("boot the zone on {there}, where it crashed earlier, with its latest data", there=there.name),
+            msg("boot the zone on {host}, where it crashed earlier, with its latest data", host=there.name),
             remote("start", thing="zone"),
-            remote("read", thing="zone", wanted=msg("first second third")),
+            remote("read", thing="zone", wanted="first second third"),
             remote("stop", thing="zone"),
         ),
         step("pool", msg("export the pool for the last time"), remote("stop", thing="pool")),
-        *coordinator_steps(there, wanted, msg(" on {there}", there=there.name)),
+        *coordinator_steps(there, wanted, where=there.name),
     ]
 
 
@@ -91,7 +91,7 @@ def address_switchover_steps(here: TrialHost, there: TrialHost, wanted: TrialOpt
     """Return the steps that move an address between the two hosts, in a network that they share."""
     do = partial(partial, here.do)
     remote = partial(partial, there.do)
-    place = [step(msg("address zone"), msg("place the address into the zone"), do("place"))] if wanted.brand else []
+    place = [step("address zone", msg("place the address into the zone"), do("place"))] if wanted.brand else []
     return [
         step(
             "address",
@@ -101,19 +101,19 @@ def address_switchover_steps(here: TrialHost, there: TrialHost, wanted: TrialOpt
         ),
         step(
             "address",
-            msg("bring the address up, and probe it from {there}", there=there.name),
+            msg("bring the address up, and probe it from {host}", host=there.name),
             do("start", thing="address", twice=True),
             remote("heard"),
         ),
         step(
             "address",
-            msg("refuse the address on {there} while this host has it", there=there.name),
+            msg("refuse the address on {host} while this host has it", host=there.name),
             remote("refuse", thing="address"),
         ),
         *place,
         step(
             "address",
-            msg("move the address to {there}, and check that it answers from there", there=there.name),
+            msg("move the address to {host}, and check that it answers from there", host=there.name),
             do("stop", thing="address"),
             remote("start", thing="address", twice=True),
             do("heard"),

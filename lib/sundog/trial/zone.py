@@ -99,7 +99,7 @@ class TrialZone:
             if time.monotonic() > until:
                 raise TrialFailed(
                     msg("zone {name} has booted and is {state}", name=NAME, state=state),
-                    msg("zlogin -C {name}", name=NAME),
+                    f"zlogin -C {NAME}",
                 )
             time.sleep(0.5)
             state = resource.probe(self.host, PARAMS)

@@ -23,12 +23,12 @@ from sundog.control.client import CLUSTER_FILE, CONTROL, START_COMMAND, Control
 from sundog.errors import SundogError
 from sundog.messages import msg
 
-USAGE = """\
+USAGE = msg("""\
 usage: clpcl -s [-a | -h SERVER]                start the cluster, that server, or this one
        clpcl -t [-a | -h SERVER] [-w SECONDS]   stop it
        clpcl -r [-a | -h SERVER] [-w SECONDS]   stop and start it
        clpcl --suspend [--force] | --resume     leave the groups running without recovery, and end that
-example: clpcl -t -a"""
+example: clpcl -t -a""")
 _SVCADM_TIMEOUT_S = 60.0
 _JOIN_TIMEOUT_S = 300.0
 #: A drain that has not moved a group within this time may have no node to move it to.
@@ -43,7 +43,7 @@ def operate(arguments: Arguments, control: Control) -> None:
     if action in ("--suspend", "--resume"):
         if arguments.has("-h"):
             raise BadOption(msg("{action} applies to the whole cluster, and takes no -h", action=action))
-        control.maintain(action[2:], **({"reason": msg("clpcl --suspend")} if action == "--suspend" else {}))
+        control.maintain(action[2:], **({"reason": "clpcl --suspend"} if action == "--suspend" else {}))
         write_lines([SUCCEEDED])
         return
     if action == "-r" and calling_group():
@@ -73,7 +73,7 @@ def _stop(control: Control, node: str, timeout_s: float) -> None:
     if stops_cluster:
         control.request("stop-cluster", "", "")
     else:
-        control.maintain("suspend", node=node, reason=msg("clpcl -t"))
+        control.maintain("suspend", node=node, reason="clpcl -t")
     outcomes = GroupOutcomes(before.status)
     check_at = runtime.current().monotonic() + _DRAIN_CHECK_S
 
@@ -83,8 +83,8 @@ def _stop(control: Control, node: str, timeout_s: float) -> None:
             for name, reason in control.standbys().items():
                 if name in remaining and states.status["groups"][name]["state"] == "online":
                     raise SundogError(
-                        msg("group {name} stays on {node}: {reason}", name=name, node=node, reason=reason),
-                        msg("stop it with 'clpgrp -t {name} -f'", name=name),
+                        msg("group {group} stays on {node}: {reason}", group=name, node=node, reason=reason),
+                        msg("stop it with 'clpgrp -t {group} -f'", group=name),
                     )
         # A start that follows ends the drain only if this node has learnt of it.
         return not remaining and (stops_cluster or states.is_drained(node))

@@ -6,10 +6,11 @@ from sundog.clusterpro.commands.command_line import FLAG, SUCCEEDED, VALUE, Argu
 from sundog.clusterpro.commands.names import NameTable
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import Control
+from sundog.messages import msg
 
-USAGE = """\
+USAGE = msg("""\
 usage: clpdown [-r] [-h SERVER]   power this server or that one off; with -r, reboot it
-example: clpdown -r"""
+example: clpdown -r""")
 
 
 def shut_down(arguments: Arguments, control: Control) -> None:

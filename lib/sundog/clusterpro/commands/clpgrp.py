@@ -11,12 +11,12 @@ from sundog.control.client import Control
 from sundog.errors import SundogError
 from sundog.messages import msg
 
-USAGE = """\
+USAGE = msg("""\
 usage: clpgrp -s [GROUP] [-h SERVER] [-f] [--apito SECONDS]          start on that server, or on this one
        clpgrp -t [GROUP] [-h SERVER] [-f] [--apito SECONDS]          stop there
        clpgrp -m [GROUP] [-h SERVER] [-a SERVER] [--apito SECONDS]   move from there, to the server of -a
        clpgrp -n GROUP                                               print the group's server
-example: clpgrp -m failover1 -a server2"""
+example: clpgrp -m failover1 -a server2""")
 
 
 def operate(arguments: Arguments, control: Control) -> None:
@@ -72,9 +72,13 @@ def _all_for(action: str, names: NameTable, states: ClusterStates, node: str) ->
     else:
         groups = [group for group in names.groups if group["group"] in states.groups_on(node)]
     if not groups:
-        problem = msg("is stopped and can start") if action == "-s" else msg("is running")
+        server = names.server_name(node)
+        if action == "-s":
+            problem = msg("no group is stopped and can start on {server}", server=server)
+        else:
+            problem = msg("no group is running on {server}", server=server)
         raise SundogError(
-            msg("no group {problem} on {server_name}", problem=problem, server_name=names.server_name(node)),
+            problem,
             msg("see 'clpstat'"),
         )
     return groups
@@ -83,11 +87,13 @@ def _all_for(action: str, names: NameTable, states: ClusterStates, node: str) ->
 def _require_state(states: ClusterStates, group: Named, refused: Sequence[str]) -> None:
     state = states.group(group["group"])
     if state in refused:
-        problem = {UNKNOWN: msg("is in an unknown state"), STARTING: msg("is starting"), STOPPING: msg("is stopping")}[
-            state
-        ]
+        problem = {
+            UNKNOWN: msg("group {group} is in an unknown state", group=group["name"]),
+            STARTING: msg("group {group} is starting", group=group["name"]),
+            STOPPING: msg("group {group} is stopping", group=group["name"]),
+        }[state]
         raise SundogError(
-            msg("group {group} {problem}", group=group["name"], problem=problem),
+            problem,
             msg("see 'sundog explain {group}'", group=group["group"]),
         )
 
@@ -100,11 +106,7 @@ def _require_place(
         raise SundogError(msg("group {group} has already stopped", group=group["name"]))
     if action == "-s" and owner == node:
         raise SundogError(
-            msg(
-                "group {group} has already started on {server_name}",
-                group=group["name"],
-                server_name=names.server_name(node),
-            )
+            msg("group {group} has already started on {server}", group=group["name"], server=names.server_name(node))
         )
     if owner not in (None, node) and not (is_forced and action != "-m"):
         server = names.server_name(owner or "")

@@ -12,10 +12,10 @@ from sundog.control.client import Control, NoDaemon, Refused
 from sundog.errors import SundogError
 from sundog.messages import join, msg
 
-USAGE = """\
+USAGE = msg("""\
 usage: clplogcc [-n SERVER]... [-l] [-o DIRECTORY]   write SERVER-log.tar.gz for these servers, this one, or all
        -t PATTERN is accepted, and every pattern collects the same
-example: clplogcc -o /var/tmp"""
+example: clplogcc -o /var/tmp""")
 _COLLECT_TIMEOUT_S = 360.0
 
 
@@ -37,12 +37,12 @@ def collect(arguments: Arguments, control: Control) -> None:
         try:
             reply = Control(control.path, _COLLECT_TIMEOUT_S).ask(op="collect", node=node, by=current_user_label())
         except Refused as refused:
-            failed.append(f"{server}: {refused}")
+            failed.append(msg("{server}: {error}", server=server, error=refused))
             continue
         _write_private(
             os.path.join(directory, f"{server.replace('/', '_')}-log.tar.gz"), base64.b64decode(reply["content"])
         )
-        write_lines([msg("{server} : Completed", server=server)])
+        write_lines([f"{server} : Completed"])
     if failed:
         raise SundogError(msg("no logs of {failed}", failed=join("; ", failed)), msg("use 'sundog collect' there"))
 

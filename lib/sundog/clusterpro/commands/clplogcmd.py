@@ -11,6 +11,7 @@ from sundog.clusterpro.commands.command_line import (
     BadOption,
     ClpCommand,
     is_number,
+    write_error,
 )
 from sundog.clusterpro.commands.waiting import calling_group
 from sundog.control.client import Control
@@ -18,9 +19,9 @@ from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.text import printable
 
-USAGE = """\
+USAGE = msg("""\
 usage: clplogcmd -m MESSAGE [-l INFO | WARN | ERR] [-i ID] [--syslog] [--alert]
-example: clplogcmd -m "backup failed" -l ERR"""
+example: clplogcmd -m "backup failed" -l ERR""")
 _SEVERITIES = {
     "INFO": "notice",
     "WAR": "warning",
@@ -48,7 +49,7 @@ def write_message(arguments: Arguments, control: Control) -> None:
     except SundogError as error:
         if not calling_group():
             raise
-        _warn(msg("{what}, so this message is not in the journal: {text}", what=error.what, text=text))
+        _warn(msg("{what}, so this message is not in the journal: {comment}", what=error.what, comment=text))
     for option in filter(arguments.has, ("--mail", "--trap")):
         _warn(
             msg(
@@ -59,7 +60,7 @@ def write_message(arguments: Arguments, control: Control) -> None:
 
 
 def _warn(text: str) -> None:
-    sys.stderr.write(msg("clplogcmd: warning: {text}\n", text=printable(text)))
+    write_error(msg("clplogcmd: warning: {text}", text=printable(text)))
 
 
 def _decode_message(text: str) -> str:

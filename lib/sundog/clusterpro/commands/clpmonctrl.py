@@ -13,12 +13,12 @@ from sundog.control.client import Control
 from sundog.errors import SundogError
 from sundog.messages import msg
 
-USAGE = """\
+USAGE = msg("""\
 usage: clpmonctrl -s [-m MONITOR]   suspend the monitor, or all monitors, on every server
        clpmonctrl -r [-m MONITOR]   resume
        clpmonctrl -v [-m MONITOR]   show the recovery counts
        clpmonctrl -c [-m MONITOR]   clear the failures of the monitor's group
-example: clpmonctrl -s -m genw1"""
+example: clpmonctrl -s -m genw1""")
 
 
 def operate(arguments: Arguments, control: Control) -> None:
@@ -47,7 +47,7 @@ def operate(arguments: Arguments, control: Control) -> None:
             if group and states.status["groups"][group]["failures"]:
                 control.request("clear", group, "")
     else:
-        suspension = {"request": "suspend", "reason": msg("clpmonctrl -s"), "for_s": LONGEST_SUSPENSION_S}
+        suspension = {"request": "suspend", "reason": "clpmonctrl -s", "for_s": LONGEST_SUSPENSION_S}
         for check in checks:
             group, _, name = check.rpartition(".")
             fields = suspension if action == "-s" else {"request": "resume"}
@@ -66,17 +66,10 @@ def _count_lines(states: ClusterStates, monitor: Named) -> Iterator[str]:
     )
     settings = monitor["settings"]
     yield RULE
-    yield msg("  Resource          : {monitor}", monitor=monitor["name"])
-    yield msg(
-        "  Restart Count     : -/{maximum_reactivation_count}",
-        maximum_reactivation_count=settings.get(msg("Maximum Reactivation Count"), "-"),
-    )
-    yield msg(
-        "  Failover Count    : {failovers}/{maximum_failover_count}",
-        failovers=failovers,
-        maximum_failover_count=settings.get(msg("Maximum Failover Count"), "-"),
-    )
-    yield msg("  FinalAction Count : -[{final_action}]", final_action=settings.get(msg("Final Action"), "-"))
+    yield f"  Resource          : {monitor['name']}"
+    yield f"  Restart Count     : -/{settings.get('Maximum Reactivation Count', '-')}"
+    yield f"  Failover Count    : {failovers}/{settings.get('Maximum Failover Count', '-')}"
+    yield f"  FinalAction Count : -[{settings.get('Final Action', '-')}]"
 
 
 COMMAND = ClpCommand(

@@ -24,10 +24,10 @@ from sundog.control.client import Control
 from sundog.errors import SundogError
 from sundog.messages import msg
 
-USAGE = """\
+USAGE = msg("""\
 usage: clprexec --failover GROUP -h ADDRESS [-w SECONDS]   move the group away from that server
        clprexec --script FILE -h ADDRESS [-w SECONDS]      send an event named after FILE to that remote cluster
-example: clprexec --script restart.sh -h 10.0.1.1"""
+example: clprexec --script restart.sh -h 10.0.1.1""")
 _DEFAULT_TIMEOUT_S = 180.0
 _POLL_S = 0.2
 
@@ -48,8 +48,7 @@ def request(arguments: Arguments, control: Control) -> None:
     if action == "--script":
         raise UnsupportedOption(
             msg(
-                "{hosts} is not an address of a remote cluster, and --script is supported only for those",
-                hosts=hosts[0],
+                "{host} is not an address of a remote cluster, and --script is supported only for those", host=hosts[0]
             ),
             msg("add the cluster under cluster_links, and see 'sundog event send'"),
         )
@@ -58,7 +57,7 @@ def request(arguments: Arguments, control: Control) -> None:
     states = ClusterStates(control.status())
     if states.owner(group) not in nodes or states.group(group) not in (ONLINE, ERROR):
         raise SundogError(
-            msg("group {subject} is not online on {value}", subject=subject, value=arguments.value("-h")),
+            msg("group {group} is not online on {host}", group=subject, host=arguments.value("-h")),
             msg("see 'clpstat'"),
         )
     change_groups(control, states, [group], "-m", "", timeout_s)

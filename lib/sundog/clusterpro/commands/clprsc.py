@@ -24,11 +24,11 @@ from sundog.control.operation_table import MAX_RESTART_WAIT_S
 from sundog.errors import SundogError
 from sundog.messages import msg
 
-USAGE = """\
+USAGE = msg("""\
 usage: clprsc -s RESOURCE [-h SERVER] [-f] [--apito SECONDS]   start; with -f also the resources that it needs
        clprsc -t RESOURCE [-h SERVER] [-f] [--apito SECONDS]   stop; with -f also the resources that need it
        clprsc -n RESOURCE                                      print the resource's server
-example: clprsc -t exec1"""
+example: clprsc -t exec1""")
 #: CLUSTERPRO's suspensions have no end, and Sundog's longest is a year.
 LONGEST_SUSPENSION_S = 365 * 86400
 
@@ -54,10 +54,7 @@ def operate(arguments: Arguments, control: Control) -> None:
         return
     if states.group(group) != ONLINE or owner is None or states.status["groups"][group].get("doing"):
         raise SundogError(
-            msg(
-                "group {group_name} is not online, or is starting or stopping resources",
-                group_name=names.group_name(group),
-            ),
+            msg("group {group} is not online, or is starting or stopping resources", group=names.group_name(group)),
             msg(
                 "Sundog starts a group only as a whole: see 'sundog status {group}' and 'sundog group online {group}'",
                 group=group,
@@ -65,8 +62,8 @@ def operate(arguments: Arguments, control: Control) -> None:
         )
     if owner != names.find_node(arguments.value("-h")):
         raise SundogError(
-            msg("group {group_name} runs on another server", group_name=names.group_name(group)),
-            msg("add -h {server_name}", server_name=names.server_name(owner)),
+            msg("group {group} runs on another server", group=names.group_name(group)),
+            msg("add -h {server}", server=names.server_name(owner)),
         )
     members = {entry["resource"]: entry for entry in names.resources if entry["group"] == group}
     order = _plan(members, states, resource, action == "-t", arguments.has("-f"))
@@ -89,9 +86,9 @@ def _read_states(control: Control, names: NameTable, group: str) -> ClusterState
     if owner not in reply["statuses"]:
         raise SundogError(
             msg(
-                "server {server_name} does not reply: {unreached}",
-                server_name=names.server_name(owner or ""),
-                unreached=reply["unreached"][owner],
+                "server {server} does not reply: {reason}",
+                server=names.server_name(owner or ""),
+                reason=reply["unreached"][owner],
             )
         )
     return ClusterStates(reply["statuses"][owner])
@@ -113,20 +110,17 @@ def _plan(
     is_stopped = {name: states.resource(resource["group"], name) == OFFLINE for name in related}
     due = [name for name in order if name in related and is_stopped[name] != is_stop]
     if resource["resource"] not in due and (is_stop or not states.is_frozen(resource["targets"][0])):
-        raise SundogError(
-            msg(
-                "resource {resource} has already {value}",
-                resource=resource["name"],
-                value="stopped" if is_stop else "started",
-            )
-        )
+        if is_stop:
+            raise SundogError(msg("resource {resource} has already stopped", resource=resource["name"]))
+        raise SundogError(msg("resource {resource} has already started", resource=resource["name"]))
     others = ", ".join(members[name]["name"] for name in due if name != resource["resource"])
     if others and not is_forced:
-        relation = (
-            msg("is needed by {others}", others=others) if is_stop else msg("needs the stopped {others}", others=others)
-        )
+        if is_stop:
+            problem = msg("resource {resource} is needed by {others}", resource=resource["name"], others=others)
+        else:
+            problem = msg("resource {resource} needs the stopped {others}", resource=resource["name"], others=others)
         raise SundogError(
-            msg("resource {resource} {relation}", resource=resource["name"], relation=relation),
+            problem,
             msg("add -f to include them"),
         )
     return due or [resource["resource"]]
@@ -143,7 +137,7 @@ def _stop(control: Control, states: ClusterStates, group: str, order: Sequence[s
         for name in suspended:
             _freeze(control, "resume", group, name)
         raise
-    write_lines([SUCCEEDED if is_done else msg("The request is accepted, and continues in the background.")])
+    write_lines([SUCCEEDED if is_done else "The request is accepted, and continues in the background."])
 
 
 def _start(control: Control, states: ClusterStates, group: str, order: Sequence[str], wait_s: int) -> None:
@@ -155,7 +149,7 @@ def _start(control: Control, states: ClusterStates, group: str, order: Sequence[
 
 
 def _freeze(control: Control, request: str, group: str, name: str) -> None:
-    suspension = {"reason": msg("stopped with clprsc"), "for_s": LONGEST_SUSPENSION_S} if request == "suspend" else {}
+    suspension = {"reason": "stopped with clprsc", "for_s": LONGEST_SUSPENSION_S} if request == "suspend" else {}
     control.ask(op="freeze", request=request, group=group, name=name, by=current_user_label(), **suspension)
 
 
@@ -166,10 +160,11 @@ def _request(control: Control, request: str, group: str, name: str, wait_s: int)
     )
     if reply["result"] == "failed" or reply["result"] == "running" and wait_s:
         reason = reply["reason"] or msg("no result within {wait_s} s; the operation continues", wait_s=wait_s)
-        raise SundogError(
-            msg("{group}.{name} did not {request}: {reason}", group=group, name=name, request=request, reason=reason),
-            msg("see 'sundog status {group}'", group=group),
-        )
+        if request == "stop":
+            problem = msg("{group}.{resource} did not stop: {reason}", group=group, resource=name, reason=reason)
+        else:
+            problem = msg("{group}.{resource} did not start: {reason}", group=group, resource=name, reason=reason)
+        raise SundogError(problem, msg("see 'sundog status {group}'", group=group))
     return bool(reply["result"] == "done")
 
 

@@ -19,10 +19,10 @@ from sundog.control.client import Control
 from sundog.errors import SundogError
 from sundog.messages import msg
 
-USAGE = """\
+USAGE = msg("""\
 usage: clpstat [-s | -g | -m | -n | -p] [--long] [--local | -h SERVER]
        clpstat -i | --cl | --sv [NAME] | --hb [NAME] | --np [NAME] | --grp [NAME] | --rsc [NAME] | --mon [NAME]
-example: clpstat | grep current"""
+example: clpstat | grep current""")
 _LAYOUTS = {
     "-s": StatusLayouts.overview,
     "-g": StatusLayouts.group_map,
@@ -52,9 +52,9 @@ def show(arguments: Arguments, control: Control) -> None:
     if node not in reply["statuses"]:
         raise SundogError(
             msg(
-                "server {server_name} does not reply: {unreached}",
-                server_name=names.server_name(node),
-                unreached=reply["unreached"][node],
+                "server {server} does not reply: {reason}",
+                server=names.server_name(node),
+                reason=reply["unreached"][node],
             )
         )
     links = control.links()["links"] if names.heartbeats and layout in ("-s", "-n") else []

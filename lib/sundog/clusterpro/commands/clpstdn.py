@@ -6,10 +6,11 @@ from sundog.clusterpro.commands.command_line import FLAG, SUCCEEDED, VALUE, Argu
 from sundog.clusterpro.commands.names import NameTable
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import Control
+from sundog.messages import msg
 
-USAGE = """\
+USAGE = msg("""\
 usage: clpstdn [-r] [-h SERVER]   power all servers off; with -r, reboot them
-example: clpstdn -r"""
+example: clpstdn -r""")
 
 
 def shut_down(arguments: Arguments, control: Control) -> None:

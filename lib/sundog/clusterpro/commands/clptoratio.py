@@ -15,11 +15,11 @@ from sundog.clusterpro.commands.command_line import (
 from sundog.control.client import Control
 from sundog.messages import msg
 
-USAGE = """\
+USAGE = msg("""\
 usage: clptoratio -r RATIO -t TIME   multiply the timeouts by 1 to 100, for a time such as 30m, 3h or 1d
        clptoratio -i                 restore them
        clptoratio -s                 show the ratio
-example: clptoratio -r 3 -t 1d"""
+example: clptoratio -r 3 -t 1d""")
 _UNIT_S = {"m": 60, "h": 3600, "d": 86400}
 _LONGEST_S = 30 * 86400
 
@@ -30,7 +30,7 @@ def operate(arguments: Arguments, control: Control) -> None:
         raise BadOption(msg("-r and -t must be given together"))
     if action == "-s":
         factors = [entry["factor"] for entry in control.status()["maintenance"] if entry.get("group") == ""]
-        write_lines([msg("present toratio : {factors:g}", factors=max(factors, default=1))])
+        write_lines([f"present toratio : {max(factors, default=1):g}"])
         return
     ratio = arguments.value("-r", "1")
     time = arguments.value("-t", "1m")

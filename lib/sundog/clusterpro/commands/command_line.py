@@ -6,6 +6,7 @@ from typing import Callable, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.control.client import CONTROL, Control
 from sundog.errors import SundogError
+from sundog.language.translation import translate
 from sundog.messages import join, msg
 from sundog.text import printable
 
@@ -13,7 +14,7 @@ from sundog.text import printable
 FLAG = "flag"
 VALUE = "value"
 OPTIONAL_VALUE = "optional"
-SUCCEEDED = msg("Command succeeded.")
+SUCCEEDED = "Command succeeded."
 
 
 class BadOption(SundogError):
@@ -75,7 +76,7 @@ class ClpCommand(NamedTuple):
         words = list(sys.argv[1:] if argv is None else argv)
         try:
             if words == ["--help"]:
-                write_lines([self.usage])
+                write_lines([translate(self.usage)])
             else:
                 self.handler(self._parse(words), Control(os.environ.get("SUNDOG_CONTROL") or CONTROL))
         except BrokenPipeError:  # a reader such as `grep -q` has what it needs
@@ -83,8 +84,9 @@ class ClpCommand(NamedTuple):
         except KeyboardInterrupt:
             return 130
         except SundogError as error:
-            usage = f"{self.usage}\n" if isinstance(error, BadOption) else ""
-            sys.stderr.write(msg("{name}: {error}\n{usage}", name=self.name, error=printable(str(error)), usage=usage))
+            write_error(msg("{command}: {error}", command=self.name, error=printable(str(error))))
+            if isinstance(error, BadOption):
+                write_error(self.usage)
             return self.statuses.get(error.code, self.other_status)
         return 0
 
@@ -107,12 +109,17 @@ class ClpCommand(NamedTuple):
             has_value = kind == VALUE or kind == OPTIONAL_VALUE and words and not words[0].startswith("-")
             options.setdefault(word, []).append(words.pop(0) if has_value else "")
         if len(operands) > self.max_operands:
-            raise BadOption(msg("unexpected argument {operands}", operands=operands[self.max_operands]))
+            raise BadOption(msg("unexpected argument {argument}", argument=operands[self.max_operands]))
         return Arguments(options, operands)
 
 
 def is_number(text: str) -> bool:
     return text.isascii() and text.isdigit() and len(text) < 10
+
+
+def write_error(text: str) -> None:
+    """Write a line for people, in their language. Standard output is for scripts, and stays as CLUSTERPRO's."""
+    sys.stderr.write(f"{translate(text)}\n")
 
 
 def write_lines(lines: Sequence[str]) -> None:

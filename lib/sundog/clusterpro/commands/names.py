@@ -2,6 +2,7 @@
 
 from typing import Any, Mapping, Sequence
 
+from sundog.clusterpro.object_kinds import label_kind
 from sundog.control.client import Control, Refused
 from sundog.control.operation_table import UNKNOWN_OP, UNSUPPORTED
 from sundog.errors import SundogError
@@ -66,10 +67,10 @@ def find(kind: str, objects: Sequence[Named], name: str) -> Named:
     )
     if len(matches) == 1:
         return matches[0]
-    choices = ", ".join(entry["name"] for entry in (matches or objects)[:20]) or "none"
-    problem = (
-        msg("{count} {kind}s are named {name}", count=len(matches), kind=kind, name=name)
-        if matches
-        else msg("there is no {kind} {name}", kind=kind, name=name)
-    )
+    choices = ", ".join(entry["name"] for entry in (matches or objects)[:20]) or msg("none")
+    singular, plural = label_kind(kind)
+    if matches:
+        problem = msg("{count} {kinds} are named {name}", count=len(matches), kinds=plural, name=name)
+    else:
+        problem = msg("there is no {kind} {name}", kind=singular, name=name)
     raise SundogError(problem, msg("the choices are: {choices}", choices=choices), code=f"unknown-{kind}")

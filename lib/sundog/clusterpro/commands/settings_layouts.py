@@ -4,7 +4,6 @@ from typing import Iterator, Mapping, Sequence
 
 from sundog.clusterpro.commands.names import Named, NameTable, find
 from sundog.clusterpro.commands.status_layouts import FOOTER
-from sundog.messages import msg
 
 _HEADER = " " + "=" * 23 + "  CLUSTER INFORMATION  " + "=" * 23
 _LABEL_WIDTH = 55
@@ -23,7 +22,7 @@ def render_settings(names: NameTable, wanted: Mapping[str, str]) -> Iterator[str
     """Yield the settings. `wanted` maps an option to the name of one object, or to "" for all."""
     yield _HEADER
     if "--cl" in wanted:
-        yield msg(" [Cluster : {cluster}]", cluster=names.cluster)
+        yield f" [Cluster : {names.cluster}]"
     for option, (kind, heading) in KINDS.items():
         if option not in wanted:
             continue

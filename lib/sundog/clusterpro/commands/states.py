@@ -6,7 +6,6 @@ Scripts search for the words Online and Normal, so a state without current evide
 from typing import Any, Iterable, Mapping, Optional, Sequence
 
 from sundog.clusterpro.commands.names import Named
-from sundog.messages import msg
 
 Status = Mapping[str, Any]
 
@@ -17,9 +16,9 @@ CAUTION = "Caution"
 ERROR = "Error"
 UNKNOWN = "Unknown"
 SUSPEND = "Suspend"
-NOT_USED = msg("Not Used")
-STARTING = msg("Online Pending")
-STOPPING = msg("Offline Pending")
+NOT_USED = "Not Used"
+STARTING = "Online Pending"
+STOPPING = "Offline Pending"
 
 _GROUP_STATES = {"offline": OFFLINE, "starting": STARTING, "online": ONLINE, "stopping": STOPPING, "stop-failed": ERROR}
 _CHECK_STATES = {"good": NORMAL, "bad": ERROR, "off": OFFLINE}
@@ -90,7 +89,7 @@ class ClusterStates:
         state = entry["resources"].get(name, "unknown")
         is_stopping = entry["state"] in ("stopping", "stop-failed")
         if state.startswith("maintenance"):
-            return msg("Offline Failure") if is_stopping else msg("Online Failure")
+            return "Offline Failure" if is_stopping else "Online Failure"
         states = {"online": ONLINE, "disabled": OFFLINE, "offline": OFFLINE, "offline*": STARTING, "online*": STOPPING}
         return states.get(state, UNKNOWN)
 

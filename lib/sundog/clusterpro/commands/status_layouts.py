@@ -4,7 +4,6 @@ from typing import Iterator, Sequence
 
 from sundog.clusterpro.commands.names import Named, NameTable
 from sundog.clusterpro.commands.states import ERROR, NORMAL, NOT_USED, OFFLINE, ONLINE, UNKNOWN, ClusterStates
-from sundog.messages import msg
 
 FOOTER = " " + "=" * 69
 RULE = " " + "-" * 69
@@ -31,7 +30,7 @@ class StatusLayouts:
         self._nodes = [server["node"] for server in self._servers]
 
     def overview(self) -> Iterator[str]:
-        yield from (header("CLUSTER STATUS"), msg("  Cluster : {cluster}", cluster=self._names.cluster), "  <server>")
+        yield from (header("CLUSTER STATUS"), f"  Cluster : {self._names.cluster}", "  <server>")
         for server in self._servers:
             node = server["node"]
             yield self._row(f"   {self._star(node)}", server, self._states.server(node), ".")
@@ -82,7 +81,7 @@ class StatusLayouts:
             numbers = "  ".join(map(str, range(len(heartbeats))))
             yield from (
                 "",
-                msg("  [on server{index} : {server}]", index=index, server=self._states.server(node)),
+                f"  [on server{index} : {self._states.server(node)}]",
                 f"       {label}     {numbers}",
                 RULE,
             )
@@ -99,7 +98,7 @@ class StatusLayouts:
         return self._states.link_mark(heartbeat, sender, receiver)
 
     def _legend(self, title: str) -> Iterator[str]:
-        yield from (header(title), msg("  Cluster : {cluster}", cluster=self._names.cluster))
+        yield from (header(title), f"  Cluster : {self._names.cluster}")
         for index, server in enumerate(self._servers):
             yield f"   {self._star(server['node'])}server{index} : {server['name']}"
         yield ""

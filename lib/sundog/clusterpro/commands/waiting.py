@@ -8,7 +8,7 @@ from sundog.clusterpro.commands.command_line import SUCCEEDED, write_lines
 from sundog.clusterpro.commands.states import ClusterStates, Status, is_active
 from sundog.control.client import Control
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.messages import join, msg
 
 DEFAULT_TIMEOUT_S = 1800.0
 _QUIET_S = 1.0
@@ -32,12 +32,7 @@ def wait_until(
         while not is_done(ClusterStates(status)):
             if _waits_for_caller(status, names):
                 write_lines(
-                    [
-                        msg(
-                            "The request is accepted, and continues when this script of {calling_group} has ended.",
-                            calling_group=calling_group(),
-                        )
-                    ]
+                    [f"The request is accepted, and continues when this script of {calling_group()} has ended."]
                 )
                 return
             if runtime.current().monotonic() >= deadline:
@@ -70,21 +65,23 @@ class GroupOutcomes:
         if group is None or not is_active(group) or group["epoch"] != self._before[name]["epoch"]:
             return True
         if group["state"] == "stop-failed" or group["cause"]["code"] == "stop-aborted" and self._is_new(name, group):
-            raise _failure(name, msg("did not stop"), group)
+            raise _failure(name, msg("group {group} did not stop", group=name), group)
         return False
 
     def has_started(self, states: ClusterStates, name: str, node: str = "") -> bool:
         """Return whether the group has started, on `node` if that is given. Raises SundogError if it has failed."""
         group = states.status["groups"].get(name)
         if group is None:
-            raise SundogError(msg("group {name} has been removed", name=name))
+            raise SundogError(msg("group {group} has been removed", group=name))
         if not self.has_stopped(states, name):
             return False
         if group["state"] == "online" and node not in ("", group["owner"]):
-            raise _failure(name, msg("has started on {owner} instead", owner=group["owner"]), group)
+            raise _failure(
+                name, msg("group {group} has started on {node} instead", group=name, node=group["owner"]), group
+            )
         is_stuck = group["wanted"] != "online" or group["cause"]["code"] in ("no-node", "suspended")
         if group["state"] == "stop-failed" or not is_active(group) and is_stuck and self._is_new(name, group):
-            raise _failure(name, msg("did not start"), group)
+            raise _failure(name, msg("group {group} did not start", group=name), group)
         return bool(group["state"] == "online")
 
     def _is_new(self, name: str, group: Status) -> bool:
@@ -95,6 +92,6 @@ class GroupOutcomes:
 
 def _failure(name: str, problem: str, group: Status) -> SundogError:
     return SundogError(
-        msg("group {name} {problem}: {why}", name=name, problem=problem, why=group["why"]),
-        msg("see 'sundog explain {name}'", name=name),
+        join(": ", (problem, group["why"])),
+        msg("see 'sundog explain {group}'", group=name),
     )

@@ -15,6 +15,7 @@ _ROWS = {
     "tolerates_hang_s": msg("a hang is tolerated for"),
     "actions": msg("actions that follow"),
 }
+_NOT_IMPORTED = msg("it is not imported")
 _ACTIONS = {
     "script": msg("run the recovery script"),
     "restart-resource": msg("restart of resource {target}"),
@@ -86,7 +87,7 @@ class MonitorComparison(NamedTuple):
     def format(self, translate: Callable[[str], str]) -> list[str]:
         title = f"  {self.name} ({self.type})"
         if self.clusterpro is None or self.sundog is None:
-            return [f"{title}: {translate('it is not imported')}  TODO"]
+            return [f"{title}: {translate(_NOT_IMPORTED)}  TODO"]
         rows = [("", "CLUSTERPRO", "Sundog", "")]
         for field in _ROWS:
             before, after = (_format_cell(side, field, translate) for side in (self.clusterpro, self.sundog))
@@ -96,9 +97,7 @@ class MonitorComparison(NamedTuple):
             if before or after:
                 rows += zip_longest([translate(_ROWS[field])], before, after, marks, fillvalue="")
         widths = [max(map(_count_columns, column)) + 3 for column in zip(*rows)]
-        lines = [
-            "".join(cell + " " * (width - _count_columns(cell)) for cell, width in zip(row, widths)) for row in rows
-        ]
+        lines = ["".join(pad(cell, width) for cell, width in zip(row, widths)) for row in rows]
         return [f"{title}  ->  {self.target}", *(f"    {line}".rstrip() for line in lines)]
 
 
@@ -107,13 +106,18 @@ def _format_cell(behaviour: MonitorBehaviour, field: str, translate: Callable[[s
         return [_format_stage(stage, translate) for stage in behaviour.actions] or [translate(msg("only a report"))]
     seconds = getattr(behaviour, field)
     if seconds is not None:
-        return [f"{seconds} s"]
+        return [translate(msg("{seconds} s", seconds=seconds))]
     return [translate(msg("any length of time"))] if behaviour.interval_s is not None else []
 
 
 def _format_stage(stage: RecoveryStage, translate: Callable[[str], str]) -> str:
-    text = translate(_ACTIONS[stage.action].format(target=stage.target))
-    return f"{stage.times} x {text}" + (f" ({translate('after the script')})" if stage.script_before else "")
+    text = msg("{count} x {action}", count=stage.times, action=_ACTIONS[stage.action].format(target=stage.target))
+    return translate(msg("{action} (after the script)", action=text) if stage.script_before else text)
+
+
+def pad(text: str, width: int) -> str:
+    """Fill a cell to `width` columns of a terminal."""
+    return text + " " * (width - _count_columns(text))
 
 
 def _count_columns(text: str) -> int:

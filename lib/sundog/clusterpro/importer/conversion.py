@@ -32,13 +32,10 @@ from sundog.messages import msg
 from sundog.resource import parameters
 
 HEADER = (
-    msg(
-        "Imported from CLUSTERPRO's clp.conf by 'sundog import clusterpro'. report.txt says what became of "
-        "each setting."
-    ),
-    msg("A comment that begins with TODO needs a person. One that begins with 'Assumed' marks a guess."),
+    "Imported from CLUSTERPRO's clp.conf by 'sundog import clusterpro'. report.txt says what became of each setting.",
+    "A comment that begins with TODO needs a person. One that begins with 'Assumed' marks a guess.",
 )
-NAMES_COMMENT = msg("The names under CLUSTERPRO, for the clp commands and the CLP_* variables.")
+NAMES_COMMENT = "The names under CLUSTERPRO, for the clp commands and the CLP_* variables."
 _KEY_ORDER = [
     "cluster",
     "mode",
@@ -57,7 +54,7 @@ _KEY_ORDER = [
     "clusterpro",
 ]
 NO_OPTIONS = ImportOptions()
-_COMMENT_PREFIXES = {TODO: "TODO: ", ASSUMED: msg("Assumed: "), SAFETY: msg("Note: ")}
+_COMMENT_PREFIXES = {TODO: "TODO: ", ASSUMED: "Assumed: ", SAFETY: "Note: "}
 
 
 class ImportResult(NamedTuple):
@@ -86,9 +83,9 @@ def convert(source: Source, options: ImportOptions = NO_OPTIONS) -> ImportResult
     draft = _build_draft(source, decoded.text, silent)
     unknown = sorted(options.passwords.keys() - draft.secrets.keys())
     if unknown:
-        known = ", ".join(draft.secrets) or "none"
+        known = ", ".join(draft.secrets) or msg("none")
         raise BadValue(
-            msg("no password is called {quoted}", quoted=quoted(unknown[0])),
+            msg("no password is called {name}", name=quoted(unknown[0])),
             msg("this configuration has: {known}", known=known),
         )
     if options.ask is not NO_OPTIONS.ask:
@@ -164,12 +161,7 @@ def _render(draft: Draft) -> _Rendering:
         comments.setdefault(nearest_key(path, keys), []).extend(texts)
     for note in draft.notes:
         if note.kind == TODO or (note.target and note.kind in _COMMENT_PREFIXES):
-            text = msg(
-                "{comment_prefixes}{text}; {action}",
-                comment_prefixes=_COMMENT_PREFIXES[note.kind],
-                text=note.text,
-                action=note.action,
-            )
+            text = f"{_COMMENT_PREFIXES[note.kind]}{note.text}; {note.action}"
             comments.setdefault(nearest_key(note.target, keys), []).append(text)
     text, line_of = yaml_writer.render(config, {path: list(dict.fromkeys(texts)) for path, texts in comments.items()})
 

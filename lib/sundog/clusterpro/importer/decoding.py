@@ -60,7 +60,7 @@ def decode(data: bytes, file: str) -> DecodedText:
     if data.isascii():
         return DecodedText(data.decode(), declared or "ASCII", declared or "ASCII")
     if declared is None:
-        raise _refusal(file, 1, msg("the encoding {quoted} is not known", quoted=quoted(name)))
+        raise _refusal(file, 1, msg("the encoding {encoding} is not known", encoding=quoted(name)))
     as_utf8 = _try_decode(data, "UTF-8")
     if as_utf8 is not None and max(as_utf8) >= _FIRST_TELLING_CHARACTER:
         return DecodedText(as_utf8, "UTF-8", declared)
@@ -73,7 +73,7 @@ def decode(data: bytes, file: str) -> DecodedText:
             return DecodedText(text, encoding, declared)
     position = _first_invalid_byte(data, declared)
     line = data.count(b"\n", 0, position) + 1
-    raise _refusal(file, line, msg("byte 0x{data:02x} is not {declared} text", data=data[position], declared=declared))
+    raise _refusal(file, line, msg("byte 0x{byte:02x} is not {declared} text", byte=data[position], declared=declared))
 
 
 def _try_decode(data: bytes, encoding: str) -> Optional[str]:

@@ -9,6 +9,7 @@ from sundog.clusterpro.importer.errors import InputFault
 from sundog.clusterpro.importer.options import ImportOptions
 from sundog.clusterpro.importer.source import Source
 from sundog.clusterpro.importer.yaml_writer import ItemLines, format_duration
+from sundog.clusterpro.object_kinds import label_kind
 from sundog.config.fields import quoted
 from sundog.messages import msg
 from sundog.text import clean, printable, shorten
@@ -113,7 +114,7 @@ class Draft:
             return default
         if re.fullmatch(r"[0-9]{1,12}", element.text) and int(element.text) <= most:
             return int(element.text)
-        text = msg("{quoted} is not a whole number from 0 to {most}", quoted=quoted(element.text), most=most)
+        text = msg("{value} is not a whole number from 0 to {most}", value=quoted(element.text), most=most)
         self.add_fault("not-a-number", element, text, msg("write the number that the cluster uses"))
         return default
 
@@ -171,7 +172,7 @@ class Draft:
             element.mark_carried(path)
         else:
             element.mark_changed(
-                path, msg("the name is {path}; the clp commands still accept the old one", path=path[-1])
+                path, msg("the name is {name}; the clp commands still accept the old one", name=path[-1])
             )
         self.origins.setdefault(path, element)
 
@@ -191,20 +192,21 @@ class Draft:
 
     def index_by_name(self, elements: list[Element], what: str, most: int) -> dict[str, Element]:
         """Return the elements by name. One without a name, or with a name that was seen before, is a fault."""
+        singular, plural = label_kind(what)
         found: dict[str, Element] = {}
         for element in elements:
             if not element.key:
                 self.add_fault(
-                    "no-name", element, msg("the {what} has no name", what=what), msg("add the attribute name")
+                    "no-name", element, msg("the {kind} has no name", kind=singular), msg("add the attribute name")
                 )
             elif element.key in found:
-                text = msg("line {line} has a {what} of the same name", line=found[element.key].line, what=what)
+                text = msg("line {line} has a {kind} of the same name", line=found[element.key].line, kind=singular)
                 self.add_fault("duplicate-name", element, text, msg("remove or rename one of them"))
             elif len(found) == most:
                 self.add_fault(
                     "too-large",
                     element,
-                    msg("there are more than {most} {what}s", most=most, what=what),
+                    msg("there are more than {most} {kinds}", most=most, kinds=plural),
                     msg("split the cluster"),
                 )
                 break

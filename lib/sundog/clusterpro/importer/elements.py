@@ -5,9 +5,9 @@ from typing import Iterator, NamedTuple, Optional
 from sundog.messages import msg
 from sundog.text import printable, shorten
 
-CARRIED_OVER = msg("carried over")
+CARRIED_OVER = "carried over"
 CHANGED = "changed"
-NOT_SUPPORTED = msg("not supported")
+NOT_SUPPORTED = "not supported"
 NOTHING_TO_DO = msg("nothing to do")
 _MAX_STEP_LENGTH = 100
 

@@ -3,7 +3,7 @@
 from typing import Any, NamedTuple, Sequence
 
 from sundog.errors import ConfigProblem
-from sundog.messages import msg
+from sundog.messages import join, msg
 
 MAX_SHOWN = 50
 
@@ -46,4 +46,4 @@ class InputRefused(ConfigProblem):
         ]
         if len(lines) > MAX_SHOWN:
             lines[MAX_SHOWN:] = [msg("and {count} more", count=len(lines) - MAX_SHOWN)]
-        return "\n".join(lines)
+        return join("\n", lines)

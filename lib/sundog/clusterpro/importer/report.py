@@ -2,11 +2,11 @@
 
 from typing import Any, Callable, Iterator, Mapping, NamedTuple, Optional, Sequence
 
-from sundog.clusterpro.importer.behaviour import MonitorComparison
+from sundog.clusterpro.importer.behaviour import MonitorComparison, pad
 from sundog.clusterpro.importer.draft import ASSUMED, SAFETY, STEP, TODO, Draft, Note
 from sundog.clusterpro.importer.elements import CARRIED_OVER, CHANGED, NOT_SUPPORTED, Element, KeyPath, Outcome
 from sundog.config.validation_errors import ERROR, Problem
-from sundog.messages import join, msg
+from sundog.messages import join, msg, msg_in, msg_plural
 from sundog.text import clean, printable
 
 STATUSES = (CARRIED_OVER, CHANGED, NOT_SUPPORTED)
@@ -16,7 +16,8 @@ UNKNOWN = Outcome(
     action=msg("look it up in NEC's reference guide, and check whether the site depends on it"),
 )
 _MAX_VALUE_LENGTH = 80
-_HEADINGS = {SAFETY: msg("Where Sundog behaves differently"), ASSUMED: "Assumed", TODO: msg("Needs a person")}
+_STATUS_LABELS = {CARRIED_OVER: msg("carried over"), CHANGED: msg("changed"), NOT_SUPPORTED: msg("not supported")}
+_HEADINGS = {SAFETY: msg("Where Sundog behaves differently"), ASSUMED: msg("Assumed"), TODO: msg("Needs a person")}
 
 
 class ReportEntry(NamedTuple):
@@ -92,11 +93,11 @@ class ImportReport(NamedTuple):
         lines = [
             translate(msg("Import of {source} ({encoding})", source=self.source, encoding=self.encoding)),
             "",
-            f"{'LINE':>5}  {'STATUS':13}  ELEMENT",
+            _format_row(translate(msg("LINE")), translate(msg("STATUS")), translate(msg("ELEMENT"))),
         ]
         previous = None
         for entry in (*self.elements, *self.files):
-            lines.append(_format_entry(entry))
+            lines.append(_format_entry(entry, translate))
             is_file_with_action = not entry.line and entry.action
             if is_file_with_action or ((entry.text, entry.action) != previous and (entry.text or entry.action)):
                 lines.append(" " * 24 + translate(join("; ", filter(None, (entry.text, entry.action)))))
@@ -104,9 +105,7 @@ class ImportReport(NamedTuple):
         if self.monitors:
             lines += ["", translate(msg("What each monitor does when its check fails:"))]
             lines += [line for monitor in self.monitors for line in ("", *monitor.format(translate))]
-        findings = [
-            translate(msg("  {problem}", problem=problem)) for problem in self.problems if problem.severity != ERROR
-        ]
+        findings = ["  " + translate(str(problem)) for problem in self.problems if problem.severity != ERROR]
         if findings:
             lines += ["", translate(msg("Warnings and risks from 'sundog check':")), *findings]
         for kind, heading in _HEADINGS.items():
@@ -120,8 +119,8 @@ class ImportReport(NamedTuple):
             lines += ["", translate(msg("Commands for the cut-over, to run in the folder of cluster.yaml:"))]
             for note in self.notes_of(STEP):
                 lines += [
-                    msg("  {translate}:", translate=translate(note.text)),
-                    msg("    {action}", action=note.action),
+                    f"  {translate(note.text)}:",
+                    f"    {note.action}",
                 ]
         return "\n".join(map(printable, [*lines, "", *map(translate, self._format_summary())]))
 
@@ -130,11 +129,18 @@ class ImportReport(NamedTuple):
         places += [f"cluster.yaml:{note.target_line}"] if note.target_line else []
         return [
             f"  * {', '.join(places)}{': ' if places else ''}{translate(note.text)}",
-            msg("    {translate}: {translate2}", translate=translate(msg("To do")), translate2=translate(note.action)),
+            "    " + translate(msg("To do: {action}", action=note.action)),
         ]
 
     def _format_summary(self) -> list[str]:
-        counts = ", ".join(f"{count} {status}" for status, count in self.count_statuses().items())
+        counts = self.count_statuses()
+        totals = msg(
+            "{count} elements: {carried} carried over, {changed} changed, {unsupported} not supported",
+            count=len(self.elements),
+            carried=counts[CARRIED_OVER],
+            changed=counts[CHANGED],
+            unsupported=counts[NOT_SUPPORTED],
+        )
         unknown = sum(not entry.is_known for entry in self.elements)
         verdict = (
             msg("cluster.yaml passes 'sundog check'")
@@ -142,27 +148,26 @@ class ImportReport(NamedTuple):
             else msg("cluster.yaml does not pass 'sundog check' yet")
         )
         todo = len(self.notes_of(TODO))
-        return [
-            msg("{count} elements: {counts}", count=len(self.elements), counts=counts)
-            + (msg(" ({unknown} of them unknown)", unknown=unknown) if unknown else ""),
-            verdict
-            + (
-                msg(
-                    "; {todo} {value} a person, marked TODO",
-                    todo=todo,
-                    value=msg("item needs") if todo == 1 else msg("items need"),
-                )
-                if todo
-                else ""
-            ),
-            msg("docs/from-clusterpro.md describes the cut-over and the way back"),
-        ]
+        if unknown:
+            totals = msg("{totals} ({unknown} of them unknown)", totals=totals, unknown=unknown)
+        if todo:
+            remaining = msg_plural(
+                "{count} item needs a person, marked TODO", "{count} items need a person, marked TODO", todo
+            )
+            verdict = join("; ", (verdict, remaining))
+        return [totals, verdict, msg("docs/from-clusterpro.md describes the cut-over and the way back")]
 
 
-def _format_entry(entry: ReportEntry) -> str:
+def _format_entry(entry: ReportEntry, translate: Callable[[str], str]) -> str:
     value = f" = {entry.value}" if entry.value else ""
     target = f"  ->  {entry.target}" if entry.target else ""
-    return f"{entry.line or 'file':>5}  {entry.status:13}  {entry.path}{value}{target}"
+    line = str(entry.line) if entry.line else translate(msg_in("in place of a line number", "file"))
+    return _format_row(line, translate(_STATUS_LABELS[entry.status]), f"{entry.path}{value}{target}")
+
+
+def _format_row(line: str, status: str, element: str) -> str:
+    indent = pad(line, 5).removeprefix(line)
+    return f"{indent}{line}  {pad(status, 13)}  {element}"
 
 
 def build_report(

@@ -9,7 +9,6 @@ from typing import Iterable, Iterator, NamedTuple
 
 from sundog.clusterpro.commands.command_line import VALUE, is_number
 from sundog.clusterpro.importer.command_calls import CommandCall, find_calls
-from sundog.messages import msg
 
 NEC_DIRECTORY = "/opt/nec/clusterpro"
 NEC_COMMANDS = f"{NEC_DIRECTORY}/bin"
@@ -18,7 +17,7 @@ _WORD = re.compile(rb"""[^\s"'`;&|<>(){}=]+""")
 _NEC_COMMANDS_BY_VARIABLE = re.compile(rb"""\bCLP_PATH["'}]*/bin\b""")
 _LITERAL_OPTION = re.compile(r"-[\w=.-]{0,40}")
 #: Options that Sundog's commands accept, but that lack their former effect in an imported cluster.
-_INEFFECTIVE = (msg("clplogcmd --mail"), msg("clplogcmd --trap"), msg("clprexec --script"))
+_INEFFECTIVE = ("clplogcmd --mail", "clplogcmd --trap", "clprexec --script")
 _MAX_TIMEOUT_RATIO = 100
 
 

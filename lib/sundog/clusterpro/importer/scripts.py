@@ -18,7 +18,7 @@ from sundog.clusterpro.importer.script_references import (
 from sundog.config.exposed_secrets import seems_to_contain_password
 from sundog.config.fields import quoted
 from sundog.config.script_files import SCRIPTS_PREFIX, ScriptFile
-from sundog.messages import msg
+from sundog.messages import join, msg
 
 #: A larger file next to a script, such as a log or a core dump, travels only if a script names it.
 MAX_NEIGHBOUR_BYTES = 256 << 10
@@ -39,7 +39,7 @@ def convert_script(draft: Draft, element: Element, path: KeyPath, folder: str, n
     relative = posixpath.normpath(element.text)
     if ".." in re.split(r"[/\\]", f"{folder}/{relative}"):
         text = msg(
-            "the script {quoted} in {quoted2} leaves its folder", quoted=quoted(element.text), quoted2=quoted(folder)
+            "the script {script} in {folder} leaves its folder", script=quoted(element.text), folder=quoted(folder)
         )
         draft.add_fault("leaves-folder", element, text, msg("give a file in that folder, or an absolute path"))
         return
@@ -55,13 +55,14 @@ def convert_script(draft: Draft, element: Element, path: KeyPath, folder: str, n
     above = ("/".join(parts[:length]) for length in range(1, min(len(parts), 20) + 1))
     unreadable = next((draft.source.unreadable[step] for step in above if step in draft.source.unreadable), None)
     if unreadable and unreadable.leaves_folder:
-        text = msg("{display_name} is not read: {reason}", display_name=display_name(name), reason=unreadable.reason)
+        text = msg("{file} is not read: {reason}", file=display_name(name), reason=unreadable.reason)
         draft.add_fault("leaves-folder", element, text, msg("replace the link with a copy of the script"))
         return
     draft.add_item(("scripts",), new_name, new_name)
-    text = msg("the script {display_name} ", display_name=display_name(name)) + (
-        msg("cannot be read: {reason}", reason=unreadable.reason) if unreadable else msg("is missing")
-    )
+    if unreadable:
+        text = msg("the script {file} cannot be read: {reason}", file=display_name(name), reason=unreadable.reason)
+    else:
+        text = msg("the script {file} is missing", file=display_name(name))
     action = msg(
         "copy it to {new_name} next to cluster.yaml, or import the whole folder of 'clpcfctrl --pull'",
         new_name=new_name,
@@ -92,7 +93,7 @@ def _convert_installed_program(draft: Draft, element: Element, path: KeyPath) ->
             element,
             path,
             text,
-            msg("name a script here, and {drop_directory}", drop_directory=_DROP_DIRECTORY),
+            msg("name a script here, and call the clp commands by their names alone, which finds those of Sundog"),
         )
     elif missing:
         text = msg("the command uses {missing}, which Sundog does not provide", missing=missing[0].name)
@@ -162,15 +163,13 @@ def follow_references(draft: Draft) -> None:
             unreadable = draft.source.unreadable.get(name)
             obstacle = unreadable.reason if unreadable else ScriptFile.objection(new_name)
             if obstacle:
-                text = msg(
-                    "names {display_name}, which was not copied: {obstacle}",
-                    display_name=display_name(name),
-                    obstacle=obstacle,
-                )
+                text = msg("{place} names {file}, which was not copied: {reason}")
                 action = msg(
                     "put a copy with a plain ASCII name below scripts/, list it in the key scripts, and use that"
                 )
-                _add_script_todo(draft, "missing-file", script, line, text, action)
+                _add_script_todo(
+                    draft, "missing-file", script, line, text, action, file=display_name(name), reason=obstacle
+                )
             else:
                 _copy_file(draft, name, new_name)
                 pending.append(name)
@@ -179,32 +178,34 @@ def follow_references(draft: Draft) -> None:
 
 def _report_bash_features(draft: Draft) -> None:
     for script, (feature, line) in find_bash_features({name: draft.source.files[name] for name in draft.file_outcomes}):
-        text = msg("uses {quoted} of bash, but /bin/sh is ksh93", quoted=quoted(feature))
+        text = msg("{place} uses {feature} of bash, but /bin/sh is ksh93")
         action = msg("begin the script, and each script that sources it, with #!/bin/bash")
-        _add_script_todo(draft, "needs-bash", script, line, text, action)
+        _add_script_todo(draft, "needs-bash", script, line, text, action, feature=quoted(feature))
 
 
 def _report_foreign_commands(draft: Draft, script: str) -> None:
     for name, line in find_foreign_commands(draft.source.files[script]):
         if name in COMMAND_DIRECTORIES:
-            text, action = msg("uses {name}, whose commands cannot reach Sundog", name=name), _DROP_DIRECTORY
+            text, action = msg("{place} uses {name}, whose commands cannot reach Sundog"), _DROP_DIRECTORY
         else:
-            text = msg("runs {name}, which Sundog does not provide", name=name)
+            text = msg("{place} runs {name}, which Sundog does not provide")
             action = _REPLACE_CALL
-        _add_script_todo(draft, "clusterpro-command", script, line, text, action)
+        _add_script_todo(draft, "clusterpro-command", script, line, text, action, name=name)
 
 
-def _add_script_todo(draft: Draft, code: str, script: str, line: int, text: str, action: str) -> None:
+def _add_script_todo(
+    draft: Draft, code: str, script: str, line: int, template: str, action: str, **values: str
+) -> None:
     outcome = draft.file_outcomes[script]
-    draft.file_outcomes[script] = outcome._replace(
-        action=msg("line {line} {text}: {action}", line=line, text=text, action=action)
-    )
+    text = template.format(place=msg("line {line}", line=line), **values)
+    draft.file_outcomes[script] = outcome._replace(action=join(": ", (text, action)))
+    place = msg("line {line} of {file}", line=line, file=outcome.target[-1])
     draft.add_note(
         TODO,
         code,
         draft.root,
         outcome.target,
-        msg("line {line} of {target} {text}", line=line, target=outcome.target[-1], text=text),
+        template.format(place=place, **values),
         action,
     )
 

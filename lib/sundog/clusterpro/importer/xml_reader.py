@@ -61,21 +61,24 @@ class _TreeBuilder:
             self.parser.Parse(text.rstrip("\0\x1a"), True)
         except expat.ExpatError as error:
             if error.code in _TRUNCATED:
-                inside = msg(" inside {path}", path=self.open[-1][0].path) if self.open else ""
-                code, problem = "truncated", msg("the file is cut off{inside}", inside=inside)
+                code = "truncated"
+                if self.open:
+                    problem = msg("the file is cut off inside {path}", path=self.open[-1][0].path)
+                else:
+                    problem = msg("the file is cut off")
             elif _BARE_AMPERSAND.search(re.split(r"\r\n?|\n", text)[error.lineno - 1][: error.offset + 1]):
                 code, problem = "not-xml", msg("this is not valid XML: '&' must be written as '&amp;'")
             else:
                 code, problem = (
                     "not-xml",
-                    msg("this is not valid XML: {errorstring}", errorstring=expat.ErrorString(error.code)),
+                    msg("this is not valid XML: {output}", output=expat.ErrorString(error.code)),
                 )
             fault = InputFault(
                 code,
                 error.lineno,
                 error.offset + 1,
                 problem,
-                msg("correct it, or {fetch_again}", fetch_again=FETCH_AGAIN),
+                msg("correct it, or fetch the configuration again with 'clpcfctrl --pull'"),
             )
             raise InputRefused(self.file, [fault]) from None
         return self.roots[0]
@@ -108,7 +111,7 @@ class _TreeBuilder:
         if not self.open and tag != "root":
             self.refuse(
                 "not-clusterpro",
-                msg("the top element is {quoted}, not 'root'", quoted=quoted(tag)),
+                msg("the top element is {tag}, not 'root'", tag=quoted(tag)),
                 msg("is it clp.conf?"),
             )
         parent = self.open[-1][0] if self.open else None

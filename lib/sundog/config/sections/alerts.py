@@ -50,9 +50,9 @@ def check(top: ParsedSection, report: ProblemCollector, checks_groups: bool = Tr
                 report.say(
                     found.mark,
                     msg(
-                        "alert {alert} is for group {quoted}, which does not exist",
+                        "alert {alert} is for group {group}, which does not exist",
                         alert=alert,
-                        quoted=quoted(found.value),
+                        group=quoted(found.value),
                     ),
                     msg("did you mean '{near}'?", near=near)
                     if near
@@ -67,7 +67,7 @@ def _check_ping(alert: str, params: ParsedSection, report: ProblemCollector) -> 
     if filters:
         report.say(
             params.mark,
-            msg("alert {alert} gets only pings, so it cannot have '{filters}'", alert=alert, filters=filters[0]),
+            msg("alert {alert} gets only pings, so it cannot have '{key}'", alert=alert, key=filters[0]),
             msg("write a second alert, without ping, for incidents and problems"),
         )
     elif "type" in params and ALERTS.hook(str(params.value("type")), "SHOWS_STATE"):
@@ -83,11 +83,7 @@ def keys_needing_format_3(alerts: Mapping[str, Alert]) -> Iterator[str]:
     for name, alert in alerts.items():
         if alert.ping_s:
             yield f"alerts.{name}.ping"
-        yield from (
-            msg("alerts.{name}.when: {kind}", name=name, kind=kind)
-            for kind in ("degraded", "unknown")
-            if kind in alert.when
-        )
+        yield from (f"alerts.{name}.when: {kind}" for kind in ("degraded", "unknown") if kind in alert.when)
 
 
 def build(given: ParsedSection) -> dict[str, Alert]:

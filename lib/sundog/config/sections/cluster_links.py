@@ -83,9 +83,7 @@ def check(top: ParsedSection, report: ProblemCollector, cluster_key: str) -> Non
             )
         for event, trigger in link.record("send").records():
             if "group" in trigger:
-                _check_exists(
-                    trigger["group"], groups.names, msg("event {event}: there is no group", event=event), report
-                )
+                _check_group_exists(event, trigger["group"], groups, report)
         for event, reaction in link.record("receive").records():
             _check_reaction(event, reaction, groups, report)
 
@@ -98,29 +96,36 @@ def _check_reaction(event: str, reaction: ParsedSection, groups: ParsedSection, 
             msg("name a resource, or a command"),
         )
     for group in reaction.value("groups", ()):
-        if (
-            _check_exists(group, groups.names, msg("event {event}: there is no group", event=event), report)
-            and "restart" in reaction
-        ):
+        if _check_group_exists(event, group, groups, report) and "restart" in reaction:
             _check_exists(
                 reaction["restart"],
                 groups.record(group.value).record("resources").names,
-                msg("event {event}: group {value} has no resource", event=event, value=group.value),
+                msg(
+                    "event {event}: group {group} has no resource {resource}",
+                    event=event,
+                    group=group.value,
+                    resource=quoted(reaction.value("restart")),
+                ),
                 report,
             )
 
 
-def _check_exists(found: LocatedValue, names: Iterable[str], what: str, report: ProblemCollector) -> bool:
+def _check_group_exists(event: str, group: LocatedValue, groups: ParsedSection, report: ProblemCollector) -> bool:
+    problem = msg("event {event}: there is no group {group}", event=event, group=quoted(group.value))
+    return _check_exists(group, groups.names, problem, report)
+
+
+def _check_exists(found: LocatedValue, names: Iterable[str], problem: str, report: ProblemCollector) -> bool:
     """Report an error unless the value is one of `names`. Return whether it is."""
     known = list(names)
     if found.value not in known:
         near = closest_match(found.value, known)
         report.say(
             found.mark,
-            msg("{what} {quoted}", what=what, quoted=quoted(found.value)),
+            problem,
             msg("did you mean '{near}'?", near=near)
             if near
-            else msg("there are: {known}", known=", ".join(known) or "none"),
+            else msg("there are: {known}", known=", ".join(known) or msg("none")),
         )
     return found.value in known
 

@@ -69,7 +69,7 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
             if name is not None and name in seen:
                 report.say(
                     mark,
-                    msg("clusterpro.{kind} has {quoted} twice", kind=kind, quoted=quoted(name)),
+                    msg("clusterpro.{kind} has {name} twice", kind=kind, name=quoted(name)),
                     msg("keep one of them"),
                 )
             seen.add(name)

@@ -9,7 +9,7 @@ from typing import Any, Collection, Mapping
 from sundog.config.fields import RawPartition, quoted
 from sundog.config.schema_shapes import Key, LocatedValue, Named, ParsedSection, ProblemCollector, Scalar
 from sundog.config.sections import sites
-from sundog.messages import msg
+from sundog.messages import join, msg
 
 #: A node, and the path of a device on that node.
 NodeDevice = tuple[str, str]
@@ -33,14 +33,14 @@ def check(
     if one in spec.names and "devices" in spec.names:
         report.say(
             spec.names["devices"],
-            msg("{what} has both {one} and devices", what=what, one=one),
-            msg("keep {one} if all nodes have the same path, otherwise devices", one=one),
+            msg("{path} has both {key} and devices", path=what, key=one),
+            msg("keep {key} if all nodes have the same path, otherwise devices", key=one),
         )
     elif not {one, "devices"} & set(spec.names):
         report.say(
             spec.mark,
-            msg("{what} has no {quoted}", what=what, quoted=quoted(one)),
-            msg("add '{one}: …', or 'devices: {{NODE: …}}' if the paths differ between nodes", one=one),
+            msg("{path} has no {key}", path=what, key=quoted(one)),
+            msg("add '{key}: …', or 'devices: {{NODE: …}}' if the paths differ between nodes", key=one),
         )
     elif "devices" in spec:
         named = spec.record("devices").names
@@ -48,15 +48,15 @@ def check(
             if nodes and node not in nodes:
                 report.say(
                     mark,
-                    msg("{what}: there is no node {node}", what=what, node=node),
+                    msg("{path}: there is no node {node}", path=what, node=node),
                     msg("nodes are {nodes}", nodes=", ".join(nodes)),
                 )
         absent = [node for node in attached or nodes if node not in named]
         if absent:
             report.say(
                 spec["devices"].key,
-                msg("{what} has no device on {absent}", what=what, absent=", ".join(absent)),
-                msg("add '{absent}: …': 'format' lists the disks on that node", absent=absent[0]),
+                msg("{path} has no device on {nodes}", path=what, nodes=", ".join(absent)),
+                msg("add '{node}: …': 'format' lists the disks on that node", node=absent[0]),
             )
 
 
@@ -69,8 +69,9 @@ def node_devices(spec: ParsedSection, nodes: Collection[str]) -> dict[NodeDevice
 
 def describe_device(spec: ParsedSection) -> str:
     """Return the disk's path or paths for a message."""
-    return str(spec.value("device", "")) or ", ".join(
-        msg("{value} on {node}", value=found.value, node=node) for node, found in spec.record("devices").items()
+    return str(spec.value("device", "")) or join(
+        ", ",
+        (msg("{device} on {node}", device=found.value, node=node) for node, found in spec.record("devices").items()),
     )
 
 

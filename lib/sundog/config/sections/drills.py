@@ -47,7 +47,7 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
         if "window" in keys and "every" not in keys.names:
             report.say(
                 keys["window"].key,
-                msg("the drills of group {name} have no schedule", name=name),
+                msg("the drills of group {group} have no schedule", group=name),
                 msg("add 'every: 1d'"),
             )
 

@@ -247,12 +247,14 @@ class Agent(NamedTuple):
 
 KEYS: Mapping[str, Key] = {
     "agent": Key(Scalar(AgentName), True, msg("the ClusterLabs agent")),
-    "options": Key(Named(Scalar(Field), names=OptionName), False, msg("the agent's options, without secrets"), "none"),
+    "options": Key(
+        Named(Scalar(Field), names=OptionName), False, msg("the agent's options, without secrets"), msg("none")
+    ),
     "password_file": Key(
         Scalar(AbsPath), False, msg("a file of mode 0600 with the agent's `password`"), msg("no password")
     ),
     "secrets": Key(
-        Named(Scalar(AbsPath), names=OptionName), False, msg("other secret options, each read from a file"), "none"
+        Named(Scalar(AbsPath), names=OptionName), False, msg("other secret options, each read from a file"), msg("none")
     ),
     "trust": Key(
         Scalar(Trust),
@@ -277,10 +279,10 @@ def unsafe_reason(agent: str, options: Iterable[str]) -> str:
     unsafe = next((option for option in options if normalize_option(option) in _UNSAFE_OPTIONS), None)
     return (
         msg(
-            "with {unsafe}, whatever its value, {agent} reports 'off' {unsafe_options}",
-            unsafe=unsafe,
+            "with {option}, whatever its value, {agent} reports 'off' {circumstance}",
+            option=unsafe,
             agent=agent,
-            unsafe_options=_UNSAFE_OPTIONS[normalize_option(unsafe)],
+            circumstance=_UNSAFE_OPTIONS[normalize_option(unsafe)],
         )
         if unsafe
         else ""
@@ -290,7 +292,7 @@ def unsafe_reason(agent: str, options: Iterable[str]) -> str:
 def guest_agent_remedy(agent: str) -> str:
     """Return the advice for a hypervisor's agent whose "off" is ambiguous."""
     if agent in _REPLACEMENTS:
-        return msg("use a fence device of type {replacements}", replacements=_REPLACEMENTS[agent])
+        return msg("use a fence device of type {type}", type=_REPLACEMENTS[agent])
     return msg("if the guest is off on every hypervisor and has no saved memory, run 'sundog fence confirm'")
 
 
@@ -348,13 +350,22 @@ def check(node: str, level: ParsedSection, report: ProblemCollector) -> None:
         )
     elif agent in MAY_MISS_RUNNING_GUEST or agent in _REPLACEMENTS:
         problem = (
-            msg("cannot fence a guest that is already off, is suspended or has migrated")
+            msg(
+                "fence.{node}: {agent} cannot fence a guest that is already off, is suspended or has migrated",
+                node=node,
+                agent=agent,
+            )
             if agent in MAY_MISS_RUNNING_GUEST
-            else msg("reports a suspended guest as off, so fencing must first start a guest that reads off")
+            else msg(
+                "fence.{node}: {agent} reports a suspended guest as off, so fencing must first start a "
+                "guest that reads off",
+                node=node,
+                agent=agent,
+            )
         )
         report.say(
             level["agent"].mark,
-            msg("fence.{node}: {agent} {problem}", node=node, agent=agent, problem=problem),
+            problem,
             guest_agent_remedy(agent),
             WARNING,
         )
@@ -372,7 +383,7 @@ def check(node: str, level: ParsedSection, report: ProblemCollector) -> None:
                 node=node,
                 agent=agent,
             ),
-            msg("list all of the host's outlets, '{value},…', or use the host's own controller", value=plugs.value),
+            msg("list all of the host's outlets, '{outlet},…', or use the host's own controller", outlet=plugs.value),
             RISK,
         )
     takes_s = agent_timeout_s(agent, {name: found.value for name, found in options.items()})
@@ -380,11 +391,11 @@ def check(node: str, level: ParsedSection, report: ProblemCollector) -> None:
         report.say(
             level["timeout"].mark,
             msg(
-                "fence.{node}: {agent} may take {takes_s} s, but is killed and restarted after {value}",
+                "fence.{node}: {agent} may take {takes_s} s, but is killed and restarted after {timeout}",
                 node=node,
                 agent=agent,
                 takes_s=takes_s,
-                value=level.value("timeout"),
+                timeout=level.value("timeout"),
             ),
             msg("set 'timeout: {takes_s}s', or remove the key", takes_s=takes_s),
             WARNING,
@@ -400,12 +411,14 @@ def _check_secrets(node: str, level: ParsedSection, report: ProblemCollector) ->
                 mark, msg("fence.{node}: option {name} is set by Sundog itself", node=node, name=name), msg("remove it")
             )
     for name, found in options.items():
-        remedy = msg("remove it; put the secret into a file of mode 0600 and name that file ")
-        remedy += (
-            msg("as password_file")
-            if normalize_option(name) in _PASSWORDS
-            else msg("in 'secrets: {{{name}: /etc/sundog/FILE}}'", name=name)
-        )
+        if normalize_option(name) in _PASSWORDS:
+            remedy = msg("remove it; put the secret into a file of mode 0600 and name that file as password_file")
+        else:
+            remedy = msg(
+                "remove it; put the secret into a file of mode 0600 and name that file in 'secrets: "
+                "{{{name}: /etc/sundog/FILE}}'",
+                name=name,
+            )
         if name in _FORBIDDEN_OPTIONS:
             report.say(
                 found.key,

@@ -73,9 +73,9 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
             near = closest_match(node, nodes.names)
             report.say(
                 mark,
-                msg("fence names node {quoted}, which does not exist", quoted=quoted(node)),
+                msg("fence names node {node}, which does not exist", node=quoted(node)),
                 (msg("did you mean '{near}'? ", near=near) if near else "")
-                + msg("nodes are {names}", names=", ".join(nodes.names)),
+                + msg("nodes are {nodes}", nodes=", ".join(nodes.names)),
             )
     for node, found in top.record("fence").items():
         levels = [level.value for level in found.value]
@@ -112,11 +112,11 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
                 report.refuse(
                     mark,
                     msg(
-                        "fence.{node}: {device} is an address of node {hosts} itself, which does not answer "
-                        "when that node is down",
+                        "fence.{node}: {device} is an address of node {other} itself, which does not answer when "
+                        "that node is down",
                         node=node,
                         device=device[0],
-                        hosts=hosts[device[0]],
+                        other=hosts[device[0]],
                     ),
                     msg("use the address of its controller, which 'ipmitool lan print' shows on that host"),
                 )
@@ -252,10 +252,14 @@ def _describe_guarantee(cluster: Cluster, levels: tuple[FenceLevel, ...]) -> str
     barred = next((level.params for level in levels if isinstance(level.params, scsi_fencing.Scsi)), None)
     if barred is None:
         return msg("its groups fail over only when it is known to be off: a paused or hung host cannot write")
-    others = any(map(cuts_power, levels))
+    protection = scsi_fencing.describe_protection(barred)
+    if any(map(cuts_power, levels)):
+        return msg(
+            "its groups fail over only when its lease has expired and its key is removed from these "
+            "disks, or it is known to be off: {protection}",
+            protection=protection,
+        )
     return msg(
-        "its groups fail over only when its lease has expired and its key is removed from these "
-        "disks{value}: {protection}",
-        value=msg(", or it is known to be off") if others else "",
-        protection=scsi_fencing.describe_protection(barred),
+        "its groups fail over only when its lease has expired and its key is removed from these disks: {protection}",
+        protection=protection,
     )

@@ -127,10 +127,13 @@ def _check_name(
             msg("use the same devices, or remove the link: the quorum disk already carries the disk heartbeat"),
         )
     elif name in top.record("nodes").names or holder is None and name in top.record("quorum").record("holders").names:
-        other = "node" if name in top.record("nodes").names else msg("quorum device")
+        if name in top.record("nodes").names:
+            problem = msg("link {name} has the same name as an unrelated node", name=name)
+        else:
+            problem = msg("link {name} has the same name as an unrelated quorum device", name=name)
         report.say(
             mark,
-            msg("link {name} has the same name as an unrelated {other}", name=name, other=other),
+            problem,
             msg("choose another name"),
         )
 
@@ -148,10 +151,10 @@ def _report_if_taken(
         report.say(
             mark,
             msg(
-                "device {at} of link {name} is already used by link {before} on line {line}",
-                at=at[1],
+                "device {device} of link {name} is already used by link {other} on line {line}",
+                device=at[1],
                 name=name,
-                before=before[0],
+                other=before[0],
                 line=before[1].line,
             ),
             msg("give every link its own device"),
@@ -172,11 +175,9 @@ def _check_serial(
     if ("device" in link) == ("devices" in link):
         report.say(
             link.mark,
-            msg(
-                "link {name} has {value}",
-                name=name,
-                value=msg("both device and devices") if "device" in link else msg("no device"),
-            ),
+            msg("link {name} has both device and devices", name=name)
+            if "device" in link
+            else msg("link {name} has no device", name=name),
             msg("write 'device: /dev/cua/a', or 'devices: {n1: /dev/cua/a, n2: /dev/cua/b}'"),
         )
         return
@@ -209,8 +210,8 @@ def _serial_ends(name: str, link: ParsedSection, top: ParsedSection, report: Pro
         if str(node.value) not in top.record("nodes").names:
             report.say(
                 node.mark,
-                msg("link {name}: there is no node {value}", name=name, value=node.value),
-                msg("name two of {names}", names=", ".join(top.record("nodes").names)),
+                msg("link {name}: there is no node {node}", name=name, node=node.value),
+                msg("name two of {nodes}", nodes=", ".join(top.record("nodes").names)),
             )
             return []
     if len(ends) != 2 or ends[0] == ends[1]:
@@ -236,8 +237,8 @@ def check_redundancy(top: ParsedSection, report: ProblemCollector, lans: int) ->
         report.say(
             top["links"].key,
             msg(
-                "link {next} is the only heartbeat link: when it fails, nodes reset themselves{disk_note}",
-                next=next(iter(links.names)),
+                "link {link} is the only heartbeat link: when it fails, nodes reset themselves{disk_note}",
+                link=next(iter(links.names)),
                 disk_note=disk_note,
             ),
             msg("add a second link over other switches, or a serial line"),

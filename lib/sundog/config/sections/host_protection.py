@@ -139,7 +139,7 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
         if lan and key not in watchdog.names:
             report.say(
                 where,
-                msg("protection.watchdog has no {quoted}, which interface lanplus needs", quoted=quoted(key)),
+                msg("protection.watchdog has no {key}, which interface lanplus needs", key=quoted(key)),
                 msg("add '{key}: …', or use interface bmc", key=key),
             )
         elif not lan and key in watchdog.names:
@@ -156,14 +156,11 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
         report.say(
             watchdog["timeout"].mark,
             msg(
-                "protection.watchdog.timeout {value} is not longer than timing.timeout: the controller would "
+                "protection.watchdog.timeout {timeout} is not longer than timing.timeout: the controller would "
                 "act before failfast",
-                value=watchdog.value("timeout"),
+                timeout=watchdog.value("timeout"),
             ),
-            msg(
-                "write {default_watchdog_timeout_s:g}s, or remove the key",
-                default_watchdog_timeout_s=default_watchdog_timeout_s(timeout_s),
-            ),
+            msg("write {seconds:g}s, or remove the key", seconds=default_watchdog_timeout_s(timeout_s)),
         )
 
 
@@ -174,9 +171,9 @@ def check_addresses(watchdog: ParsedSection, nodes: ParsedSection, report: Probl
             near = closest_match(name, nodes.names)
             report.say(
                 mark,
-                msg("protection.watchdog.addresses names node {quoted}, which does not exist", quoted=quoted(name)),
+                msg("protection.watchdog.addresses names node {node}, which does not exist", node=quoted(name)),
                 (msg("did you mean '{near}'? ", near=near) if near else "")
-                + msg("nodes are {names}", names=", ".join(nodes.names)),
+                + msg("nodes are {nodes}", nodes=", ".join(nodes.names)),
             )
     controllers: dict[str, str] = {}
     for name, found in addresses.items():
@@ -185,9 +182,9 @@ def check_addresses(watchdog: ParsedSection, nodes: ParsedSection, report: Probl
             report.say(
                 found.mark,
                 msg(
-                    "protection.watchdog.addresses: {value} of {name} is already used by {other}",
-                    value=found.value,
-                    name=name,
+                    "protection.watchdog.addresses: {address} of {node} is already used by {other}",
+                    address=found.value,
+                    node=name,
                     other=other,
                 ),
                 msg("give every node its own controller, or one node keeps another's watchdog from expiring"),
@@ -196,8 +193,8 @@ def check_addresses(watchdog: ParsedSection, nodes: ParsedSection, report: Probl
     if "addresses" in watchdog and missing:
         report.say(
             watchdog["addresses"].key,
-            msg("protection.watchdog.addresses has no address for {missing}", missing=", ".join(missing)),
-            msg("add '{missing}: …', the address of its controller", missing=missing[0]),
+            msg("protection.watchdog.addresses has no address for {nodes}", nodes=", ".join(missing)),
+            msg("add '{node}: …', the address of its controller", node=missing[0]),
         )
 
 

@@ -44,9 +44,9 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
                 report.say(
                     mark,
                     msg(
-                        "monitor {monitor} of group {name} has the same name as one of its resources",
+                        "monitor {monitor} of group {group} has the same name as one of its resources",
                         monitor=monitor,
-                        name=name,
+                        group=name,
                     ),
                     msg("rename it, for example to {monitor}-check", monitor=monitor),
                 )
@@ -57,10 +57,10 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
                 report.say(
                     params["resource"].mark,
                     msg(
-                        "monitor {monitor} is for resource {quoted}, which is not in group {name}",
+                        "monitor {monitor} is for resource {resource}, which is not in group {group}",
                         monitor=monitor,
-                        quoted=quoted(target),
-                        name=name,
+                        resource=quoted(target),
+                        group=name,
                     ),
                     (msg("did you mean '{near}'? ", near=near) if near else "")
                     + msg("its resources are {resources}", resources=", ".join(resources)),
@@ -100,11 +100,13 @@ def _check_members(name: str, spec: ParsedSection, monitors: ParsedSection, repo
             report.say(
                 mark,
                 msg(
-                    "monitor {name} combines {quoted}, which is not in the same section",
+                    "monitor {name} combines {member}, which is not in the same section",
                     name=name,
-                    quoted=quoted(member),
+                    member=quoted(member),
                 ),
-                msg("there are {names}", names=", ".join(item for item in monitors.names if item != name) or "none"),
+                msg(
+                    "there are {names}", names=", ".join(item for item in monitors.names if item != name) or msg("none")
+                ),
             )
         elif "of" in monitors.record(member):
             report.say(

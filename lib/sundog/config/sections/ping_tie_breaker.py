@@ -96,9 +96,9 @@ def _check_cluster(top: ParsedSection, quorum: ParsedSection, report: ProblemCol
         report.say(
             mark,
             msg(
-                "arbiter ping needs exactly two voting nodes, but there are {count} nodes, {count2} with a vote",
+                "arbiter ping needs exactly two voting nodes, but there are {count} nodes, {voting} with a vote",
                 count=len(nodes.names),
-                count2=len(voting),
+                voting=len(voting),
             ),
             msg("remove it: a majority of nodes is safer"),
         )
@@ -157,8 +157,8 @@ def _check_targets(top: ParsedSection, quorum: ParsedSection, report: ProblemCol
         report.say(
             quorum["targets"].mark,
             msg(
-                "{value} is the only target: while it is down, the failure of either node stops the other",
-                value=targets[0].value,
+                "{address} is the only target: while it is down, the failure of either node stops the other",
+                address=targets[0].value,
             ),
             msg("add a second target"),
             RISK,

@@ -117,7 +117,7 @@ KEYS = {
     "place": Key(
         Scalar(PlacementPolicy), False, msg("how the group's node is chosen"), msg("order; spread with nodes: any")
     ),
-    "uses": Key(AMOUNTS, False, msg("how much of a node's capacity the group uses"), "nothing"),
+    "uses": Key(AMOUNTS, False, msg("how much of a node's capacity the group uses"), msg("nothing")),
     "priority": Key(
         Integer(0, 1000), False, msg("groups with a higher priority run first when not all groups fit"), "0"
     ),
@@ -149,9 +149,9 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
             report.say(
                 spec["failback"].mark,
                 msg(
-                    "group {name} has no preferred node to fail back to with place: {value}",
-                    name=name,
-                    value=spec.value("place"),
+                    "group {group} has no preferred node to fail back to with place: {policy}",
+                    group=name,
+                    policy=spec.value("place"),
                 ),
                 msg("write 'place: order'; or remove failback, and use 'sundog balance'"),
             )
@@ -205,7 +205,7 @@ def _check_names(
             near = closest_match(name, groups.names)
             report.say(
                 mark,
-                msg("groups.{group}.{key}: there is no group {quoted}", group=group, key=key, quoted=quoted(name)),
+                msg("groups.{group}.{key}: there is no group {other}", group=group, key=key, other=quoted(name)),
                 msg("did you mean '{near}'?", near=near) if near else msg("name a group of this file"),
             )
 
@@ -220,13 +220,10 @@ def _check_units(top: ParsedSection, report: ProblemCollector) -> None:
             if amount.number and sized.setdefault(unit, amount.is_size) != amount.is_size:
                 report.say(
                     mark,
-                    msg(
-                        "{unit} is {value}, and {quoted} is not",
-                        unit=unit,
-                        value=msg("a size") if sized[unit] else msg("a plain number"),
-                        quoted=quoted(amount),
-                    ),
-                    msg("write it like {value}", value="8G" if sized[unit] else "4"),
+                    msg("{unit} is a size, and {amount} is not", unit=unit, amount=quoted(amount))
+                    if sized[unit]
+                    else msg("{unit} is a plain number, and {amount} is not", unit=unit, amount=quoted(amount)),
+                    msg("write it like {example}", example="8G" if sized[unit] else "4"),
                 )
     known = [unit for record in capacities.values() for unit in record.names]
     for unit, found in {unit: found for record in reversed(uses) for unit, found in record.items()}.items():
@@ -254,7 +251,7 @@ def _check_affinity_set(bundle: Sequence[str], top: ParsedSection, report: Probl
             if other in bundle and other != name:
                 report.say(
                     mark,
-                    msg("groups {name} and {other} are both together and apart", name=name, other=other),
+                    msg("groups {group} and {other} are both together and apart", group=name, other=other),
                     msg("remove one of the two"),
                 )
     if (len(bundle) == 1 and not uses) or any("nodes" not in spec for spec in specs):
@@ -283,7 +280,7 @@ def _check_affinity_set(bundle: Sequence[str], top: ParsedSection, report: Probl
     elif len(fitting) == 1 and all(len(spec.value("nodes")) > 1 for spec in specs):
         report.say(
             mark,
-            msg("{subject} fits on {fitting} only and cannot fail over", subject=subject, fitting=fitting[0]),
+            msg("{subject} fits on {node} only and cannot fail over", subject=subject, node=fitting[0]),
             msg("give it another node"),
             WARNING,
         )

@@ -176,7 +176,7 @@ def check_distinct_locations(
                 seen,
                 place,
                 name,
-                msg("witness {place} port {place2}", place=place[0], place2=place[1]),
+                msg("witness {address} port {port}", address=place[0], port=place[1]),
                 spec["address"].mark,
                 msg("two votes on one witness fail together: remove one, or run another witness elsewhere"),
                 report,
@@ -198,10 +198,10 @@ def check_distinct_locations(
                 report.say(
                     found.mark,
                     msg(
-                        "quorum devices {other} and {name} are both on disk {whole_disk}: they fail together",
+                        "quorum devices {other} and {name} are both on disk {disk}: they fail together",
                         other=other,
                         name=name,
-                        whole_disk=whole_disk(device),
+                        disk=whole_disk(device),
                     ),
                     msg("put each quorum device on its own disk"),
                     WARNING,
@@ -268,9 +268,9 @@ def check_witness_timeout(top: ParsedSection, name: str, report: ProblemCollecto
         report.say(
             timing["timeout"].mark,
             msg(
-                "a timeout of {value} leaves a node little time to become leader through witness {name} after "
+                "a timeout of {timeout} leaves a node little time to become leader through witness {name} after "
                 "the leader fails: with round trips of 30 ms the node is reset instead",
-                value=timing.value("timeout"),
+                timeout=timing.value("timeout"),
                 name=name,
             ),
             msg("set 'timeout: 1s', or use a witness that answers within a few milliseconds"),

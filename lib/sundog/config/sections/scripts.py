@@ -39,16 +39,14 @@ def check(top: ParsedSection, fetch: Callable[[str], str], report: ProblemCollec
             remedy = (msg("did you mean '{near}'? ", near=near) if near else "") + msg(
                 "list it in the top-level key scripts"
             )
-            report.say(
-                found.mark, msg("{quoted} is not distributed with the configuration", quoted=quoted(name)), remedy
-            )
+            report.say(found.mark, msg("{file} is not distributed with the configuration", file=quoted(name)), remedy)
         elif "zone" in section:
             report.say(
                 found.mark,
                 msg(
-                    "{name} is distributed to the global zone, and cannot run in zone {value}",
+                    "{name} is distributed to the global zone, and cannot run in zone {zone}",
                     name=name,
-                    value=section.value("zone"),
+                    zone=section.value("zone"),
                 ),
                 msg("install the script in the zone, and give its absolute path there"),
             )

@@ -13,7 +13,7 @@ from sundog.config.model import Cluster, FenceLevel
 from sundog.config.schema_shapes import Key, ListOf, LocatedValue, Named, ParsedSection, ProblemCollector, Scalar
 from sundog.config.sections import disk_paths, sites
 from sundog.kinds import FENCES
-from sundog.messages import msg
+from sundog.messages import join, msg
 
 PREEMPT_ABORT = "preempt-abort"
 PREEMPT = "preempt"
@@ -186,11 +186,11 @@ def _check_disks(
             report.say(
                 found.mark,
                 msg(
-                    "fence.{node}: {value} is on the disk of {user}, which every node must be able to write to "
-                    "before it has a key there",
+                    "fence.{node}: {device} is on the disk of {other}, which every node must be able to write "
+                    "to before it has a key there",
                     node=node,
-                    value=found.value,
-                    user=user,
+                    device=found.value,
+                    other=user,
                 ),
                 msg("move that partition to a disk that no fence device of type scsi lists"),
             )
@@ -217,7 +217,7 @@ def _check_keys(top: ParsedSection, report: ProblemCollector) -> None:
             report.say(
                 mark,
                 msg("nodes {other} and {node} would have the same reservation key", other=other, node=node),
-                msg("rename one of them, for example {quoted}", quoted=quoted(node)),
+                msg("rename one of them, for example {node}", node=quoted(node)),
             )
 
 
@@ -239,5 +239,7 @@ def describe_protection(level: Scsi) -> str:
         "a paused host cannot write to these disks, but can write to all others: list the disks of all its pools"
     )
     if level.method == PREEMPT:
-        text += msg("; with method preempt, a disk may still run commands that the node had already queued")
+        text = join(
+            "; ", (text, msg("with method preempt, a disk may still run commands that the node had already queued"))
+        )
     return text

@@ -108,7 +108,7 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
     for name in without_site:
         report.say(
             nodes.names[name],
-            msg("node {name} has no site", name=name),
+            msg("node {node} has no site", node=name),
             msg("in a cluster with sites, give every node a 'site'"),
         )
     if without_site:

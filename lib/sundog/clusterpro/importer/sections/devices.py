@@ -14,7 +14,7 @@ def convert_device(draft: Draft, element: Element, path: KeyPath, is_raw: bool) 
     """Return the raw or the block device of the disk that `element` names, or a placeholder."""
     if not _SOLARIS_DISK.fullmatch(element.text):
         text = (
-            msg("{quoted} is not a disk of Solaris", quoted=quoted(element.text))
+            msg("{device} is not a disk of Solaris", device=quoted(element.text))
             if element.text
             else msg("clp.conf gives no device")
         )
@@ -32,6 +32,9 @@ def convert_device(draft: Draft, element: Element, path: KeyPath, is_raw: bool) 
         element.mark_carried(path)
     else:
         element.mark_changed(
-            path, msg("Sundog uses the {value} device of the same disk", value="raw" if is_raw else "block")
+            path,
+            msg("Sundog uses the raw device of the same disk")
+            if is_raw
+            else msg("Sundog uses the block device of the same disk"),
         )
     return device

@@ -141,7 +141,7 @@ def _convert_start_order(draft: Draft, group: ImportedGroup, groups: dict[str, I
             continue
         path = _add_rule(draft, group, "after", groups[rule.key], rule)
         text = msg(
-            "the group waits for {groups} without a time limit, and also stops before it", groups=groups[rule.key].name
+            "the group waits for {group} without a time limit, and also stops before it", group=groups[rule.key].name
         )
         rule.mark_changed(path, text)
         draft.add_note(SAFETY, "start-order", rule, path, text, msg("see docs/reference/recovery.md"))
@@ -166,9 +166,9 @@ def _convert_stop_order(draft: Draft, group: ImportedGroup, groups: dict[str, Im
             rule.mark_carried((*other.path, "after"))
         else:
             action = msg(
-                "add 'after: [{group}]' to {display_name}, if it may also start in that order",
+                "add 'after: [{group}]' to {other}, if it may also start in that order",
                 group=group.name,
-                display_name=display_name(rule.key),
+                other=display_name(rule.key),
             )
             rule.mark_unsupported(msg("Sundog's stop order is the reverse of the start order"), action)
     for tag in ("cluster", "server", "other"):
@@ -199,9 +199,7 @@ def _convert_exclusion_attributes(draft: Draft, groups: dict[str, ImportedGroup]
 
 def _convert_exclusion_rules(draft: Draft, groups: dict[str, ImportedGroup]) -> None:
     """X 4 has named rules. No published source confirms their paths, or that type 1 is the absolute one."""
-    for rule in draft.index_by_name(
-        draft.root.all("exclusion/rule"), msg("exclusion rule"), MAX_EXCLUSION_RULES
-    ).values():
+    for rule in draft.index_by_name(draft.root.all("exclusion/rule"), "exclusion rule", MAX_EXCLUSION_RULES).values():
         kind = rule.child("type")
         if kind.text in ("", "0", "normal"):
             rule.mark_unsupported(*_SOFT_RULE)

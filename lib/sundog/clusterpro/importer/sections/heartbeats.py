@@ -73,9 +73,10 @@ def _convert_lan(draft: Draft, heartbeat: Element, devices: dict[str, Element], 
         info = device.child("info")
         address = parse_address(info.text)
         if address is None or any(other.version != address.version for other in addresses.values()):
-            text = msg("{quoted} is not an IP address", quoted=quoted(info.text)) + (
-                msg(" of the same version") if address else ""
-            )
+            if address:
+                text = msg("{value} is not an IP address of the same version", value=quoted(info.text))
+            else:
+                text = msg("{value} is not an IP address", value=quoted(info.text))
             draft.add_fault("not-an-address", info, text, msg("write the server's address for this heartbeat"))
             return ""
         addresses[node] = address
@@ -131,7 +132,7 @@ def _convert_serial(draft: Draft, heartbeat: Element, devices: dict[str, Element
     for device in devices.values():
         info = device.child("info")
         if info.text.startswith("/dev/ttyS"):
-            text = msg("{display_name} is a serial port of Linux", display_name=display_name(info.text))
+            text = msg("{device} is a serial port of Linux", device=display_name(info.text))
             draft.add_todo("foreign-device", info, path, text, msg("write the port of the new hosts, like /dev/cua/a"))
         else:
             info.mark_carried(path)

@@ -68,21 +68,17 @@ def record_comparison(
     draft.comparisons.append(comparison)
     action = msg("see its table in the report, and accept the difference or change its keys")
     if set(comparison.differences) - {"actions"}:
-        text = msg(
-            "monitor {comparison} does not act after the same time as under CLUSTERPRO", comparison=comparison.name
-        )
+        text = msg("monitor {monitor} does not act after the same time as under CLUSTERPRO", monitor=comparison.name)
         draft.add_note(TODO, "monitor-timing", element, path, text, action)
     if "actions" in comparison.differences:
-        text = msg(
-            "monitor {comparison} does not take the same actions as under CLUSTERPRO", comparison=comparison.name
-        )
+        text = msg("monitor {monitor} does not take the same actions as under CLUSTERPRO", monitor=comparison.name)
         draft.add_note(TODO, "monitor-actions", element, path, text, action)
 
 
 def record_omission(draft: Draft, element: Element, text: str, action: str) -> None:
     """Leave a monitor that is not imported to a person."""
     draft.comparisons.append(_identify(element))
-    text = msg("monitor {display_name} is not imported; {text}", display_name=display_name(element.key), text=text)
+    text = msg("monitor {monitor} is not imported; {text}", monitor=display_name(element.key), text=text)
     draft.add_todo("unsupported-monitor", element, (), text, action)
 
 

@@ -19,7 +19,7 @@ REBOOT = 5
 #: The final actions that restart the host without a shutdown, as Sundog's does: panics, resets and a power cycle.
 RESETS = (8, 9, 10, 11, 13, 14)
 LOCAL_SERVER = "cls"
-ALL_GROUPS = msg("All Groups")
+ALL_GROUPS = "All Groups"
 _SCRIPT_TIMEOUT_S = 60
 _SCRIPT_SWITCHES = {"userestart": "restart", "usefailover": "move", "use": "final"}
 _DISPATCHER_NAME = "dispatch.sh"

@@ -181,10 +181,10 @@ def _convert_level(job: MonitorJob) -> None:
     text = msg("Sundog reads the catalogue, and writes to its own table sundog_monitor")
     job.parameter("table").mark_changed(job.key("level"), text, msg("drop NEC's table when there is no way back"))
     job.mark_unsupported(
-        msg("libraryfullpath libraryname characterset engine oraclehome"), msg("Sundog's driver does not need it")
+        "libraryfullpath libraryname characterset engine oraclehome", msg("Sundog's driver does not need it")
     )
     job.mark_unsupported(
-        msg("ignoreuse ignoreerrorflg"), msg("a database that is starting or stopping never counts as failed")
+        "ignoreuse ignoreerrorflg", msg("a database that is starting or stopping never counts as failed")
     )
 
 

@@ -86,7 +86,7 @@ class MonitorConverter:
                 record_omission(self.draft, element, *_OMITTED[element.tag])
             elif element.tag != COMBINATION:
                 text = msg(
-                    "Sundog has no monitor for {quoted}, so what it watched is not watched", quoted=quoted(element.tag)
+                    "Sundog has no monitor for {type}, so what it watched is not watched", type=quoted(element.tag)
                 )
                 record_omission(self.draft, element, text, _REPLACEMENTS.get(element.tag, _OWN_MONITOR))
         for element in self.monitors.values():
@@ -175,8 +175,10 @@ class MonitorConverter:
                 "unknown-target", name, path, text, msg("move the monitor to the group that it should recover")
             )
         if placement.groups and owner is None:
-            where = msg("each group has a copy, which runs") if len(placement.groups) > 1 else msg("it runs")
-            text = msg("{where} only where the group is online, not on standby nodes", where=where)
+            if len(placement.groups) > 1:
+                text = msg("each group has a copy, which runs only where the group is online, not on standby nodes")
+            else:
+                text = msg("it runs only where the group is online, not on standby nodes")
             element.mark_changed(path, text, msg("to be alerted about standbys too, add a host monitor"))
             if kind.text == monitor_recovery.LOCAL_SERVER:  # its final action also took a standby out
                 self.draft.add_difference(element)
@@ -250,7 +252,7 @@ class MonitorConverter:
         self.record(element, (*path, "watch"), [path])
         self.account_for_placement(element, Placement([group], key), path)
         element.mark_changed(
-            (*path, "watch"), msg("it is the health check of {group}.{path}", group=group.name, path=path[-1])
+            (*path, "watch"), msg("it is the health check of {group}.{resource}", group=group.name, resource=path[-1])
         )
         draft.get(path).pop("oneshot", None)
         polling = monitor_timing.read_polling(job, interval_s, timeout_s, retries)

@@ -69,7 +69,7 @@ class NetworkPlan:
         for name, text in self.draft.options.addresses:
             if name not in servers:
                 raise BadValue(
-                    msg("--address names {quoted}, which is not a server", quoted=quoted(name)),
+                    msg("--address names {name}, which is not a server", name=quoted(name)),
                     msg("the servers are {nodes}", nodes=", ".join(map(display_name, self.draft.nodes))),
                 )
             self.addresses.insert(0, (servers[name], ipaddress.ip_address(text), None))
@@ -104,7 +104,11 @@ class NetworkPlan:
         if network in self.assumed:
             text = msg("the network is taken to be {network}, because clp.conf has no prefix lengths", network=network)
             if self.draft.options.networks:
-                text += msg(", and no --network contains the address")
+                text = msg(
+                    "the network is taken to be {network}, because clp.conf has no prefix lengths, and no "
+                    "--network contains the address",
+                    network=network,
+                )
             action = msg("compare it with 'ipadm show-addr'; import on one of the servers, or with --network")
             self.draft.add_note(ASSUMED, "prefix-length", element, path, text, action)
 

@@ -12,8 +12,7 @@ def convert_overrides(draft: Draft, owner: Element, path: KeyPath) -> None:
     for server in owner.all("server"):
         if not _matches_common(server, owner):
             text = msg(
-                "{display_name} has its own parameters, and Sundog has one set for all nodes",
-                display_name=display_name(server.key),
+                "{server} has its own parameters, and Sundog has one set for all nodes", server=display_name(server.key)
             )
             action = msg(
                 "make the nodes alike, for example with 'dladm rename-link', or use a script that tests the node"

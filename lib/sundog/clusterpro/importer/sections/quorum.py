@@ -20,9 +20,7 @@ ADD_TIE_BREAKER = msg("import with '--vote-disk DEVICE', or add a witness: docs/
 
 def convert_quorum(draft: Draft, servers: dict[str, Element], plan: NetworkPlan, host_monitors: Namespace) -> None:
     pings = []
-    for resolver in draft.index_by_name(
-        draft.list_typed("networkpartition"), msg("NP resource"), MAX_HEARTBEATS
-    ).values():
+    for resolver in draft.index_by_name(draft.list_typed("networkpartition"), "NP resource", MAX_HEARTBEATS).values():
         if resolver.tag == "pingnp":
             pings.append(resolver)
             continue
@@ -70,7 +68,7 @@ def _add_quorum_disk(draft: Draft, link: str) -> None:
     heartbeat = draft.origins["links", link]
     disk = draft.get(("links", link))
     draft.set(path, dict(disk), heartbeat)
-    draft.add_comment(path, msg("The partition of the disk heartbeat also breaks the tie between the nodes."))
+    draft.add_comment(path, "The partition of the disk heartbeat also breaks the tie between the nodes.")
     if PLACEHOLDER in _devices_of(disk):
         draft.add_note(
             TODO, "foreign-device", heartbeat, path, msg("the quorum disk has no path"), msg("use that of its link")

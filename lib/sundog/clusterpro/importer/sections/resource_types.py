@@ -66,7 +66,7 @@ def convert_parameters(job: ResourceJob) -> None:
         _CONVERTERS[job.element.tag](job)
     else:
         unknown = (
-            msg("Sundog has no resource type for {quoted}", quoted=quoted(job.element.tag)),
+            msg("Sundog has no resource type for {type}", type=quoted(job.element.tag)),
             msg("use an exec resource, or remove it"),
         )
         job.leave_to_person(*_UNSUPPORTED.get(job.element.tag, unknown))
@@ -86,7 +86,7 @@ def _convert_floating_ip(job: ResourceJob) -> None:
     if address is None:
         job.set("address", PLACEHOLDER)
         problem = (
-            msg("{quoted} is not an IP address", quoted=quoted(element.text))
+            msg("{value} is not an IP address", value=quoted(element.text))
             if element.text
             else msg("clp.conf gives no address")
         )
@@ -102,7 +102,7 @@ def _convert_floating_ip(job: ResourceJob) -> None:
         job.draft.follow_up_errors.append(path)
     if interface:
         job.draft.set(job.key("interface"), interface, element)
-    job.mark_unsupported(msg("ping arp ifconfig"), msg("the kernel detects duplicates, and announces the address"))
+    job.mark_unsupported("ping arp ifconfig", msg("the kernel detects duplicates, and announces the address"))
     job.mark_unsupported("monmii", msg("the health check always tests the link"))
 
 
@@ -112,14 +112,14 @@ def _convert_volume_manager(job: ResourceJob) -> None:
     if kind.text.lower() not in ("zfspool", "zpool", "zfs") and (kind.text or not is_solaris):
         action = msg("move the data to a ZFS pool and use the type zpool, or import the volumes with an exec resource")
         job.leave_to_person(
-            msg("Sundog does not manage volume groups of type {quoted}", quoted=quoted(kind.text or "lvm")), action
+            msg("Sundog does not manage volume groups of type {type}", type=quoted(kind.text or "lvm")), action
         )
         return
     job.set("type", "zpool")
     kind.mark_carried(job.key("type"))
     job.draft.copy_required(job.parameter("devname"), job.key("pool"), msg("the pool's name"))
     job.mark_unsupported(
-        msg("zfspool import export"), msg("Sundog forces an import only after the old owner has lost its lease")
+        "zfspool import export", msg("Sundog forces an import only after the old owner has lost its lease")
     )
 
 
@@ -142,13 +142,13 @@ def _convert_disk(job: ResourceJob) -> None:
             system.mark_carried(job.key("fstype"))
         else:
             job.set("fstype", PLACEHOLDER)
-            text = msg("Solaris cannot mount {quoted}", quoted=quoted(system.text))
+            text = msg("Solaris cannot mount {type}", type=quoted(system.text))
             action = msg("copy the data to a ZFS pool and use the type zpool, or to UFS")
             job.draft.add_todo("foreign-file-system", system, job.key("fstype"), text, action)
         job.draft.copy_text(options, job.key("options"))
         job.parameter("rawdevice").mark_changed(job.key("device"), msg("Sundog derives the raw device"))
         job.mark_unsupported(
-            msg("fsck mount/action"),
+            "fsck mount/action",
             msg("fsck runs when the file system is unclean, and makes only safe repairs"),
             msg("set 'repair: all' for the effect of fsck -y"),
         )
@@ -185,7 +185,7 @@ def _convert_nas(job: ResourceJob) -> None:
     system = job.parameter("fs")
     if not system.text.lower().startswith("nfs") and system.text:
         job.leave_to_person(
-            msg("Sundog mounts only NFS, not {quoted}", quoted=quoted(system.text)),
+            msg("Sundog mounts only NFS, not {type}", type=quoted(system.text)),
             msg("mount it with an exec resource"),
         )
         return
@@ -224,13 +224,13 @@ def _convert_virtual_machine(job: ResourceJob) -> None:
         text = msg("Check that no node boots the zone by itself")
         job.draft.add_note(STEP, "zone-autoboot", name, (), text, f"zonecfg -z {name.text} info autoboot")
     else:
-        text = msg("clp.conf does not hold the configuration of zone {text}", text=name.text)
+        text = msg("clp.conf does not hold the configuration of zone {zone}", zone=name.text)
         action = msg(
-            "on a server that has the zone, run 'zonecfg -z {text} export > {file}'", text=name.text, file=file
+            "on a server that has the zone, run 'zonecfg -z {zone} export > {file}'", zone=name.text, file=file
         )
         job.draft.add_note(TODO, "zone-config", name, job.key("config"), text, action)
-    job.mark_unsupported(msg("vmconfigpath uuid libpath"), msg("the zone's file describes the zone"))
-    job.mark_unsupported(msg("reqtimeout starttimeout stoptimeout"), msg("the zone's brand determines its timeouts"))
+    job.mark_unsupported("vmconfigpath uuid libpath", msg("the zone's file describes the zone"))
+    job.mark_unsupported("reqtimeout starttimeout stoptimeout", msg("the zone's brand determines its timeouts"))
 
 
 def _convert_dynamic_dns(job: ResourceJob) -> None:

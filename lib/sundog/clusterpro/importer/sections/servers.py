@@ -30,8 +30,7 @@ def convert_servers(draft: Draft) -> dict[str, Element]:
         draft.record_name(server, ("nodes", node), "servers", node=node)
         if node != host:
             text = msg(
-                "a node's name must be its host name, and Sundog does not accept {display_name}",
-                display_name=display_name(host),
+                "a node's name must be its host name, and Sundog does not accept {host}", host=display_name(host)
             )
             draft.add_note(
                 TODO, "host-name", server, ("nodes", node), text, msg("rename the host to {node}", node=node)

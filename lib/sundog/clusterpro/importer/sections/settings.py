@@ -126,9 +126,7 @@ def _convert_recovery_defaults(draft: Draft) -> None:
     switch = draft.root.child("rm/errordetect/norecovery")
     draft.is_recovery_disabled = draft.read_switch(switch, False)
     switch.mark_carried(("recovery",), msg("with 1, no monitor restarts or moves anything"))
-    draft.add_comment(
-        ("recovery",), msg("CLUSTERPRO's defaults, except that a restart is forgotten after restart_window.")
-    )
+    draft.add_comment(("recovery",), "CLUSTERPRO's defaults, except that a restart is forgotten after restart_window.")
     draft.set(("recovery", "restarts"), 0 if draft.is_recovery_disabled else DEFAULT_RESTARTS)
     draft.set(("recovery", "restart_window"), format_duration(RESTART_WINDOW_S))
     if not draft.is_single:
