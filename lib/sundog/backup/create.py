@@ -5,14 +5,14 @@ import grp
 import os
 import pwd
 import stat
-import tempfile
 import time
 from typing import Optional
 
 from sundog import platforms
+from sundog.atomic_files import write_atomically
 from sundog.backup import envelope, included_files, ledger_and_vote_files, user_attr_rights
 from sundog.backup.contents import CONSOLE, CREDENTIAL, KEY, SCRIPT, BackupContents, HostFile
-from sundog.config.install import DIRECTORY, sync_directory, write_failure_hint
+from sundog.config.install import DIRECTORY, write_failure_hint
 from sundog.config.model import Cluster
 from sundog.errors import SundogError
 from sundog.linux import mounts
@@ -209,17 +209,7 @@ def write_file(path: str, raw: bytes) -> None:
     """Write the backup atomically with mode 0600. Raises SundogError."""
     directory = os.path.dirname(os.path.abspath(path))
     try:
-        descriptor, temporary = tempfile.mkstemp(prefix=".sundog-backup.", dir=directory)
-        try:
-            with open(descriptor, "wb") as file:
-                file.write(raw)
-                file.flush()
-                os.fsync(descriptor)
-            os.replace(temporary, path)
-        except BaseException:
-            os.unlink(temporary)
-            raise
-        sync_directory(directory)
+        write_atomically(path, raw)
     except OSError as error:
         raise SundogError(
             msg("{path}: {error}", path=path, error=error.strerror), write_failure_hint(directory)

@@ -5,7 +5,7 @@ import os
 import tempfile
 from typing import Iterable, Optional
 
-from sundog.config.install import sync_directory
+from sundog.atomic_files import sync_directory
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.frames import Block
 from sundog.daemon.vote_store import VoteStore

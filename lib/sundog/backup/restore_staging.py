@@ -7,8 +7,9 @@ import pwd
 import tempfile
 from typing import Optional, Sequence
 
+from sundog.atomic_files import rename, sync_directory
 from sundog.backup.contents import HostFile
-from sundog.config.install import sync_directory, write_failure_hint
+from sundog.config.install import write_failure_hint
 from sundog.errors import SundogError
 from sundog.messages import msg
 
@@ -80,7 +81,10 @@ class Staging:
 
     def _stage(self, file: HostFile) -> None:
         self._make_directory(os.path.dirname(file.path))
-        descriptor, self._temporary[file] = tempfile.mkstemp(prefix=".sundog-restore.", dir=os.path.dirname(file.path))
+        # All files are written before the first is replaced, which write_atomically cannot do.
+        descriptor, self._temporary[file] = tempfile.mkstemp(  # noqa: TID251
+            prefix=".sundog-restore.", dir=os.path.dirname(file.path)
+        )
         with open(descriptor, "wb") as stream:
             stream.write(file.data)
             stream.flush()
@@ -102,8 +106,8 @@ class Staging:
         for file, temporary in list(self._temporary.items()):
             try:
                 if current_data(file.path) not in (None, file.data):
-                    os.replace(file.path, file.path + REPLACED_SUFFIX)
-                os.replace(temporary, file.path)
+                    rename(file.path, file.path + REPLACED_SUFFIX, sync=False)
+                rename(temporary, file.path, sync=False)
                 del self._temporary[file]
                 sync_directory(os.path.dirname(file.path))
             except OSError as error:

@@ -12,6 +12,9 @@ import contextlib
 import os
 from typing import Iterable, Mapping, Optional, Sequence
 
+from sundog.atomic_files import TEMP_SUFFIX, rename
+from sundog.atomic_files import sync_directory as sync_directory
+from sundog.atomic_files import write_atomically as write_atomically
 from sundog.config.script_files import SCRIPTS_PREFIX, file_bytes
 from sundog.errors import ConfigProblem, SundogError
 from sundog.messages import msg
@@ -21,7 +24,6 @@ FILE = "cluster.yaml"
 FILES_SUBDIR = "files"
 PREVIOUS_SUBDIR = "before"  # the subdirectory that holds the previous configuration
 EDITED_SUBDIR = "edited"  # the subdirectory to which manually edited files are moved
-TEMP_SUFFIX = ".new"
 #: Lists the distributed files that have no copy next to cluster.yaml. No distributed file can have this name.
 _SHADOWED_LIST = f"{FILES_SUBDIR}/apart~"
 PRIVATE_MODE = 0o600  # commands and zone files may contain confidential data
@@ -146,12 +148,6 @@ def discard_temp_files(paths: Iterable[str]) -> None:
             os.unlink(temp_path(path))
 
 
-def write_atomically(path: str, text: bytes, mode: int = PRIVATE_MODE) -> None:
-    """Replace a file atomically, so that a crash leaves either the old or the new contents."""
-    write_synced(temp_path(path), text, mode)
-    commit_temp_file(path)
-
-
 def temp_path(path: str) -> str:
     """Return the temporary path for a file's new contents.
 
@@ -169,18 +165,9 @@ def write_synced(path: str, text: bytes, mode: int) -> None:
 
 
 def commit_temp_file(path: str) -> None:
-    os.replace(temp_path(path), path)
-    sync_directory(os.path.dirname(path))
+    rename(temp_path(path), path)
 
 
 def write_failure_hint(directory: str) -> str:
     """Return a remedy with the commands that show why a directory is not writable."""
     return msg("check 'df -h {directory}' and 'ls -ld {directory}'", directory=directory)
-
-
-def sync_directory(path: str) -> None:
-    fd = os.open(path or ".", os.O_RDONLY)
-    try:
-        os.fsync(fd)
-    finally:
-        os.close(fd)

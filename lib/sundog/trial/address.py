@@ -8,6 +8,7 @@ import os
 import time
 from typing import Sequence
 
+from sundog import polling
 from sundog.config.fields import Cidr
 from sundog.errors import ConfigProblem
 from sundog.kinds import Permit
@@ -63,18 +64,18 @@ class TrialAddress:
         self.make(f"{network}.2/24")
 
     def wait_until_ok(self, name: str) -> None:
-        until = time.monotonic() + COMMAND_TIMEOUT_S
-        while not any(one.state == "ok" for one in ipadm.list_addresses(self.host.run, name)):
-            if time.monotonic() > until:
-                raise TrialFailed(
-                    msg(
-                        "address object {name} is not ok after {command_timeout_s:g} s",
-                        name=name,
-                        command_timeout_s=COMMAND_TIMEOUT_S,
-                    ),
-                    f"ipadm show-addr {name}",
-                )
-            time.sleep(0.1)
+        def is_ok() -> bool:
+            return any(one.state == "ok" for one in ipadm.list_addresses(self.host.run, name))
+
+        if not polling.wait_until(is_ok, COMMAND_TIMEOUT_S, 0.1):
+            raise TrialFailed(
+                msg(
+                    "address object {name} is not ok after {command_timeout_s:g} s",
+                    name=name,
+                    command_timeout_s=COMMAND_TIMEOUT_S,
+                ),
+                f"ipadm show-addr {name}",
+            )
 
     def dladm(self, *args: str) -> None:
         result = self.host.run([DLADM, *args], timeout_s=COMMAND_TIMEOUT_S)

@@ -2,10 +2,12 @@
 
 import contextlib
 import fcntl
+import glob
 import json
 import os
 from typing import Optional
 
+from sundog.atomic_files import TEMP_SUFFIX, write_atomically
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.resource import zone
@@ -83,17 +85,15 @@ class CreatedObjects:
                 self._write()
 
     def _write(self) -> None:
-        with open(f"{self.path}.new", "w", encoding="utf-8") as file:
-            json.dump(self.things, file)
-            file.flush()
-            os.fsync(file.fileno())
-        os.replace(f"{self.path}.new", self.path)
+        write_atomically(self.path, json.dumps(self.things).encode())
 
     def close(self) -> None:
         """Release the lock. If no object is left, also remove the record and its directories."""
         if self.lock is None:
             return
         if not self.things:
+            for unfinished in glob.glob(f"{glob.escape(self.path)}*{TEMP_SUFFIX}"):  # left by a trial that was killed
+                os.unlink(unfinished)
             for name in ("made", "lock"):
                 if os.path.exists(f"{self.folder}/{name}"):
                     os.unlink(f"{self.folder}/{name}")

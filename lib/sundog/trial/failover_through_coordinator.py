@@ -10,9 +10,9 @@ import json
 import os
 import shutil
 import signal
-import time
 from typing import Any, Callable, Optional
 
+from sundog import polling
 from sundog.config.install import DIRECTORY, FILE, FILES_SUBDIR, PREVIOUS_SUBDIR
 from sundog.directories import RUN
 from sundog.errors import SundogError
@@ -269,17 +269,16 @@ class TrialCoordinator:
         self._wait(problem, has_state, GROUP_TIMEOUT_S)
 
     def _wait(self, problem: str, is_done: Callable[[], bool], timeout_s: float) -> None:
-        deadline = time.monotonic() + host_speed.scale(timeout_s)
         first_poll = len(self.run.kept)
-        while not is_done():
-            if time.monotonic() > deadline:
-                self._collect_evidence()
-                raise TrialFailed(
-                    msg("{problem} after {seconds:.0f} s", problem=problem, seconds=host_speed.scale(timeout_s)),
-                    msg("the report has the logs"),
-                )
-            time.sleep(host_speed.scale(POLL_S))
+        for _ in polling.attempts(host_speed.scale(timeout_s), host_speed.scale(POLL_S)):
             del self.run.kept[first_poll:]  # the report needs only the last poll
+            if is_done():
+                return
+        self._collect_evidence()
+        raise TrialFailed(
+            msg("{problem} after {seconds:.0f} s", problem=problem, seconds=host_speed.scale(timeout_s)),
+            msg("the report has the logs"),
+        )
 
     def _collect_evidence(self) -> None:
         """Run the commands that explain a failure, so that the report has their output."""

@@ -10,6 +10,7 @@ import zlib
 from base64 import b64decode, b64encode
 from typing import Any, Iterator, Optional
 
+from sundog.atomic_files import rename
 from sundog.config.fields import PoolName
 from sundog.kinds import Permit
 from sundog.messages import join, msg
@@ -121,7 +122,7 @@ class TrialPool:
         copy_disk(DISK, CRASHED)
 
     def take_crashed(self) -> None:
-        os.replace(CRASHED, DISK)
+        rename(CRASHED, DISK, sync=False)
 
     # ---- transfer to another host
 

@@ -4,7 +4,6 @@ The remote side removes everything that it has created when the connection ends,
 """
 
 import contextlib
-import json
 import os
 import queue
 import select
@@ -15,6 +14,7 @@ import threading
 from typing import Any, Callable, Optional
 
 from sundog.errors import SundogError
+from sundog.json_lines import LineBuffer, decode_line, encode_line
 from sundog.message_codec import attach, restore
 from sundog.messages import msg
 from sundog.system.run import CommandResult
@@ -39,7 +39,7 @@ class RemoteTrialHost:
         self.ssh = ssh
         self.ended = ended
         self.log = log
-        self.buffer = b""
+        self.buffer = LineBuffer()
         self.has_sent_end = False
         # Ctrl-C goes to every process of the terminal. If ssh starts with SIGINT ignored, only this process handles it.
         before = signal.signal(signal.SIGINT, signal.SIG_IGN)
@@ -63,7 +63,7 @@ class RemoteTrialHost:
     def do(self, name: str, **given: Any) -> Any:
         """Run an action on the remote host, and return its result. Raises Ended, TrialFailed."""
         self.send_request({"do": name, "given": given})
-        answer = restore(json.loads(self.read_line()))
+        answer = restore(decode_line(self.read_line()))
         self.log += [(self.name, CommandResult(tuple(done[0]), *done[1:])) for done in answer["commands"]]
         if answer.get("ended") or self.ended():
             raise TrialInterrupted
@@ -76,25 +76,25 @@ class RemoteTrialHost:
     def send_request(self, request: dict[str, Any]) -> None:
         assert self.process.stdin is not None
         try:
-            self.process.stdin.write(json.dumps(request).encode() + b"\n")
+            self.process.stdin.write(encode_line(request))
             self.process.stdin.flush()
         except OSError:
             raise self.connection_error() from None
 
     def read_line(self) -> bytes:
+        try:
+            return self.buffer.read_line(self._receive)
+        except EOFError:
+            raise self.connection_error() from None
+
+    def _receive(self) -> bytes:
         assert self.process.stdout is not None
-        while b"\n" not in self.buffer:
+        while True:
             if self.ended() and not self.has_sent_end:
                 self.has_sent_end = True
                 self.send_request({"do": END})
-            if not select.select([self.process.stdout], [], [], POLL_S)[0]:
-                continue
-            part = os.read(self.process.stdout.fileno(), 1 << 20)
-            if not part:
-                raise self.connection_error()
-            self.buffer += part
-        line, _, self.buffer = self.buffer.partition(b"\n")
-        return line
+            if select.select([self.process.stdout], [], [], POLL_S)[0]:
+                return os.read(self.process.stdout.fileno(), 1 << 20)
 
     def connection_error(self) -> TrialFailed:
         return TrialFailed(
@@ -133,7 +133,7 @@ class TrialServer:
                 if request["do"] == "clean":
                     self.run.finish()
                 answer, commands = self.answer(request)
-                text = json.dumps({**attach(answer), "commands": commands}).encode() + b"\n"
+                text = encode_line({**attach(answer), "commands": commands})
                 while text:
                     text = text[os.write(target, text) :]
         except OSError:
@@ -145,10 +145,9 @@ class TrialServer:
             self.player.made.close()
 
     def listen(self, source: int) -> None:
-        buffer = b""
+        buffer = LineBuffer()
         while part := os.read(source, 1 << 20):
-            *lines, buffer = (buffer + part).split(b"\n")
-            for request in map(json.loads, lines):
+            for request in map(decode_line, buffer.feed(part)):
                 if request["do"] == END:
                     self.run.end()
                 else:

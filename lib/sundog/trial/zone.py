@@ -5,9 +5,9 @@ It is installed once, and then moved by the code of resource/zone.py.
 
 import glob
 import os
-import time
 from typing import Mapping, NamedTuple, Sequence
 
+from sundog import polling
 from sundog.config.fields import ZoneName
 from sundog.directories import is_own_file
 from sundog.errors import SundogError
@@ -93,16 +93,14 @@ class TrialZone:
         """Start the zone, and wait until it is online. Raises SundogError, TrialFailed."""
         self.made.note("zone")
         resource.start(self.host, PARAMS, Permit(1, force, msg("a trial")))
-        until = time.monotonic() + ONLINE_S
-        state = resource.probe(self.host, PARAMS)
-        while state.condition is not Condition.ONLINE:
-            if time.monotonic() > until:
-                raise TrialFailed(
-                    msg("zone {name} has booted and is {state}", name=NAME, state=state),
-                    f"zlogin -C {NAME}",
-                )
-            time.sleep(0.5)
+        for _ in polling.attempts(ONLINE_S, 0.5):
             state = resource.probe(self.host, PARAMS)
+            if state.condition is Condition.ONLINE:
+                return
+        raise TrialFailed(
+            msg("zone {name} has booted and is {state}", name=NAME, state=state),
+            f"zlogin -C {NAME}",
+        )
 
     def stop(self) -> None:
         resource.stop(self.host, PARAMS)

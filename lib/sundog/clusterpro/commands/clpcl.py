@@ -6,7 +6,7 @@ The coordinators keep running, so that any node can undo a stop. A stopped serve
 import os
 import sys
 
-from sundog import runtime
+from sundog import polling, runtime
 from sundog.clusterpro.commands.command_line import (
     FLAG,
     SUCCEEDED,
@@ -125,14 +125,11 @@ def _start_coordinator(control: Control) -> None:
     result = run([f"/usr/sbin/{program}", *words], timeout_s=_SVCADM_TIMEOUT_S)
     if not result.ok:
         raise CommandFailed(result)
-    deadline = runtime.current().monotonic() + _JOIN_TIMEOUT_S
-    while not dict(control.running() or {}).get("leader"):
-        if runtime.current().monotonic() >= deadline:
-            raise SundogError(
-                msg("the coordinator has no quorum yet"),
-                msg("run '{start_command}' on the other servers", start_command=START_COMMAND),
-            )
-        runtime.current().sleep(_POLL_S)
+    if not polling.wait_until(lambda: dict(control.running() or {}).get("leader"), _JOIN_TIMEOUT_S, _POLL_S):
+        raise SundogError(
+            msg("the coordinator has no quorum yet"),
+            msg("run '{start_command}' on the other servers", start_command=START_COMMAND),
+        )
 
 
 COMMAND = ClpCommand(

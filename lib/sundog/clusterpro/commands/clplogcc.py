@@ -3,8 +3,8 @@
 import base64
 import os
 import sys
-import tempfile
 
+from sundog.atomic_files import write_atomically
 from sundog.clusterpro.commands.command_line import FLAG, VALUE, Arguments, ClpCommand, write_lines
 from sundog.clusterpro.commands.names import NameTable
 from sundog.control.audit_user_name import current_user_label
@@ -50,14 +50,7 @@ def collect(arguments: Arguments, control: Control) -> None:
 def _write_private(path: str, content: bytes) -> None:
     """Replace the file without following a link, because the directory may be one that other users write to."""
     try:
-        fd, temporary = tempfile.mkstemp(dir=os.path.dirname(path))
-        try:
-            with open(fd, "wb") as file:
-                file.write(content)
-            os.replace(temporary, path)
-        except OSError:
-            os.unlink(temporary)
-            raise
+        write_atomically(path, content, sync=False)
     except OSError as error:
         raise SundogError(
             msg("{path}: {error}", path=path, error=error.strerror), msg("name another directory with -o")

@@ -6,7 +6,7 @@ A remote cluster receives an event, and its own configuration decides what runs.
 import re
 import sys
 
-from sundog import runtime
+from sundog import polling, runtime
 from sundog.clusterpro.commands.clpgrp import change_groups
 from sundog.clusterpro.commands.command_line import (
     SUCCEEDED,
@@ -66,7 +66,7 @@ def request(arguments: Arguments, control: Control) -> None:
 def _send_event(control: Control, cluster: str, event: str, timeout_s: float) -> None:
     deadline = runtime.current().monotonic() + timeout_s
     sent = control.ask(op="event-send", link=cluster, event=event, by=current_user_label())["id"]
-    while runtime.current().monotonic() < deadline:
+    for _ in polling.attempts(polling.time_left(deadline), _POLL_S):
         for row in control.ask(op="events", id=sent)["events"]:
             if row["state"] == "failed":
                 raise SundogError(
@@ -76,7 +76,6 @@ def _send_event(control: Control, cluster: str, event: str, timeout_s: float) ->
             if row["state"] == "done":
                 write_lines([SUCCEEDED])
                 return
-        runtime.current().sleep(_POLL_S)
     raise SundogError(
         msg(
             "cluster {cluster} has not replied within {timeout_s:g} s; event {event} stays queued",
