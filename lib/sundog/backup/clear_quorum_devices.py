@@ -21,7 +21,7 @@ from sundog.config.install import write_synced
 from sundog.config.model import Cluster, DiskHolder, WitnessHolder, ZooKeeperHolder
 from sundog.core.ledger.ledger import Ledger
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.quorum.device import QuorumDeviceFailed, QuorumDeviceRefused
 from sundog.quorum.disk import init_disk
 from sundog.quorum.disk.client import DiskUnusable
@@ -181,7 +181,7 @@ class QuorumDeviceSurvey:
                 write_synced(os.path.join(directory, name), data, 0o600)
             except OSError as error:
                 raise QuorumDeviceFailed(
-                    msg("{directory}: {error}", directory=directory, error=error.strerror)
+                    msg("{directory}: {error}", directory=directory, error=strerror(error))
                 ) from None
             return os.path.join(directory, name)
 

@@ -16,7 +16,7 @@ from sundog.config.install import DIRECTORY, write_failure_hint
 from sundog.config.model import Cluster
 from sundog.errors import SundogError
 from sundog.linux import mounts
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.net.key_files import load_key
 from sundog.resource.parts import first_import_after_restore, pool_keys, zone_requirements
 from sundog.secret.store import SecretStore
@@ -129,7 +129,7 @@ def _read(path: str, kind: str) -> HostFile:
     except FileNotFoundError:
         raise Omitted(msg("it does not exist on this host")) from None
     except OSError as error:
-        raise Omitted(str(error.strerror)) from None
+        raise Omitted(strerror(error)) from None
     if data.startswith(b"\x7fELF"):
         raise Omitted(msg("it is a compiled program; install it before a restore"))
     if len(data) > MAX_FILE_BYTES:
@@ -212,5 +212,5 @@ def write_file(path: str, raw: bytes) -> None:
         write_atomically(path, raw)
     except OSError as error:
         raise SundogError(
-            msg("{path}: {error}", path=path, error=error.strerror), write_failure_hint(directory)
+            msg("{path}: {error}", path=path, error=strerror(error)), write_failure_hint(directory)
         ) from None

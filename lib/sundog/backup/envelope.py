@@ -19,7 +19,7 @@ from typing import NamedTuple
 
 from sundog.config.install import write_synced
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.net.tcp.certificate import find_openssl
 from sundog.system.run import CommandFailed, run
 
@@ -87,7 +87,8 @@ def read(path: str) -> bytes:
             raw = file.read(MAX_BYTES + 1)
     except OSError as error:
         raise BadBackup(
-            msg("{path}: {error}", path=path, error=error.strerror), msg("name a file that 'sundog backup' has written")
+            msg("{path}: {error}", path=path, error=strerror(error)),
+            msg("name a file that 'sundog backup' has written"),
         ) from None
     if not raw or not MAGIC.startswith(raw[: len(MAGIC)]):
         raise BadBackup(
@@ -181,7 +182,7 @@ def _openssl_enc(direction: str, key: bytes, text: str) -> str:
             )
     except OSError as error:
         raise SundogError(
-            msg("a temporary file cannot be written: {error}", error=error.strerror), msg("check 'df -h /tmp'")
+            msg("a temporary file cannot be written: {error}", error=strerror(error)), msg("check 'df -h /tmp'")
         ) from None
     if not result.ok:
         raise CommandFailed(result._replace(out=""), msg("check that 'openssl version' works"))

@@ -22,7 +22,7 @@ from sundog.config.load import parse
 from sundog.config.model import Cluster
 from sundog.config.script_files import file_bytes
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.peer_requests import PeerClient
 from sundog.records import dataclass
 from sundog.resource import parameters
@@ -257,7 +257,7 @@ def execute_plan(plan: RestorePlan, run: Run, record_change: Callable[[bool], No
                 record_change(ledger_and_vote_files.move_votes_aside())
         except OSError as error:
             raise SundogError(
-                msg("{filename}: {error}", filename=error.filename, error=error.strerror),
+                msg("{filename}: {error}", filename=error.filename, error=strerror(error)),
                 msg("correct that, then repeat the restore"),
             ) from None
         record_change(bool(SecretStore().apply(contents.secrets)))

@@ -11,7 +11,7 @@ from sundog.atomic_files import rename, sync_directory
 from sundog.backup.contents import HostFile
 from sundog.config.install import write_failure_hint
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 
 #: A replaced file is kept with this suffix.
 REPLACED_SUFFIX = ".before-restore"
@@ -31,7 +31,7 @@ def current_data(path: str) -> Optional[bytes]:
         return None
     except OSError as error:
         raise SundogError(
-            msg("{path}: {error}", path=path, error=error.strerror), write_failure_hint(os.path.dirname(path))
+            msg("{path}: {error}", path=path, error=strerror(error)), write_failure_hint(os.path.dirname(path))
         ) from None
 
 
@@ -75,7 +75,7 @@ class Staging:
                 self._stage(file)
             except OSError as error:
                 raise SundogError(
-                    msg("{path}: {error}", path=file.path, error=error.strerror),
+                    msg("{path}: {error}", path=file.path, error=strerror(error)),
                     write_failure_hint(os.path.dirname(file.path)),
                 ) from None
 
@@ -112,6 +112,6 @@ class Staging:
                 sync_directory(os.path.dirname(file.path))
             except OSError as error:
                 raise SundogError(
-                    msg("{path}: {error}", path=file.path, error=error.strerror),
+                    msg("{path}: {error}", path=file.path, error=strerror(error)),
                     msg("correct that, then repeat the restore"),
                 ) from None

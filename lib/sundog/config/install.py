@@ -17,7 +17,7 @@ from sundog.atomic_files import sync_directory as sync_directory
 from sundog.atomic_files import write_atomically as write_atomically
 from sundog.config.script_files import SCRIPTS_PREFIX, file_bytes
 from sundog.errors import ConfigProblem, SundogError
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 
 DIRECTORY = "/etc/sundog"
 FILE = "cluster.yaml"
@@ -45,7 +45,7 @@ def install(source: str, files: Mapping[str, str], directory: str = DIRECTORY) -
     except OSError as error:
         discard_temp_files(texts)
         remedy = msg("run it as root, and {advice}", advice=write_failure_hint(directory))
-        raise SundogError(msg("{filename}: {error}", filename=error.filename, error=error.strerror), remedy) from error
+        raise SundogError(msg("{filename}: {error}", filename=error.filename, error=strerror(error)), remedy) from error
     return os.path.join(directory, FILE)
 
 

@@ -49,7 +49,7 @@ from sundog.config.size_limits import MAX_FILE_BYTES
 from sundog.config.topology_checks import Topology, check_votes
 from sundog.config.validation_errors import ERROR, WARNING, ConfigError, Problem, SourcePosition
 from sundog.config.yaml_parser import compose
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 
 DEFAULT_KEY_FILE = "/etc/sundog/key"
 
@@ -243,12 +243,12 @@ def _read_limited(path: Path, limit: int = MAX_FILE_BYTES) -> bytes:
             raw = file.read(limit + 1)
     except PermissionError as error:
         raise BadValue(
-            msg("{path}: {error}", path=path, error=error.strerror),
+            msg("{path}: {error}", path=path, error=strerror(error)),
             msg("use an account that may read it, such as root"),
         ) from error
     except OSError as error:
         raise BadValue(
-            msg("{path}: {error}", path=path, error=error.strerror), msg("create the file, or correct its name")
+            msg("{path}: {error}", path=path, error=strerror(error)), msg("create the file, or correct its name")
         ) from error
     if len(raw) > limit:
         raise BadValue(size_limits.larger_than_limit(str(path), limit), msg("is it the right file?"))

@@ -6,7 +6,7 @@ import shlex
 from typing import Any, Optional, Union
 
 from sundog.errors import SundogError
-from sundog.messages import join, msg
+from sundog.messages import join, msg, text_of
 from sundog.resource.floating_ip import AddressInUse
 from sundog.resource.parts.smf_instances import running_groups
 from sundog.solaris import os_release
@@ -18,7 +18,7 @@ from sundog.trial.cleanup import NAME, TRIAL_DIRECTORY, CreatedObjects, TrialFai
 from sundog.trial.command_recorder import CommandRecorder
 from sundog.version import VERSION
 
-_STATE_LABELS = {"online": msg("online"), "offline": msg("offline")}
+_STATE_LABELS = {"online": msg("online"), "offline": msg("offline"), "unknown": msg("unknown"), "failed": msg("failed")}
 CLEAN_COMMAND = "sundog trial --clean"
 #: With less free space than this, ZFS stops writing.
 MIN_FREE_BYTES = 1 << 20
@@ -289,7 +289,7 @@ class TrialActions:
             try:
                 self.remove(thing)
             except (SundogError, OSError) as error:
-                errors.append(str(error))
+                errors.append(text_of(error))
                 if thing is self.coordinator:
                     break  # the coordinator may still be running the other resources
         self.made.close()

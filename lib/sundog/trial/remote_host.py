@@ -16,7 +16,7 @@ from typing import Any, Callable, Optional
 from sundog.errors import SundogError
 from sundog.json_lines import LineBuffer, decode_line, encode_line
 from sundog.message_codec import attach, restore
-from sundog.messages import msg
+from sundog.messages import msg, strerror, text_of
 from sundog.system.run import CommandResult
 from sundog.trial.cleanup import TrialFailed
 from sundog.trial.command_recorder import CommandRecorder, TrialInterrupted
@@ -49,7 +49,7 @@ class RemoteTrialHost:
             )
         except OSError as error:
             raise TrialFailed(
-                msg("{ssh} cannot be run: {error}", ssh=ssh, error=error.strerror),
+                msg("{ssh} cannot be run: {error}", ssh=ssh, error=strerror(error)),
                 msg("give the command with --ssh COMMAND"),
             ) from None
         finally:
@@ -163,5 +163,5 @@ class TrialServer:
         except SundogError as error:
             answer = {"error": error.what, "remedy": error.remedy, "said": error.said}
         except OSError as error:
-            answer = {"error": str(error), "remedy": "", "said": None}
+            answer = {"error": text_of(error), "remedy": "", "said": None}
         return answer, self.run.take()

@@ -4,7 +4,7 @@ import time
 from typing import Any, Callable, NamedTuple, Protocol, Sequence
 
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.messages import msg, text_of
 from sundog.system.run import CommandResult
 from sundog.trial.cleanup import label_object
 from sundog.trial.command_recorder import TrialInterrupted
@@ -81,7 +81,7 @@ def run_steps(
                 ended = True
             except (SundogError, OSError) as error:
                 verdict = FAILED
-                message = str(error)
+                message = text_of(error)
                 failed += [current.things[0], *remove_failed(hosts, current.things)]
             outcome = StepOutcome(current.text, verdict, message, time.monotonic() - begun, tuple(log), ended)
             log.clear()

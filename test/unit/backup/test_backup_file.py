@@ -15,6 +15,7 @@ from sundog.backup.contents import HostFile, UserRights
 from sundog.backup.envelope import BadBackup, WrongPassphrase
 from sundog.config.load import parse
 from sundog.errors import SundogError
+from sundog.messages import Message, msg
 from sundog.net.key_files import format_key_file
 from sundog.resource import parameters
 
@@ -234,3 +235,10 @@ def test_backup_replaces_only_a_backup_and_atomically(tmp_path, monkeypatch):
     with pytest.raises(SundogError, match="No space"):
         create.write_file(str(file), b"newer")
     assert (os.listdir(tmp_path), file.read_bytes()) == (["backup"], b"new")
+
+
+def test_omissions_keep_their_message_ids_in_the_file(gathered):
+    gathered.omitted[msg("secret {name}", name="S1")] = msg("it is not a regular file")
+    omitted = contents.from_json(contents.to_json(gathered), "backup").omitted
+    assert omitted == gathered.omitted
+    assert all(isinstance(text, Message) for text in (*omitted.values(), list(omitted)[-1]))

@@ -3,6 +3,7 @@
 import errno
 import json
 import os
+import re
 import threading
 import time
 from pathlib import Path
@@ -14,6 +15,9 @@ from sundog.cli import trial as command
 from sundog.cli.main import run
 from sundog.cli.parts.command_context import Failed, Session
 from sundog.errors import SundogError
+from sundog.language import PSEUDO
+from sundog.language.translation import translate
+from sundog.message_codec import restore
 from sundog.system.run import CommandMissing
 from sundog.trial import cleanup, pool, steps, zone
 from sundog.trial.address import free_network
@@ -443,3 +447,20 @@ def test_directory_of_the_scripts_that_brands_share_is_no_brand(tmp_path, monkey
         (tmp_path / name).mkdir()
     monkeypatch.setattr(zone.resource, "BRANDS_DIR", str(tmp_path))
     assert zone.brands() == ["ipkg", "sparse"]
+
+
+def test_a_remote_failure_has_no_english_in_the_pseudo_language(folder: str) -> None:
+    one, _ = player(folder, "pool")
+    one.made.close()
+    with Connection(one) as line:
+        line.ask({"do": "open", "given": {}})
+        error = restore(line.answer())["error"]
+    assert re.findall("[a-z]+", translate(error, PSEUDO)) == []
+
+
+def test_a_record_that_a_killed_trial_was_writing_is_removed(folder: str) -> None:
+    made = cleanup.CreatedObjects(folder)
+    made.open()
+    Path(folder, "made.123.new").touch()
+    made.close()
+    assert not Path(folder).exists()

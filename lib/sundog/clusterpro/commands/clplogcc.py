@@ -10,7 +10,7 @@ from sundog.clusterpro.commands.names import NameTable
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import Control, NoDaemon, Refused
 from sundog.errors import SundogError
-from sundog.messages import join, msg
+from sundog.messages import join, msg, strerror
 
 USAGE = msg("""\
 usage: clplogcc [-n SERVER]... [-l] [-o DIRECTORY]   write SERVER-log.tar.gz for these servers, this one, or all
@@ -53,7 +53,7 @@ def _write_private(path: str, content: bytes) -> None:
         write_atomically(path, content, sync=False)
     except OSError as error:
         raise SundogError(
-            msg("{path}: {error}", path=path, error=error.strerror), msg("name another directory with -o")
+            msg("{path}: {error}", path=path, error=strerror(error)), msg("name another directory with -o")
         ) from None
 
 

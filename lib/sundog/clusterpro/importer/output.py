@@ -12,7 +12,7 @@ from sundog.clusterpro.importer.passwords import SECRETS_FOLDER
 from sundog.clusterpro.importer.source import SCRIPTS, Source, is_inside
 from sundog.config import install
 from sundog.errors import ConfigProblem, SundogError
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 
 REPORT_TEXT = "report.txt"
 REPORT_JSON = "report.json"
@@ -58,7 +58,7 @@ def write_result(result: ImportResult, folder: str, may_replace: bool = False) -
     except OSError as error:
         remedy = install.write_failure_hint(os.path.dirname(folder))
         raise SundogError(
-            msg("cannot write to {folder}: {error}", folder=folder, error=error.strerror), remedy
+            msg("cannot write to {folder}: {error}", folder=folder, error=strerror(error)), remedy
         ) from None
     finally:
         if staging:

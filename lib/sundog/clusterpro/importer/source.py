@@ -7,7 +7,7 @@ from typing import Mapping, NamedTuple
 from sundog.clusterpro.importer.xml_reader import MAX_BYTES
 from sundog.config.size_limits import MAX_FILE_BYTES, MAX_TOTAL_BYTES
 from sundog.errors import ConfigProblem
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 
 CONFIG_NAME = "clp.conf"
 SCRIPTS = "scripts"
@@ -40,7 +40,7 @@ def read_source(path: str) -> Source:
             data = stream.read(MAX_BYTES + 1)
     except OSError as error:
         raise ConfigProblem(
-            msg("{file}: {error}", file=file, error=error.strerror), msg("name a clp.conf, or the folder that has it")
+            msg("{file}: {error}", file=file, error=strerror(error)), msg("name a clp.conf, or the folder that has it")
         ) from None
     folder = os.path.dirname(os.path.abspath(file))
     if os.path.basename(folder) == "etc" and not os.path.lexists(os.path.join(folder, SCRIPTS)):
@@ -98,7 +98,7 @@ class _ScriptReader:
             else:
                 self.read_file(name, path)
         except OSError as error:
-            self.unreadable[name] = Unreadable(error.strerror or msg("it cannot be read"))
+            self.unreadable[name] = Unreadable(strerror(error) or msg("it cannot be read"))
 
     def read_folder(self, name: str, path: str) -> None:
         if name.count("/") > MAX_FOLDER_DEPTH or is_inside(os.path.dirname(path), path):

@@ -3,12 +3,14 @@
 import errno
 import json
 import os
+import re
 import shutil
 
 import pytest
 
 from sundog.cli.main import run
 from sundog.config import install
+from sundog.language import PSEUDO
 from unit.clusterpro.importer.samples import EQUIVALENT, FOLDER, NETWORKS, PASSWORD, SAMPLE_TODOS, TEXT, line_of
 
 
@@ -96,3 +98,15 @@ def test_terminal_is_asked_until_the_answer_is_valid(command, tmp_path, monkeypa
     assert command(networks=())[0] == 0
     assert "10.243.1.100/22" in (tmp_path / "out/cluster.yaml").read_text(encoding="utf-8")
     assert (tmp_path / "out/secrets/psqlw1-password").read_text() == f"{PASSWORD}\n"
+
+
+def test_the_language_changes_the_displayed_report_but_no_file(command, tmp_path, monkeypatch):
+    (tmp_path / "clp/clp.conf").write_bytes(TEXT.encode())
+    command(out="english")
+    monkeypatch.setenv("LC_MESSAGES", PSEUDO)
+    _, output = command()
+    assert snapshot(tmp_path / "out") == snapshot(tmp_path / "english")
+    settings = re.sub("(?m)^ *#.*", "", (tmp_path / "out/cluster.yaml").read_text())
+    prose = re.sub(r"(?m)(  ->  |^    sundog ).*", "", output)  # without keys and commands to type
+    words = set(re.findall("[a-z]{2,}", prose)) - set(re.findall("[a-z]{2,}", TEXT + settings))
+    assert words <= {"clp", "conf", "yaml", "out"}
