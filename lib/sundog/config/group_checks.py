@@ -18,7 +18,7 @@ from sundog.config.smf_values import length_problem
 from sundog.config.topology_checks import NamedNet, Topology
 from sundog.config.validation_errors import ERROR, RISK, WARNING, SourcePosition
 from sundog.config.zone_config_field import ZoneDescription
-from sundog.messages import join, msg
+from sundog.messages import join, msg, msg_in
 
 #: Returns the contents of a file that the configuration references. Raises BadValue.
 Fetch = Callable[[str], str]
@@ -230,7 +230,11 @@ def check_cycles(group: str, needs: dict[str, list[LocatedValue]], report: Probl
                 cycle = path[path.index(found.value) :] + [found.value]
                 report.say(
                     found.mark,
-                    msg("group {group}: dependency cycle: {cycle}", group=group, cycle=join(msg(" needs "), cycle)),
+                    msg(
+                        "group {group}: dependency cycle: {cycle}",
+                        group=group,
+                        cycle=join(msg_in("between the members of a cycle", " needs "), cycle),
+                    ),
                     msg("remove one of these needs"),
                 )
             elif found.value not in done:

@@ -21,7 +21,7 @@ from sundog.config.schema_shapes import (
     closest_match,
 )
 from sundog.config.validation_errors import WARNING
-from sundog.messages import join, msg
+from sundog.messages import join, msg, msg_in
 
 _NUMBER = re.compile(r"[0-9]{1,6}(\.[0-9]{1,3})?")
 _WINDOW = re.compile(r"([01]?[0-9]|2[0-3]):([0-5][0-9]) ?[-–] ?([01]?[0-9]|2[0-3]|24(?=:00)):([0-5][0-9])")
@@ -162,7 +162,10 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
         cycle = error.args[1][::-1]
         report.say(
             groups.record(cycle[0])["after"].mark,
-            msg("ordering cycle, so none of these groups can start: {cycle}", cycle=join(msg(" after "), cycle)),
+            msg(
+                "ordering cycle, so none of these groups can start: {cycle}",
+                cycle=join(msg_in("between the members of a cycle", " after "), cycle),
+            ),
             msg("remove one of these rules"),
         )
     for bundle in dict.fromkeys(

@@ -107,6 +107,6 @@ def test_the_language_changes_the_displayed_report_but_no_file(command, tmp_path
     _, output = command()
     assert snapshot(tmp_path / "out") == snapshot(tmp_path / "english")
     settings = re.sub("(?m)^ *#.*", "", (tmp_path / "out/cluster.yaml").read_text())
-    prose = re.sub(r"(?m)(  ->  |^    sundog ).*", "", output)  # without keys and commands to type
+    prose = re.sub(r"(?m)(  ->  |^    sundog ).*|Sundog", "", output)  # without keys, commands and the product name
     words = set(re.findall("[a-z]{2,}", prose)) - set(re.findall("[a-z]{2,}", TEXT + settings))
-    assert words <= {"clp", "conf", "yaml", "out"}
+    assert words <= {"clp", "conf", "yaml", "out", "secrets"}  # from the names of files
