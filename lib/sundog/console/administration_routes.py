@@ -66,7 +66,7 @@ def _route(method: str, path: str, handler: Handler, action: str = "") -> Route:
                 _audit(request, action, msg("refused: {what}", what=error.what), is_refused=True)
             raise _as_refusal(error) from None
         if action:
-            _audit(request, action, "accepted", is_refused=False)
+            _audit(request, action, msg("accepted"), is_refused=False)
         return json_response({"ok": True, **answer})
 
     return Route(path, endpoint, methods=[method])
@@ -96,7 +96,7 @@ def _as_refusal(error: SundogError) -> HttpRefusal:
 async def _read_fields(request: Request, **kinds: type) -> Mapping[str, Any]:
     """Return the request's fields, which must be exactly these."""
     fields = await read_json_body(request)
-    usage = msg("this request takes {kinds}", kinds=", ".join(kinds))
+    usage = msg("this request takes {fields}", fields=", ".join(kinds))
     for key in fields:
         if key not in kinds:
             raise HttpRefusal(400, msg("unknown field {key!r}", key=key[:80]), usage)
@@ -104,11 +104,9 @@ async def _read_fields(request: Request, **kinds: type) -> Mapping[str, Any]:
         if type(fields.get(key)) is not kind:
             raise HttpRefusal(
                 400,
-                msg(
-                    "{key} is missing or is not {value}",
-                    key=key,
-                    value=msg("a string") if kind is str else msg("an integer"),
-                ),
+                msg("{key} is missing or is not a string", key=key)
+                if kind is str
+                else msg("{key} is missing or is not an integer", key=key),
                 usage,
             )
     return fields
@@ -174,7 +172,7 @@ async def create_token(request: Request) -> Answer:
     if not MIN_LIFETIME_S <= fields["lifetime_s"] <= longest_s:
         raise HttpRefusal(
             400,
-            msg("your tokens last from a minute to {longest_s} days", longest_s=longest_s // issued_tokens.DAY_S),
+            msg("your tokens last from a minute to {days} days", days=longest_s // issued_tokens.DAY_S),
             msg(
                 "give lifetime_s from {min_lifetime_s} to {longest_s}",
                 min_lifetime_s=MIN_LIFETIME_S,
@@ -185,7 +183,7 @@ async def create_token(request: Request) -> Answer:
     if access not in await _offered_access(console, session):
         raise HttpRefusal(
             403,
-            msg("access '{access}' needs more rights than {session} has", access=access, session=session.name),
+            msg("access '{access}' needs more rights than {user} has", access=access, user=session.name),
             msg("choose less access"),
         )
     token, secret = console.issued_tokens.create(session, name, access, fields["lifetime_s"])
@@ -214,7 +212,7 @@ async def _require_administrator(request: Request) -> None:
     if not await get_console(request).is_administrator(session):
         raise HttpRefusal(
             403,
-            msg("{session} is not an administrator of this console", session=session.name),
+            msg("{user} is not an administrator of this console", user=session.name),
             msg("an administrator has the right to configure on the console's own host"),
         )
 
@@ -302,7 +300,7 @@ async def add_connection(request: Request) -> Answer:
         ) from None
     clusters.add(added)
     console.reconnect(name)
-    return {"text": msg("cluster {name} is connected through {url}", name=name, url=url)}
+    return {"text": msg("cluster {cluster} is connected through {url}", cluster=name, url=url)}
 
 
 async def remove_connection(request: Request) -> Answer:
@@ -326,6 +324,6 @@ async def remove_connection(request: Request) -> Answer:
 
 def _configured_by_root(name: str) -> SundogError:
     return SundogError(
-        msg("cluster {name} is this host's own, or is listed in console.yaml", name=name),
+        msg("cluster {cluster} is this host's own, or is listed in console.yaml", cluster=name),
         msg("ask root to change console.yaml"),
     )

@@ -30,6 +30,7 @@ from sundog.console.request_context import (
     json_response,
     read_json_body,
 )
+from sundog.console.translations import page_language
 from sundog.control.operation_table import OPERATIONS, READ, UNSUPPORTED, BadRequest, parse_request, required_right
 from sundog.control.rights import LEVELS
 from sundog.json_types import Answer
@@ -66,7 +67,8 @@ async def get_openapi(request: Request) -> Response:
 async def list_clusters(request: Request) -> Response:
     console = get_console(request)
     summaries = [
-        console.feeds[name].to_json(rights) for name, rights in (await console.rights(request.state.session)).items()
+        console.feeds[name].to_json(rights, page_language.get())
+        for name, rights in (await console.rights(request.state.session)).items()
     ]
     return Response(b'{"ok":true,"clusters":[' + b",".join(summaries) + b"]}", media_type="application/json")
 
@@ -79,10 +81,20 @@ async def run_operation(request: Request) -> Response:
     if answer.get("code") == "rate-limited":
         raise HttpRefusal(429, answer["error"], answer["remedy"], fields=answer["fields"], **answer["fields"])
     if answer["ok"]:
-        return json_response(answer)
+        if "explain" in answer and "x-language" in request.headers:
+            _classify_candidates(answer["explain"]["candidates"])
+        # Thousands of journal entries take a while to translate, and must not block the event streams.
+        return await run_in_threadpool(json_response, answer)
     if answer.get("code") == UNSUPPORTED:
         return json_response(answer, 501)
     return json_response(answer, 403 if answer.get("denied") else 409)
+
+
+def _classify_candidates(candidates: list[Answer]) -> None:
+    """Tell the page which nodes could take the group. These verdicts are fixed values of the protocol."""
+    for candidate in candidates:
+        verdict = candidate["verdict"]
+        candidate["fits"] = verdict == "fits" or verdict.startswith("it takes over only on request")
 
 
 async def forward_request(request: Request, cluster: str, asked: Mapping[str, Any]) -> Answer:
@@ -123,18 +135,14 @@ async def forward_request(request: Request, cluster: str, asked: Mapping[str, An
         if session.memberships and reply.get("denied"):
             reply["remedy"] = _SINGLE_SIGN_ON_REMEDY
         is_refused = not reply["ok"]
-        outcome = "accepted" if reply["ok"] else msg("refused: {error}", error=reply.get("error"))
+        outcome = msg("accepted") if reply["ok"] else msg("refused: {error}", error=reply.get("error"))
         return reply
     except EndpointUnreachable as error:
         is_refused = isinstance(error, RequestNotSent)
-        caveat = (
-            msg("; the request may have been carried out")
-            if is_action and not isinstance(error, RequestNotSent)
-            else ""
-        )
-        raise HttpRefusal(
-            502, msg("cluster {cluster}: {what}{caveat}", cluster=cluster, what=error.what, caveat=caveat), error.remedy
-        ) from None
+        what = msg("cluster {cluster}: {what}", cluster=cluster, what=error.what)
+        if is_action and not is_refused:
+            what = msg("{what}; the request may have been carried out", what=what)
+        raise HttpRefusal(502, what, error.remedy) from None
     finally:
         if is_action:
             details = "".join(f" {key}={clean(str(asked[key]), 100)}" for key in _JOURNALLED_FIELDS if asked.get(key))
@@ -142,9 +150,9 @@ async def forward_request(request: Request, cluster: str, asked: Mapping[str, An
                 "CONSOLE-ACTION",
                 "notice",
                 msg(
-                    "{cluster}: {name}{details}: {outcome}",
+                    "{cluster}: {operation}{details}: {outcome}",
                     cluster=cluster,
-                    name=name,
+                    operation=name,
                     details=details,
                     outcome=outcome,
                 ),
@@ -160,10 +168,10 @@ def _check_token_limit(request: Request, name: str, asked: Mapping[str, Any]) ->
     right = required_right(*parse_request(dict(asked)))
     if LEVELS.index(right) > LEVELS.index(session.limit):
         what = msg(
-            "token {token} has access '{limit}', which does not allow '{name}'",
+            "token {token} has access '{limit}', which does not allow '{operation}'",
             token=request.state.token.name,
             limit=session.limit,
-            name=name,
+            operation=name,
         )
         fields = {"op": name, "refused": True}
         get_console(request).tell("CONSOLE-ACTION", "notice", what, session.name, describe_origin(request), fields)
@@ -180,10 +188,12 @@ def _validate_request(payload: Mapping[str, Any]) -> str:
     if name not in operations:
         raise HttpRefusal(
             404,
-            msg("there is no operation {name}", name=name[:80]),
+            msg("there is no operation {operation}", operation=name[:80]),
             msg("one of {operations}", operations=", ".join(sorted(operations))),
         )
-    usage = msg("{name} takes {words}", name=name, words=", ".join(operations[name].words) or msg("no fields"))
+    usage = msg(
+        "{operation} takes {fields}", operation=name, fields=", ".join(operations[name].words) or msg("no fields")
+    )
     for key in payload:
         if key not in ("op", "by", *operations[name].words) and (key, payload[key]) != ("follow", False):
             raise HttpRefusal(400, msg("unknown field {key!r}", key=key[:80]), usage)
@@ -201,9 +211,9 @@ async def stream_events(request: Request) -> Response:
         raise HttpRefusal(
             429,
             msg(
-                "{session} has {max_streams_per_user} pages open",
-                session=session.name,
-                max_streams_per_user=MAX_STREAMS_PER_USER,
+                "{user} has {count} pages open",
+                user=session.name,
+                count=MAX_STREAMS_PER_USER,
             ),
             msg("close some of them"),
         )
@@ -236,7 +246,7 @@ async def _generate_events(console: ConsoleState, session: Session) -> AsyncIter
                 state = feed, 0 if has_no_rights else feed.serial, rights
                 if sent.get(name, state if has_no_rights else None) != state:
                     sent[name] = state
-                    yield b"event: cluster\ndata: " + feed.to_json(rights) + b"\n\n"
+                    yield b"event: cluster\ndata: " + feed.to_json(rights, page_language.get()) + b"\n\n"
             if time.monotonic() >= alive_at:
                 alive_at = time.monotonic() + _KEEP_ALIVE_S
                 # This is an event, because the page's script cannot see an SSE comment.
@@ -257,7 +267,7 @@ async def _check_relay_token(request: Request, maker: Session) -> None:
     if not rights.configure:
         raise HttpRefusal(
             403,
-            msg("{maker}, who created the token, may no longer configure the cluster", maker=maker.name),
+            msg("{user}, who created the token, may no longer configure the cluster", user=maker.name),
             msg("create another token"),
         )
 
@@ -275,16 +285,12 @@ async def relay_request(request: Request) -> Response:
             msg("list the consoles on the cluster's own nodes in console.yaml"),
         )
     if name not in (*api_operations(), "watch") or "as_user" not in payload and OPERATIONS[name].right != READ:
-        raise HttpRefusal(403, msg("a console may not relay {name}", name=name[:80]))
+        raise HttpRefusal(403, msg("a console may not relay {operation}", operation=name[:80]))
     maker = request.state.session
     if maker is not None:
         await _check_relay_token(request, maker)
-    payload["origin"] = msg(
-        "{origin!s:.80} by way of {token} at {client_address}",
-        origin=payload.get("origin", ""),
-        token=request.state.token.name,
-        client_address=client_address(request),
-    )
+    origin = str(payload.get("origin", ""))[:80]
+    payload["origin"] = f"{origin} by way of {request.state.token.name} at {client_address(request)}"
     stack = AsyncExitStack()
     try:
         reader = await stack.enter_async_context(endpoint.open(payload))

@@ -57,7 +57,7 @@ async def _handle_http_error(request: Request, error: Any) -> Response:
 
 async def _handle_internal_error(request: Request, error: Exception) -> Response:
     response = HttpRefusal(
-        500, msg("internal error in the console"), msg("see '{log_command}'", log_command=log_command("console"))
+        500, msg("internal error in the console"), msg("see '{command}'", command=log_command("console"))
     ).response()
     # Starlette sends this response from outside all middleware.
     response.headers.update(SECURITY_HEADERS)

@@ -7,10 +7,9 @@ from asn1crypto import pem, x509
 
 from sundog.config.validation_errors import ERROR, WARNING
 from sundog.errors import ConfigProblem
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 
 WARN_BEFORE_S = 30 * 86400
-_CHECK_CLOCK = msg("check the clock of this host; if it is right, ")
 
 
 class Validity(NamedTuple):
@@ -48,7 +47,7 @@ def read_validities(path: str) -> list[Validity]:
         ]
     except OSError as error:
         raise ConfigProblem(
-            msg("{path}: {error}", path=path, error=error.strerror), msg("check the file's name and mode")
+            msg("{path}: {error}", path=path, error=strerror(error)), msg("check the file's name and mode")
         ) from None
     except (ValueError, TypeError, KeyError, AttributeError):
         validities = []
@@ -99,17 +98,21 @@ def _check_dates(name: str, validity: Validity, now: float, renewal: str, severi
     """Check one certificate's dates. `severity` applies if it is invalid; one that expires soon is always a warning."""
     if now < validity.not_before:
         return CertificateIssue(
-            msg("{name} is not valid before {utc}", name=name, utc=_format_utc(validity.not_before)),
-            _CHECK_CLOCK + renewal,
+            msg("{certificate} is not valid before {time}", certificate=name, time=_format_utc(validity.not_before)),
+            msg("check the clock of this host; if it is right, {remedy}", remedy=renewal),
             severity,
         )
     if now > validity.not_after:
         return CertificateIssue(
-            msg("{name} expired on {utc}", name=name, utc=_format_utc(validity.not_after)), renewal, severity
+            msg("{certificate} expired on {time}", certificate=name, time=_format_utc(validity.not_after)),
+            renewal,
+            severity,
         )
     if validity.needs_renewal(now):
         return CertificateIssue(
-            msg("{name} expires on {utc}", name=name, utc=_format_utc(validity.not_after)), renewal, WARNING
+            msg("{certificate} expires on {time}", certificate=name, time=_format_utc(validity.not_after)),
+            renewal,
+            WARNING,
         )
     return None
 

@@ -17,9 +17,11 @@ from sundog.console.coordinator_connections import (
     wait_with_timeout,
 )
 from sundog.console.legacy_replies import add_missing_fields
+from sundog.console.translations import add_translations
 from sundog.control.operation_table import UNKNOWN_OP, UNSUPPORTED
 from sundog.control.rights import Rights, filter_status
 from sundog.json_types import Answer
+from sundog.language import ENGLISH
 from sundog.messages import join, msg
 
 PROBE_INTERVAL_S = 0.4
@@ -52,7 +54,7 @@ class ClusterFeed:
         self.error: Optional[str] = msg("the console has just started, and has no reply from the cluster yet")
         self.serial = 0  # grows with each change
         self._current = endpoints[0]
-        self._full_json: Optional[bytes] = None
+        self._full_json: dict[str, bytes] = {}  # by language
         self._rights: dict[str, Rights] = {}
         self._rights_requests: dict[str, tuple[float, "asyncio.Future[None]"]] = {}
         self._request_slots = asyncio.Semaphore(MAX_CONCURRENT_REQUESTS)
@@ -64,19 +66,20 @@ class ClusterFeed:
         """Record that a browser follows this cluster."""
         self._viewed_at = time.monotonic()
 
-    def to_json(self, rights: Optional[Rights]) -> bytes:
+    def to_json(self, rights: Optional[Rights], language: str = ENGLISH) -> bytes:
         """Return the cluster's state as JSON, filtered for these rights. `rights` is None if they are unknown."""
         if rights is None:
-            return self._json(None, self.error or msg("the cluster has not reported your rights yet"))
+            return self._json(language, None, self.error or msg("the cluster has not reported your rights yet"))
         if not rights.has_any:
-            return self._json(None, msg("you have no rights in this cluster"))
+            return self._json(language, None, msg("you have no rights in this cluster"))
         if not rights.read:
             status = filter_status(rights, self.status) if self.status else None
-            return self._json(status, self.error, self._silent_nodes(rights))
+            return self._json(language, status, self.error, self._silent_nodes(rights))
         if self._silent:
-            return self._json(self.status, self.error, self._silent_nodes(rights))
-        self._full_json = self._full_json or self._json(self.status, self.error)
-        return self._full_json
+            return self._json(language, self.status, self.error, self._silent_nodes(rights))
+        if language not in self._full_json:
+            self._full_json[language] = self._json(language, self.status, self.error)
+        return self._full_json[language]
 
     def _silent_nodes(self, rights: Rights) -> list[Answer]:
         """Return the silent nodes with their times as of now, and with only the groups that these rights may see."""
@@ -89,10 +92,12 @@ class ClusterFeed:
             rows.append({"node": row["node"], "silent_s": silent_s, "expires_in_s": expires_in_s, "groups": groups})
         return rows
 
-    def _json(self, status: Optional[Answer], error: Optional[str], silent: Sequence[Answer] = ()) -> bytes:
+    def _json(
+        self, language: str, status: Optional[Answer], error: Optional[str], silent: Sequence[Answer] = ()
+    ) -> bytes:
         health = status.get("health", UNKNOWN) if status and error is None else UNKNOWN
         cluster = {"name": self.name, "reachable": error is None, "error": error, "health": health, "status": status}
-        return json.dumps({**cluster, "silent": silent}, separators=(",", ":")).encode()
+        return json.dumps(add_translations({**cluster, "silent": silent}, language), separators=(",", ":")).encode()
 
     async def ask(self, request: Mapping[str, Any], within_s: float) -> Answer:
         """Send a request at most once, trying the current endpoint first. Raise `EndpointUnreachable` if no reply
@@ -181,7 +186,7 @@ class ClusterFeed:
             self._forget_old_rights()
         self.status = status
         self.error = error
-        self._full_json = None
+        self._full_json.clear()
         self.serial += 1
         self._changed()
 
@@ -298,7 +303,7 @@ class ClusterFeed:
         """Store a polled status. Browsers receive it only if its health or its problems have changed."""
         if _health_summary(status) == _health_summary(self.status or {}):
             self.status = status
-            self._full_json = None
+            self._full_json.clear()
         else:
             self._publish(status, None)
 

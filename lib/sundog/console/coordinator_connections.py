@@ -4,7 +4,6 @@ Both carry JSON lines.
 """
 
 import asyncio
-import json
 import os
 import socket
 import ssl
@@ -15,9 +14,12 @@ from urllib.parse import urlsplit
 from sundog import platforms
 from sundog.config.size_limits import MAX_MESSAGE_BYTES
 from sundog.console.service_remedies import explain_command
+from sundog.control.connection import ask_for_ids
+from sundog.control.message_transport import restore_ids
 from sundog.errors import SundogError
+from sundog.json_lines import decode_line, encode_line
 from sundog.json_types import Answer
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 
 PORT = 3123
 MAX_LINE_BYTES = MAX_MESSAGE_BYTES
@@ -79,7 +81,7 @@ class Endpoint:
                 msg("{name} does not respond: {error}", name=self.name, error=describe_error(error)), self.remedy
             ) from None
         try:
-            await self.send(json.dumps(request).encode() + b"\n", reader, writer)
+            await self.send(encode_line(ask_for_ids(request)), reader, writer)
             yield reader
         finally:
             writer.transport.abort()
@@ -87,12 +89,9 @@ class Endpoint:
     async def next(self, reader: asyncio.StreamReader) -> Answer:
         """Read the next reply line. Raise `EndpointUnreachable` if the connection has closed."""
         try:
-            answer = json.loads(await reader.readline())
-        except (OSError, ValueError):
-            answer = None
-        if not isinstance(answer, dict):
-            raise EndpointUnreachable(msg("{name} has closed the connection", name=self.name), self.remedy)
-        return answer
+            return await restore_ids(decode_line(await reader.readline()))
+        except (OSError, ValueError, RecursionError):
+            raise EndpointUnreachable(msg("{name} has closed the connection", name=self.name), self.remedy) from None
 
     async def ask(self, request: Mapping[str, Any], within_s: float) -> Answer:
         """Send a request, and return the last line of the reply, with earlier lines under `entries` or `lines`.
@@ -120,8 +119,8 @@ class LocalEndpoint(Endpoint):
     def __init__(self, path: str) -> None:
         self.path = path
         self.remedy = msg(
-            "see '{explain_command}' on its host",
-            explain_command=explain_command(platforms.current().commands.control_daemon()),
+            "see '{command}' on its host",
+            command=explain_command(platforms.current().commands.control_daemon()),
         )
 
     async def connect(self) -> Streams:
@@ -166,11 +165,11 @@ class RemoteEndpoint(Endpoint):
 
 def describe_error(error: Exception) -> str:
     if isinstance(error, ssl.SSLCertVerificationError):
-        return msg("its certificate is not trusted ({verify_message})", verify_message=error.verify_message)
+        return msg("its certificate is not trusted ({output})", output=error.verify_message)
     if isinstance(error, socket.gaierror):
         return msg("its name cannot be resolved")
     if isinstance(error, (FileNotFoundError, ConnectionRefusedError)):
         return msg("it is not running, or listens on another address")
     if isinstance(error, OSError) and not isinstance(error, ssl.SSLError) and (error.errno or 0) > 0:
-        return os.strerror(error.errno or 0)
+        return strerror(OSError(error.errno, os.strerror(error.errno or 0)))
     return str(error) or msg("timed out")

@@ -2,8 +2,6 @@
 
 from typing import Any
 
-from sundog.messages import msg
-
 Panel = dict[str, Any]
 
 _SOURCE = {"type": "prometheus", "uid": "${source}"}
@@ -17,7 +15,7 @@ def _query(metric: str, by: str = "", only: str = "") -> str:
     """Return the PromQL query for a metric. `max` counts a cluster once even if several consoles export it."""
     labels = ", ".join(["cluster", *by.split()])
     filters = ", ".join(['cluster=~"$cluster"', *only.split()])
-    return msg("max by ({labels}) (sundog_{metric}{{{filters}}})", labels=labels, metric=metric, filters=filters)
+    return f"max by ({labels}) (sundog_{metric}{{{filters}}})"
 
 
 def _count_in_state(metric: str, by: str, state: str) -> str:
@@ -25,67 +23,44 @@ def _count_in_state(metric: str, by: str, state: str) -> str:
     return f"sum({_query(metric, by, only)})"
 
 
-_MONITOR_LABELS = msg("group monitor node")
+_MONITOR_LABELS = "group monitor node"
 _DAY = 'window="1d"'
 #: The query of each counter panel by title. Every count is 0 in a healthy cluster.
 _COUNTS = {
     "Clusters critical": _count_in_state("cluster_health", "", "critical"),
     "Clusters degraded": _count_in_state("cluster_health", "", "degraded"),
     "Clusters stopped": _count_in_state("cluster_health", "", "stopped"),
-    "Clusters unreachable": msg("sum(1 - {query})", query=_query("cluster_reachable")),
-    "Clusters without a leader": msg("sum(1 - {query})", query=_query("cluster_has_leader")),
-    "Nodes down": msg("sum(1 - {query})", query=_query("node_up", "node")),
-    "Groups down": msg(
-        "sum({query} > bool {query2})", query=_query("group_wanted", "group"), query2=_query("group_online", "group")
-    ),
+    "Clusters unreachable": f"sum(1 - {_query('cluster_reachable')})",
+    "Clusters without a leader": f"sum(1 - {_query('cluster_has_leader')})",
+    "Nodes down": f"sum(1 - {_query('node_up', 'node')})",
+    "Groups down": f"sum({_query('group_wanted', 'group')} > bool {_query('group_online', 'group')})",
     "Groups unhealthy": f"sum({_query('group_ill', 'group')})",
-    "Heartbeat paths down": msg("sum(1 - {query})", query=_query("link_up", msg("link from to"))),
+    "Heartbeat paths down": f"sum(1 - {_query('link_up', 'link from to')})",
     "Monitors failing": _count_in_state("monitor_state", _MONITOR_LABELS, "bad"),
     "Monitors unknown": _count_in_state("monitor_state", _MONITOR_LABELS, "unknown"),
-    "Alerts waiting": msg(
-        "sum({query} - {query2})", query=_query("alert_waiting", "alert"), query2=_query("alert_held", "alert")
-    ),
+    "Alerts waiting": f"sum({_query('alert_waiting', 'alert')} - {_query('alert_held', 'alert')})",
 }
 #: The query, legend labels and unit of each plot by title.
 _PLOTS = {
     "Problems by severity": (_query("cluster_problems", "severity"), "severity", "none"),
     "Groups by node": (_query("node_groups", "node"), "node", "none"),
     "Votes above quorum": (
-        msg(
-            "sum by (cluster) ({query}) - {query2}",
-            query=_query("vote_answering", "holder"),
-            query2=_query("votes_needed"),
-        ),
+        f"sum by (cluster) ({_query('vote_answering', 'holder')}) - {_query('votes_needed')}",
         "",
         "none",
     ),
     "Age of the health reports": (_query("report_age_seconds", "node"), "node", "s"),
-    "Failovers in the last day": (
-        msg("topk(10, {query})", query=_query("group_failovers", "group", _DAY)),
-        "group",
-        "none",
-    ),
-    "Downtime in the last day": (
-        msg("topk(10, {query})", query=_query("group_away_seconds", msg("group cause"), _DAY)),
-        msg("group cause"),
-        "s",
-    ),
-    "Slowest monitors": (
-        msg("topk(10, {query})", query=_query("monitor_duration_seconds", _MONITOR_LABELS)),
-        _MONITOR_LABELS,
-        "s",
-    ),
+    "Failovers in the last day": (f"topk(10, {_query('group_failovers', 'group', _DAY)})", "group", "none"),
+    "Downtime in the last day": (f"topk(10, {_query('group_away_seconds', 'group cause', _DAY)})", "group cause", "s"),
+    "Slowest monitors": (f"topk(10, {_query('monitor_duration_seconds', _MONITOR_LABELS)})", _MONITOR_LABELS, "s"),
     "Monitors closest to their timeout": (
-        msg(
-            "topk(10, {query} / {query2})",
-            query=_query("monitor_duration_seconds", _MONITOR_LABELS),
-            query2=_query("monitor_limit_seconds", _MONITOR_LABELS),
-        ),
+        f"topk(10, {_query('monitor_duration_seconds', _MONITOR_LABELS)} / "
+        f"{_query('monitor_limit_seconds', _MONITOR_LABELS)})",
         _MONITOR_LABELS,
         "percentunit",
     ),
-    "Replication lag": (_query("replica_lag_seconds", msg("group node")), msg("group node"), "s"),
-    "Data not yet replicated": (_query("replica_lag_bytes", msg("group node")), msg("group node"), "bytes"),
+    "Replication lag": (_query("replica_lag_seconds", "group node"), "group node", "s"),
+    "Data not yet replicated": (_query("replica_lag_bytes", "group node"), "group node", "bytes"),
 }
 
 
@@ -111,7 +86,7 @@ def build_dashboard() -> dict[str, Any]:
                     "multi": True,
                     "includeAll": True,
                     "current": {"text": "All", "value": "$__all"},
-                    "query": msg("label_values(sundog_cluster_reachable, cluster)"),
+                    "query": "label_values(sundog_cluster_reachable, cluster)",
                 },
             ]
         },
@@ -122,10 +97,7 @@ def build_dashboard() -> dict[str, Any]:
 def _count_panels() -> list[Panel]:
     alarming = {"mode": "absolute", "steps": [{"color": "green", "value": None}, {"color": "red", "value": 1}]}
     # Grafana gives "No data" the colour of the first step, so every panel would be green while the console is down.
-    unknown = {
-        "type": "special",
-        "options": {"match": "null+nan", "result": {"text": msg("No data"), "color": "#808080"}},
-    }
+    unknown = {"type": "special", "options": {"match": "null+nan", "result": {"text": "No data", "color": "#808080"}}}
     width = _GRID_WIDTH // _COUNTS_PER_ROW
     panels = []
     for index, (title, query) in enumerate(_COUNTS.items()):
@@ -143,7 +115,7 @@ def _count_panels() -> list[Panel]:
 
 
 def _problem_table(top: int) -> Panel:
-    query = _query("problem_age_seconds", msg("severity code subject node planned"))
+    query = _query("problem_age_seconds", "severity code subject node planned")
     columns = {"excludeByName": {"Time": True}, "renameByName": {"Value": "age"}}
     return {
         "type": "table",

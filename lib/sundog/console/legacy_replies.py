@@ -3,8 +3,13 @@
 The texts of released versions never change. Health is not derived here: the health of such a cluster is unknown.
 """
 
+from typing import Iterator
+
+from sundog.control.maintenance_scope import scope_of
 from sundog.core.cause.legacy import causes_of
 from sundog.json_types import Answer
+from sundog.language.records import translate_record
+from sundog.messages import Message
 
 
 def add_missing_fields(answer: Answer) -> Answer:
@@ -16,25 +21,37 @@ def add_missing_fields(answer: Answer) -> Answer:
             group["cause"] = causes_of(group["why"], online_on)[0].as_json()
     for row in status.get("maintenance", ()):
         if "scope" not in row:
-            row["scope"] = _parse_scope(row)
+            row["scope"] = scope_of(row)
     for voter in answer.get("quorum", {}).get("holders", {}).values():
         if "answers" not in voter:
             voter["answers"] = voter["state"].startswith(("answers", "votes in place", "stands by:"))
     return answer
 
 
-def _parse_scope(row: Answer) -> dict[str, str]:
-    kind, _, name = row["what"].partition(" ")
-    scope = {"node": "", "group": "", "name": ""}
-    if "factor" in row:
-        scope["group"] = row["group"]
-    elif kind in ("node", "group"):
-        scope[kind] = name
-    elif kind == "monitor":
-        scope["name"] = name
-    elif not name:
-        scope["group"], _, scope["name"] = kind.partition(".")
-    return scope
+def translate_legacy_texts(record: Answer, language: str) -> Iterator[tuple[str, str]]:
+    """Yield the English and the translation of a record's texts that have no ID, and so are of an earlier version.
+
+    Only fields that always hold Sundog's own sentences are matched by their wording.
+    """
+    kind = ""
+    cause = record.get("cause")
+    texts = [record.get("why"), record.get("headline")]
+    if {"code", "time", "text"} <= record.keys() and record["code"] != "NOTE":
+        kind = "events"
+        texts = [record["text"], record.get("remedy")]
+        cause = record["fields"].get("cause") if isinstance(record.get("fields"), dict) else None
+    elif {"code", "message"} <= record.keys():
+        kind = "problems"
+        texts = [record["message"], record.get("remedy")]
+    elif isinstance(record.get("not_ready"), dict):
+        texts = list(record["not_ready"].values())
+    elif isinstance(record.get("todo"), list):
+        texts += [cause, *record["todo"]]
+    elif isinstance(cause, dict):
+        texts.append(record.get("reason"))
+    for text in texts:
+        if text and isinstance(text, str) and not isinstance(text, Message):
+            yield text, translate_record(text, language, kind, str(record.get("code", "")), cause)
 
 
 def is_unhealthy(group: Answer) -> bool:

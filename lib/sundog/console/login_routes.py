@@ -24,9 +24,11 @@ from sundog.console.request_context import (
     secrets_match,
 )
 from sundog.console.settings import PASSWORD
+from sundog.console.translations import choose_browser_language
 from sundog.control.rights import LEVELS, Rights
 from sundog.errors import SundogError
 from sundog.json_types import Answer
+from sundog.language.translation import translate
 from sundog.messages import msg
 from sundog.solaris.rbac import is_user_name
 
@@ -79,7 +81,7 @@ async def log_in(request: Request) -> Response:
     password = fields.get("password")
     if not isinstance(user, str) or not isinstance(password, str):
         raise HttpRefusal(400, msg("a login requires a user and a password"))
-    user = user.strip() if is_user_name(user.strip()) else msg("(no name)")
+    user = user.strip() if is_user_name(user.strip()) else "(no name)"
     _register_attempt(request, user)
     encoded = password.encode(errors="ignore")
     is_well_formed = (
@@ -101,7 +103,7 @@ async def log_in(request: Request) -> Response:
         console.tell("LOGIN-FAILED", "warning", reason, user, address)
         raise console.login_needed(msg("wrong user name or password, or the account is locked"), msg("try again"))
     console.attempts.succeeded(user, address)
-    await _begin_session(request, Session(user), msg("by password"))
+    await _begin_session(request, Session(user), msg("logged in by password"))
     return _with_cookie(request, await show_session(request))
 
 
@@ -126,7 +128,7 @@ async def redirect_to_provider(request: Request) -> Response:
     try:
         response = RedirectResponse(await asyncio.to_thread(client.login_url, seed), 303)
     except SundogError as error:
-        return PlainTextResponse(msg("The login has failed: {error}\n", error=error), 502)
+        return _failure_page(request, error, 502)
     # SameSite must be Lax, because the browser returns from another site.
     response.set_cookie(_SEED_COOKIE, seed, max_age=_SEED_LIFETIME_S, secure=True, httponly=True, samesite="lax")
     return response
@@ -138,7 +140,7 @@ async def handle_provider_callback(request: Request) -> Response:
     address = client_address(request)
     seed = request.cookies.get(_SEED_COOKIE, "")
     query = request.query_params
-    _register_attempt(request, msg("(oidc {address})", address=address))
+    _register_attempt(request, f"(oidc {address})")
     try:
         if not seed or not secrets_match(query.get("state", ""), oidc.derive_state(seed)):
             raise SundogError(
@@ -148,24 +150,29 @@ async def handle_provider_callback(request: Request) -> Response:
         if "code" not in query:
             raise SundogError(
                 msg(
-                    "the provider returned no code: {error_text}",
-                    error_text=oidc.error_text(query) or msg("no reason given"),
+                    "the provider returned no code: {output}",
+                    output=oidc.error_text(query) or msg("no reason given"),
                 )
             )
         login = await asyncio.to_thread(client.user, seed, query["code"])
-        console.attempts.succeeded(msg("(oidc {address})", address=address), address)
+        console.attempts.succeeded(f"(oidc {address})", address)
         console.issued_tokens.follow_login(login)
         candidate = Session(login.account, person=login.person, memberships=login.memberships)
-        await _begin_session(request, candidate, msg("by OpenID Connect as {person}", person=login.person))
+        await _begin_session(request, candidate, msg("logged in by OpenID Connect as {user}", user=login.person))
         response = _with_cookie(request, RedirectResponse("/", 303))
     except SundogError as error:
         if isinstance(error, PersonNotMapped):
             console.issued_tokens.expire_all_of(error.person)
         if not isinstance(error, HttpRefusal):
             console.tell("LOGIN-FAILED", "warning", error.what, "", address)
-        response = PlainTextResponse(f"The login has failed: {error}\n".encode(errors="replace"), 403)
+        response = _failure_page(request, error, 403)
     response.delete_cookie(_SEED_COOKIE, secure=True, httponly=True)
     return response
+
+
+def _failure_page(request: Request, error: SundogError, status: int) -> Response:
+    text = translate(msg("The login has failed: {error}", error=error), choose_browser_language(request))
+    return PlainTextResponse(f"{text}\n".encode(errors="replace"), status)
 
 
 def _require_oidc_client(request: Request) -> oidc.OidcClient:
@@ -185,7 +192,7 @@ def _register_attempt(request: Request, user: str) -> None:
         )
 
 
-async def _begin_session(request: Request, candidate: Session, method: str) -> None:
+async def _begin_session(request: Request, candidate: Session, journal_text: str) -> None:
     console = get_console(request)
     name = candidate.name
     has_rights = await _has_rights(console, candidate)
@@ -198,7 +205,7 @@ async def _begin_session(request: Request, candidate: Session, method: str) -> N
     if request.state.session is not None:
         console.sessions.end(request.state.session)
     request.state.session = console.sessions.begin(candidate.user, candidate.person, candidate.memberships)
-    console.tell("LOGIN", "notice", msg("logged in {method}", method=method), name, client_address(request))
+    console.tell("LOGIN", "notice", journal_text, name, client_address(request))
 
 
 async def _has_rights(console: ConsoleState, candidate: Session) -> Optional[bool]:
@@ -232,13 +239,13 @@ def _refuse_login(candidate: Session, is_certain: bool) -> HttpRefusal:
     if not is_certain:
         return HttpRefusal(
             403,
-            msg("{name} has no rights in any cluster that responds", name=name),
+            msg("{user} has no rights in any cluster that responds", user=name),
             msg("if you have rights in a cluster that is down, try again when it is back"),
         )
-    remedy = msg("to grant the right, run as root: sundog allow {name} --read", name=name)
+    remedy = msg("to grant the right, run as root: sundog allow {user} --read", user=name)
     return HttpRefusal(
         403,
-        msg("{name} has no rights in any cluster", name=name),
+        msg("{user} has no rights in any cluster", user=name),
         msg("see oidc.rights in console.yaml") if candidate.memberships else remedy,
     )
 

@@ -25,7 +25,8 @@ from sundog.control.rights import CONSOLE_USER
 from sundog.directories import make_directory, make_run_directory
 from sundog.errors import ConfigProblem, SundogError
 from sundog.journal.audit_journal import AuditedJournal
-from sundog.messages import msg
+from sundog.language.translation import translate
+from sundog.messages import msg, strerror
 from sundog.net.tcp.connection_limits import raise_descriptor_limit
 from sundog.system import spawner
 from sundog.system.log import log
@@ -42,39 +43,47 @@ ALERT_RULES = Path(__file__).with_name("alert-rules.yml")
 
 
 def log_line(text: str) -> None:
-    log(f"sundog-console: {text}")
+    log(f"sundog-console: {translate(text)}")
 
 
 def build_parser() -> argparse.ArgumentParser:
     result = argparse.ArgumentParser(
         prog="sundog-console",
-        description=msg(
-            "The web console and API of Sundog. SMF runs it: svcadm enable sundog/console (on Linux: systemctl "
-            "enable --now sundog-console), then open https://localhost:3123/."
+        description=translate(
+            msg(
+                "The web console and API of Sundog. SMF runs it: svcadm enable sundog/console (on Linux: systemctl "
+                "enable --now sundog-console), then open https://localhost:3123/."
+            )
         ),
-        epilog=msg(
-            "Example: sundog-console --check. Exit status: 0 success; 1 failure; 2 usage error; 96 invalid "
-            "configuration."
+        epilog=translate(
+            msg(
+                "Example: sundog-console --check. Exit status: 0 success; 1 failure; 2 usage error; 96 invalid "
+                "configuration."
+            )
         ),
     )
     result.add_argument(
         "--config",
         default=settings.FILE,
         metavar="FILE",
-        help=msg("the console's configuration file (default: %(default)s)"),
+        help=translate(msg("the console's configuration file (default: %(default)s)")),
     )
     result.add_argument(
-        "--background", action="store_true", help=msg("continue in the background once the port is open")
+        "--background", action="store_true", help=translate(msg("continue in the background once the port is open"))
     )
     result.add_argument(
         "--check",
         action="store_true",
-        help=msg("check the configuration, the files that it names and the dates of certificates, then exit"),
+        help=translate(
+            msg("check the configuration, the files that it names and the dates of certificates, then exit")
+        ),
     )
-    result.add_argument("--json", action="store_true", help=msg("with --check: print JSON"))
-    result.add_argument("--openapi", action="store_true", help=msg("print the OpenAPI description and exit"))
-    result.add_argument("--dashboard", action="store_true", help=msg("print the Grafana dashboard and exit"))
-    result.add_argument("--alert-rules", action="store_true", help=msg("print the Prometheus alert rules and exit"))
+    result.add_argument("--json", action="store_true", help=translate(msg("with --check: print JSON")))
+    result.add_argument("--openapi", action="store_true", help=translate(msg("print the OpenAPI description and exit")))
+    result.add_argument("--dashboard", action="store_true", help=translate(msg("print the Grafana dashboard and exit")))
+    result.add_argument(
+        "--alert-rules", action="store_true", help=translate(msg("print the Prometheus alert rules and exit"))
+    )
     result.add_argument("--version", action="version", version=f"sundog-console {VERSION}")
     return result
 
@@ -89,7 +98,7 @@ def check_settings(path: str, as_json: bool) -> int:
         lines = [json.dumps({"ok": is_good, "problems": [problem.plain() for problem in problems]})]
     else:
         lines = [*map(str, problems), *([msg("{path}: good", path=path)] if is_good else [])]
-    sys.stdout.write("\n".join(lines) + "\n")
+    sys.stdout.write("\n".join(map(translate, lines)) + "\n")
     return OK if is_good else MISCONFIGURED
 
 
@@ -104,9 +113,9 @@ def check_self_signed() -> list[Problem]:
     if not os.path.exists(path):
         return []
     renewal = msg(
-        "remove {path} and run '{restart_command}'; clients that trust it need the new one",
+        "remove {path} and run '{command}'; clients that trust it need the new one",
         path=path,
-        restart_command=restart_command("console"),
+        command=restart_command("console"),
     )
     try:
         findings = certificate_dates.check_server_chain(path, time.time(), renewal)
@@ -142,7 +151,7 @@ def listen(address: str, port: int) -> socket.socket:
                 "cannot listen on {address} port {port}: {error}",
                 address=address,
                 port=port,
-                error=os.strerror(error.errno or 0),
+                error=strerror(OSError(error.errno, os.strerror(error.errno or 0))),
             ),
             msg("stop the program that uses the port, or change 'listen'")
             if error.errno == errno.EADDRINUSE
@@ -163,7 +172,7 @@ def find_console_account() -> pwd.struct_passwd:
     except KeyError:
         raise ConfigProblem(
             msg("the console's user {console_user} does not exist", console_user=CONSOLE_USER),
-            msg("useradd -d / -s /usr/bin/false {console_user}", console_user=CONSOLE_USER),
+            f"useradd -d / -s /usr/bin/false {CONSOLE_USER}",
         ) from None
 
 

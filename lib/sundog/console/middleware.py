@@ -11,12 +11,13 @@ from sundog.console.login.oidc_account_mapping import is_mapped
 from sundog.console.login.sessions import Session, cookie_name
 from sundog.console.request_context import HttpRefusal, client_address, get_console, secrets_match
 from sundog.console.settings import CONSOLE, METRICS, USER, ApiToken
+from sundog.console.translations import set_page_language
 from sundog.messages import msg
 
 MAX_BODY_BYTES = 8 << 20
 MAX_ANONYMOUS_BODY_BYTES = 8 << 10
 SECURITY_HEADERS = {
-    "Content-Security-Policy": msg(
+    "Content-Security-Policy": (
         "default-src 'self'; img-src 'self' data:; object-src 'none'; base-uri 'none'; form-action 'self'; "
         "frame-ancestors 'none'"
     ),
@@ -44,11 +45,12 @@ class SecurityMiddleware:
                 headers.setdefault("Cache-Control", "no-cache" if "etag" in headers else "no-store")
             await send(message)
 
+        set_page_language(Request(scope))
         try:
             _check_request(Request(scope))
             await self._app(scope, receive, with_headers)
         except HttpRefusal as refusal:
-            await refusal.response()(scope, receive, with_headers)
+            await refusal.response(with_ids=scope["path"].startswith(_RELAY_PREFIX))(scope, receive, with_headers)
         except ClientDisconnect:
             return
 
@@ -134,12 +136,12 @@ def _authenticate_token(request: Request) -> tuple[Optional[ApiToken], Optional[
         )
     if issued.has_expired():
         raise _refuse_token(
-            request, msg("token {issued} has expired", issued=issued.name), msg("create a new token"), issued.owner
+            request, msg("token {token} has expired", token=issued.name), msg("create a new token"), issued.owner
         )
     provider = console.settings.provider
     if issued.person and not (provider and is_mapped(provider, issued.login())):
         raise _refuse_token(
-            request, msg("{person} may no longer log in", person=issued.person), msg("create a new token"), issued.owner
+            request, msg("{user} may no longer log in", user=issued.person), msg("create a new token"), issued.owner
         )
     console.issued_tokens.note_use(issued)
     access = issued.access if issued.access in (METRICS, CONSOLE) else USER

@@ -15,7 +15,6 @@ from sundog.control.replies.status import ClusterStatus
 from sundog.control.replies.table import REPLY_TYPES
 from sundog.control.rights import AUTHORISATIONS
 from sundog.json_types import Plain
-from sundog.messages import msg
 from sundog.version import VERSION
 
 _TEXT = {"type": "string"}
@@ -31,17 +30,15 @@ _FIELD_SCHEMAS: dict[str, Plain] = {
     "texts": {"type": "object", "additionalProperties": _TEXT},
 }
 _ERROR_RESPONSES = {
-    400: msg("A field is missing, unknown or of the wrong type"),
-    401: msg("No session, or wrong credentials"),
-    403: msg("The right or the CSRF token is missing"),
-    404: msg("No such cluster"),
-    409: msg("The cluster refused the request"),
-    429: msg("Too many attempts or streams"),
-    501: msg(
-        "The cluster or the group does not offer this, as `unsupported` in its status says. The code is `unsupported`"
-    ),
-    502: msg("The cluster is unreachable"),
-    "default": msg("Another error, such as a request that is too large"),
+    400: "A field is missing, unknown or of the wrong type",
+    401: "No session, or wrong credentials",
+    403: "The right or the CSRF token is missing",
+    404: "No such cluster",
+    409: "The cluster refused the request",
+    429: "Too many attempts or streams",
+    501: "The cluster or the group does not offer this, as `unsupported` in its status says. The code is `unsupported`",
+    502: "The cluster is unreachable",
+    "default": "Another error, such as a request that is too large",
 }
 _CLUSTER_PARAMETER = [{"name": "cluster", "in": "path", "required": True, "schema": _TEXT}]
 _WRITE_SECURITY: Any = [{"session": [], "csrf": []}, {"token": []}]
@@ -67,26 +64,24 @@ def build_description() -> Plain:
     refusal = {**build_components([ErrorReply])[ErrorReply.__name__], "required": ["ok", "error", "remedy"]}
     health = {
         "type": "string",
-        "description": msg(
-            "ok, degraded, critical or stopped; unknown if the cluster is unreachable, or its coordinator is "
-            "too old to report it"
-        ),
+        "description": "ok, degraded, critical or stopped; unknown if the cluster is unreachable, or its coordinator "
+        "is too old to report it",
     }
     status = {
         **build_schema(Optional[ClusterStatus]),
-        "description": msg("The last known status, as in `sundog status --json`"),
+        "description": "The last known status, as in `sundog status --json`",
     }
     return {
         "openapi": "3.1.0",
         "info": {
-            "title": msg("Sundog console"),
+            "title": "Sundog console",
             "version": VERSION,
             "license": {"name": "MPL-2.0", "identifier": "MPL-2.0"},
         },
         "servers": [
             {
                 "url": "https://{host}:{port}",
-                "description": msg("A console"),
+                "description": "A console",
                 "variables": {"host": {"default": "localhost"}, "port": {"default": str(PORT)}},
             }
         ],
@@ -106,7 +101,7 @@ def build_description() -> Plain:
                     "type": "apiKey",
                     "in": "cookie",
                     "name": COOKIE,
-                    "description": msg("With `-PORT` appended for a port other than 3123"),
+                    "description": "With `-PORT` appended for a port other than 3123",
                 },
                 "csrf": {"type": "apiKey", "in": "header", "name": "X-CSRF-Token"},
                 "token": {"type": "http", "scheme": "bearer"},
@@ -142,12 +137,10 @@ def _console_paths() -> Plain:
     session = _content(_schema_reference("Session"))
     return {
         "/api/v1/session": {
-            "get": _describe_method(
-                "get-session", msg("The user, the CSRF token, and rights by cluster"), session, 401
-            ),
+            "get": _describe_method("get-session", "The user, the CSRF token, and rights by cluster", session, 401),
             "post": _describe_method(
                 "log-in",
-                msg("A new session, in a cookie"),
+                "A new session, in a cookie",
                 session,
                 400,
                 401,
@@ -158,7 +151,7 @@ def _console_paths() -> Plain:
             ),
             "delete": _describe_method(
                 "log-out",
-                msg("The session has ended"),
+                "The session has ended",
                 _content(_schema_reference("Answer")),
                 401,
                 403,
@@ -168,7 +161,7 @@ def _console_paths() -> Plain:
         "/api/v1/clusters": {
             "get": _describe_method(
                 "list-clusters",
-                msg("The clusters that the user may see"),
+                "The clusters that the user may see",
                 _content(_object_schema(clusters={"type": "array", "items": _schema_reference("Cluster")})),
                 401,
             )
@@ -176,7 +169,7 @@ def _console_paths() -> Plain:
         "/api/v1/consoles": {
             "get": _describe_method(
                 "list-consoles",
-                msg("The other consoles of the clusters that the user may see"),
+                "The other consoles of the clusters that the user may see",
                 _content(
                     _object_schema(
                         consoles={
@@ -191,10 +184,8 @@ def _console_paths() -> Plain:
         "/api/v1/events": {
             "get": _describe_method(
                 "follow-events",
-                msg(
-                    "The event `cluster` with a Cluster, at once and at each change; `removed` with the `name` "
-                    "of a cluster that was removed; `alive` every 5 s; `ended` when the session ends"
-                ),
+                "The event `cluster` with a Cluster, at once and at each change; `removed` with the `name` of a "
+                "cluster that was removed; `alive` every 5 s; `ended` when the session ends",
                 _content(_TEXT, "text/event-stream"),
                 401,
                 429,
@@ -203,7 +194,7 @@ def _console_paths() -> Plain:
         "/api/v1/relay/{cluster}": {
             "post": _describe_method(
                 "relay",
-                msg("For other consoles: the control socket's lines, until the client closes"),
+                "For other consoles: the control socket's lines, until the client closes",
                 _content(_TEXT, "application/x-ndjson"),
                 401,
                 403,
@@ -216,7 +207,7 @@ def _console_paths() -> Plain:
         },
         "/metrics": {
             "get": _describe_method(
-                "get-metrics", msg("The metrics in Prometheus's text format"), _content(_TEXT, "text/plain"), 401, 403
+                "get-metrics", "The metrics in Prometheus's text format", _content(_TEXT, "text/plain"), 401, 403
             )
         },
     }
@@ -245,16 +236,13 @@ def _token_paths() -> Plain:
         "/api/v1/tokens": {
             "get": _describe_administration(
                 "list-tokens",
-                msg(
-                    "The user's tokens, or all for an administrator, and the access and lifetime that the user "
-                    "may choose"
-                ),
+                "The user's tokens, or all for an administrator, and the access and lifetime that the user may choose",
                 listing,
                 security=[{"session": []}],
             ),
             "post": _describe_administration(
                 "create-token",
-                msg("The token, and its secret, which is never shown again"),
+                "The token, and its secret, which is never shown again",
                 _object_schema(token=token, secret=_TEXT),
                 requestBody=_request_body(_object_schema(name=_TEXT, access=access, lifetime_s=_INTEGER)),
             ),
@@ -262,7 +250,7 @@ def _token_paths() -> Plain:
         "/api/v1/tokens/{id}": {
             "delete": _describe_administration(
                 "revoke-token",
-                msg("The token is revoked"),
+                "The token is revoked",
                 _object_schema(text=_TEXT),
                 parameters=[{"name": "id", "in": "path", "required": True, "schema": _TEXT}],
             )
@@ -276,15 +264,13 @@ def _connection_paths() -> Plain:
         "/api/v1/connections": {
             "get": _describe_administration(
                 "list-connections",
-                msg(
-                    "`url` is null for this host's coordinator, and `added_by` is null unless it was added in the page"
-                ),
+                "`url` is null for this host's coordinator, and `added_by` is null unless it was added in the page",
                 _object_schema(connections=_array_schema(connection)),
                 security=[{"session": []}],
             ),
             "post": _describe_administration(
                 "add-connection",
-                msg("The cluster has replied, and the console follows it"),
+                "The cluster has replied, and the console follows it",
                 _object_schema(text=_TEXT),
                 requestBody=_request_body(_object_schema(cluster=_TEXT, url=_TEXT, token=_TEXT, fingerprint=_TEXT)),
             ),
@@ -292,7 +278,7 @@ def _connection_paths() -> Plain:
         "/api/v1/connections/certificate": {
             "post": _describe_administration(
                 "fetch-certificate",
-                msg("The SHA-256 fingerprint of the certificate at that address"),
+                "The SHA-256 fingerprint of the certificate at that address",
                 _object_schema(url=_TEXT, fingerprint=_TEXT),
                 requestBody=_request_body(_object_schema(url=_TEXT)),
             )
@@ -300,7 +286,7 @@ def _connection_paths() -> Plain:
         "/api/v1/connections/{cluster}": {
             "delete": _describe_administration(
                 "remove-connection",
-                msg("The connection is removed"),
+                "The connection is removed",
                 _object_schema(text=_TEXT),
                 parameters=[*_CLUSTER_PARAMETER, {"name": "url", "in": "query", "schema": _TEXT}],
             )
@@ -336,10 +322,8 @@ def _describe_operation(name: str, operation: Operation) -> Plain:
         tags=[operation.right],
         parameters=_CLUSTER_PARAMETER,
         requestBody=_request_body(_request_schema(operation.words)),
-        description=msg(
-            "{purpose}. Requires `{authorisations}`", purpose=purpose, authorisations=AUTHORISATIONS[operation.right]
-        )
-        + msg(", or the authorisation for that group") * operation.by_group,
+        description=f"{purpose}. Requires `{AUTHORISATIONS[operation.right]}`"
+        + ", or the authorisation for that group" * operation.by_group,
     )
 
 

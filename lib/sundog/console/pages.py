@@ -1,11 +1,13 @@
 """Serves the console's page, static files, manual and translation catalogues. None of them contains cluster data.
 
-All files but the manual's are read at startup, so that the page still matches the running server after an upgrade.
+The static files are read at startup, so that the page still matches the running server after an upgrade.
 """
 
 import hashlib
 import json
+from functools import lru_cache, partial
 from pathlib import Path
+from typing import Any, Callable, Mapping
 
 from jinja2 import Environment, FileSystemLoader
 from starlette.requests import Request
@@ -14,8 +16,10 @@ from starlette.routing import Route
 
 from sundog.console import manual
 from sundog.console.service_remedies import explain_command
+from sundog.console.translations import PAGE_LANGUAGES
 from sundog.language import LANGUAGES
-from sundog.language.matching import read_catalogue, read_files
+from sundog.language.matching import read_files
+from sundog.language.translation import page_catalogue
 from sundog.version import VERSION
 
 HERE = Path(__file__).parent
@@ -35,30 +39,41 @@ def routes(script: str = "main.js") -> list[Route]:
         _static_route("/", page.encode(), "text/html"),
         *manual.routes(),
         *(_static_route(url, path.read_bytes(), _MEDIA_TYPES[path.suffix]) for url, path in files.items()),
-        *(route for code in LANGUAGES for route in _language_routes(code)),
+        *(_catalogue_route(code, partial(page_catalogue, code)) for code in PAGE_LANGUAGES),
+        *(_catalogue_route(f"{code}.codes", partial(_read_code_tables, code)) for code in LANGUAGES),
     ]
 
 
-def _language_routes(code: str) -> list[Route]:
-    """Return the routes of a catalogue. Only its bytes stay in memory, because the browser does the translating."""
-    tables = {kind: read_files(code, f"codes/{kind}.json") for kind in ("causes", "events", "problems")}
-    return [
-        _static_route(f"/language/{name}.json", json.dumps(content, ensure_ascii=False).encode(), "application/json")
-        for name, content in ((code, read_catalogue(code)), (f"{code}.codes", tables))
-    ]
+def _read_code_tables(language: str) -> dict[str, Any]:
+    """Return what a page of an earlier release loads, if it is still open after an upgrade."""
+    return {kind: read_files(language, f"codes/{kind}.json") for kind in ("causes", "events", "problems")}
+
+
+def _catalogue_route(name: str, read: Callable[[], Mapping[str, Any]]) -> Route:
+    """Return the route of a catalogue. It is read at its first request, so an unused language takes no memory."""
+
+    @lru_cache(maxsize=1)
+    def build() -> bytes:
+        return json.dumps(read(), ensure_ascii=False).encode()
+
+    # Starlette runs this in a thread.
+    def endpoint(request: Request) -> Response:
+        return _respond(request, build(), "application/json")
+
+    return Route(f"/language/{name}.json", endpoint)
 
 
 def _static_route(url: str, content: bytes, media_type: str) -> Route:
-    """Return a route for fixed content.
-
-    Browsers revalidate at each load, so that they never mix modules of two versions.
-    """
-    headers = {"Cache-Control": "no-cache", "ETag": f'"{hashlib.sha256(content).hexdigest()[:20]}"'}
-
     async def endpoint(request: Request) -> Response:
-        # A compressing proxy puts W/ before the tag.
-        if headers["ETag"] in request.headers.get("if-none-match", ""):
-            return Response(status_code=304, headers=headers)
-        return Response(content, headers=headers, media_type=media_type)
+        return _respond(request, content, media_type)
 
     return Route(url, endpoint)
+
+
+def _respond(request: Request, content: bytes, media_type: str) -> Response:
+    """Return fixed content. Browsers revalidate at each load, so that they never mix modules of two versions."""
+    headers = {"Cache-Control": "no-cache", "ETag": f'"{hashlib.sha256(content).hexdigest()[:20]}"'}
+    # A compressing proxy puts W/ before the tag.
+    if headers["ETag"] in request.headers.get("if-none-match", ""):
+        return Response(status_code=304, headers=headers)
+    return Response(content, headers=headers, media_type=media_type)

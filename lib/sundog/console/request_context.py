@@ -21,9 +21,11 @@ from sundog.console.login.oidc_account_mapping import granted_rights
 from sundog.console.login.rate_limit import LoginRateLimiter
 from sundog.console.login.sessions import Session, Sessions
 from sundog.console.settings import ConsoleSettings
+from sundog.console.translations import add_translations, page_language
 from sundog.control.rights import CONSOLE_USER, Rights
 from sundog.errors import SundogError
 from sundog.journal.writer import JournalWriter
+from sundog.message_codec import attach
 from sundog.messages import msg
 from sundog.text import clean
 
@@ -55,8 +57,10 @@ class HttpRefusal(SundogError):
         self.status = status
         self.more = more
 
-    def response(self) -> Response:
-        response = json_response({**self.answer(), **self.more}, self.status)
+    def response(self, with_ids: bool = False) -> Response:
+        """Return the response. `with_ids` is for another console, which translates it for its own readers."""
+        answer = {**self.answer(), **self.more}
+        response = json_response(attach(answer) if with_ids else answer, self.status)
         if "wait_s" in self.more:
             response.headers["Retry-After"] = str(self.more["wait_s"])
         if self.status == 401:
@@ -140,7 +144,7 @@ class ConsoleState:
     def feed(self, name: str) -> ClusterFeed:
         if name not in self.feeds:
             raise HttpRefusal(
-                404, msg("there is no cluster {name}", name=name[:80]), msg("GET /api/v1/clusters lists them")
+                404, msg("there is no cluster {cluster}", cluster=name[:80]), msg("GET /api/v1/clusters lists them")
             )
         return self.feeds[name]
 
@@ -224,7 +228,7 @@ def describe_origin(request: Request) -> str:
     """Return the client's address, with the token or the person behind the request, for the journals."""
     token = request.state.token
     person = request.state.session.person
-    channel = msg("token {token}", token=token.name) if token else "console"
+    channel = f"token {token.name}" if token else "console"
     return f"{client_address(request)} ({channel}, {person})" if person else f"{client_address(request)} ({channel})"
 
 
@@ -239,7 +243,8 @@ def secrets_match(given: str, secret: str) -> bool:
 
 def json_response(answer: Any, status: int = 200) -> Response:
     """Return a JSON response in ASCII, because a lone surrogate in a user's text cannot be encoded otherwise."""
-    return Response(json.dumps(answer, separators=(",", ":")), status, media_type="application/json")
+    reply = add_translations(answer, page_language.get())
+    return Response(json.dumps(reply, separators=(",", ":")), status, media_type="application/json")
 
 
 async def read_json_body(request: Request) -> dict[str, Any]:

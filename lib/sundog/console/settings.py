@@ -268,7 +268,7 @@ def _check_certificates(top: ParsedSection, path: str) -> tuple[Problem, ...]:
         except ConfigProblem as error:
             report.say(section.names[key], error.what, error.remedy, WARNING)
 
-    renewal = msg("install a new certificate and run '{restart_command}'", restart_command=restart_command("console"))
+    renewal = msg("install a new certificate and run '{command}'", command=restart_command("console"))
     check(top.record("tls"), "certificate_file", lambda file: certificate_dates.check_server_chain(file, now, renewal))
     for section in (top.record("oidc"), *(cluster for _, cluster in top.record("clusters").records())):
         check(section, "ca_file", lambda file: certificate_dates.check_trusted(file, now))
@@ -301,7 +301,7 @@ def _read_token(path: str) -> str:
     if not is_token(secret):
         raise ConfigProblem(
             msg("{path}: a token has 32 to 512 ASCII characters and no space", path=path),
-            msg("(umask 077; openssl rand -hex 32 > {path})", path=path),
+            f"(umask 077; openssl rand -hex 32 > {path})",
         )
     return secret
 

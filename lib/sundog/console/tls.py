@@ -11,9 +11,10 @@ from ipaddress import ip_address
 from typing import Sequence
 
 from sundog import platforms
+from sundog.atomic_files import rename
 from sundog.console.certificate_dates import read_validities
 from sundog.errors import ConfigProblem, SundogError
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.net.key_files import require_private_file
 from sundog.net.tcp.certificate import write_certificate
 from sundog.system.run import Run, run
@@ -53,7 +54,7 @@ def server_context(certificate: str, key: str) -> ssl.SSLContext:
                 "{certificate} and {key} are not a certificate and its key: {error}",
                 certificate=certificate,
                 key=key,
-                error=error.strerror,
+                error=strerror(error),
             ),
             msg("both must be PEM files, and the key must have no passphrase"),
         ) from None
@@ -69,7 +70,7 @@ def client_context(ca_file: str, by_name: bool = False) -> ssl.SSLContext:
         context = ssl.create_default_context(cafile=ca_file or None)
     except OSError as error:
         raise ConfigProblem(
-            msg("{ca_file}: {error}", ca_file=ca_file, error=error.strerror),
+            msg("{ca_file}: {error}", ca_file=ca_file, error=strerror(error)),
             msg("the file must contain PEM certificates"),
         ) from None
     context.minimum_version = ssl.TLSVersion.TLSv1_2
@@ -128,7 +129,7 @@ def self_signed_context(folder: str, addresses: Sequence[str] = ()) -> ssl.SSLCo
             key,
             certificate + ".new",
         )
-        os.replace(certificate + ".new", certificate)
+        rename(certificate + ".new", certificate)
     return server_context(certificate, key)
 
 

@@ -11,6 +11,7 @@ import time
 from functools import partial
 from typing import Callable, Iterable, Optional
 
+from sundog import polling
 from sundog.core.cause import codes
 from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.daemon.tasks import in_thread
@@ -42,7 +43,7 @@ def find_group(reading: Optional[Reading], group: str) -> TopResource:
     if group in resources:
         return resources[group]
     parent = next((name for name, top in resources.items() if any(one.id == group for one in top.primitives)), "")
-    remedy = msg("it is a resource of group {parent}", parent=parent) if parent else msg("see 'sundog group list'")
+    remedy = msg("it is a resource of group {group}", group=parent) if parent else msg("see 'sundog group list'")
     raise UnknownGroup(msg("there is no group {group}", group=clean(group, 80)), remedy)
 
 
@@ -66,7 +67,9 @@ class ClusterChanger:
 
     async def _apply(self, changes: Iterable[Change], group: str = "") -> None:
         for change in changes:
-            self._agent.log("PCMK-COMMAND", "notice", msg("the agent runs: {change}", change=shlex.join(change)), group)
+            self._agent.log(
+                "PCMK-COMMAND", "notice", msg("the agent runs: {command}", command=shlex.join(change)), group
+            )
             try:
                 await in_thread(self._agent.loop, partial(self._agent.tools.apply, change))
             except SundogError:
@@ -74,16 +77,15 @@ class ClusterChanger:
                 raise
 
     async def _confirm(self, is_done: Callable[[Reading], bool], failure: str) -> None:
-        deadline = self._agent.loop.time() + CONFIRM_S
         try:
-            while not is_done(await self._agent.read_for_change()):
-                if self._agent.loop.time() >= deadline:
-                    raise SundogError(
-                        msg("the command has succeeded, but {failure}", failure=failure),
-                        msg("look for rules and defaults in 'cibadmin --query'"),
-                        code="not-confirmed",
-                    )
-                await asyncio.sleep(_CONFIRM_POLL_S)
+            async for _ in polling.attempts_async(CONFIRM_S, _CONFIRM_POLL_S):
+                if is_done(await self._agent.read_for_change()):
+                    return
+            raise SundogError(
+                msg("the command has succeeded, but {failure}", failure=failure),
+                msg("look for rules and defaults in 'cibadmin --query'"),
+                code="not-confirmed",
+            )
         finally:
             self._agent.wake()
 
@@ -116,7 +118,7 @@ class ClusterChanger:
         ]
         if demoted:
             raise NotPermitted(
-                msg("Pacemaker would leave {join_names} without a promoted instance", join_names=join_names(demoted)),
+                msg("Pacemaker would leave {groups} without a promoted instance", groups=join_names(demoted)),
                 msg("check its replicas, its constraints and the drained nodes, or make the change with pcs or crm"),
                 code=codes.CANNOT_PLACE,
             )
@@ -261,12 +263,12 @@ class ClusterChanger:
         if stopped:
             raise NotPermitted(
                 msg(
-                    "with {group} on {node}, Pacemaker would stop {join_names}",
+                    "with {group} on {node}, Pacemaker would stop {groups}",
                     group=group,
                     node=node,
-                    join_names=join_names(stopped),
+                    groups=join_names(stopped),
                 ),
-                msg("make another node available, or run 'sundog group offline {stopped}' first", stopped=stopped[0]),
+                msg("make another node available, or run 'sundog group offline {group}' first", group=stopped[0]),
                 code=codes.CANNOT_PLACE,
             )
         self._notes.moves[group] = node
@@ -283,7 +285,7 @@ class ClusterChanger:
         cleared = {one for one in failures if one.node not in down}
         if down and not cleared:
             raise NotPermitted(
-                msg("Pacemaker cannot clear failures on {down}, which is down", down=down[0]), code=codes.WRONG_STATE
+                msg("Pacemaker cannot clear failures on {node}, which is down", node=down[0]), code=codes.WRONG_STATE
             )
         await self._check_promotions(reading, lambda: Scenario(reading).clear_failures(cleared))
         await self._apply([tools.clean_up_resource(group, node)], group)
@@ -295,7 +297,7 @@ class ClusterChanger:
             msg("Pacemaker still shows the failures of {group}", group=group),
         )
         return (
-            msg("{group}: failures cleared, except on {join_names}", group=group, join_names=join_names(down))
+            msg("{group}: failures cleared, except on {nodes}", group=group, nodes=join_names(down))
             if down
             else msg("{group}: failures cleared", group=group)
         )
@@ -339,11 +341,11 @@ class ClusterChanger:
         if stopped:
             raise NotPermitted(
                 msg(
-                    "with {node} in standby, Pacemaker would stop {join_names}",
+                    "with {node} in standby, Pacemaker would stop {groups}",
                     node=node,
-                    join_names=join_names(stopped),
+                    groups=join_names(stopped),
                 ),
-                msg("make another node available, or run 'sundog group offline {stopped}' first", stopped=stopped[0]),
+                msg("make another node available, or run 'sundog group offline {group}' first", group=stopped[0]),
                 code=codes.CANNOT_PLACE,
             )
         await self._check_promotions(reading, lambda: Scenario(reading).put_in_standby(node))
@@ -374,10 +376,7 @@ class ClusterChanger:
         if reading is None or explain_no_leader(self._view):
             return
         steps = {
-            **{
-                msg("move {group}", group=group): partial(self._finish_move, reading, group)
-                for group in self._notes.moves
-            },
+            **{f"move {group}": partial(self._finish_move, reading, group) for group in self._notes.moves},
             **{subject: partial(self._expire, reading, subject) for subject in self._notes.maintenance},
         }
         now = self._agent.loop.time()
@@ -447,7 +446,10 @@ class ClusterChanger:
             group, node = active.group, active.node
             await self._check_promotions(reading, lambda: Scenario(reading).end_maintenance(group, node, names))
             self._agent.log(
-                "PCMK-EXPIRED", "notice", msg("the maintenance of {subject} has expired", subject=subject), group
+                "PCMK-EXPIRED",
+                "notice",
+                msg("the maintenance of {subject} has expired", subject=describe_subject(group, node)),
+                group,
             )
             await self._apply(_end_maintenance(reading, group, node, names), group)
             self._agent.wake()

@@ -29,12 +29,15 @@ class MovePreference(NamedTuple):
     until: str
 
     def describe(self) -> str:
-        text = msg(
-            "constraint {move_constraint_id} prefers {node}",
-            move_constraint_id=move_constraint_id(self.resource),
+        constraint = move_constraint_id(self.resource)
+        if not self.until:
+            return msg("constraint {constraint} prefers {node}", constraint=constraint, node=self.node)
+        return msg(
+            "constraint {constraint} prefers {node} until {time}",
+            constraint=constraint,
             node=self.node,
+            time=self.until,
         )
-        return msg("{text} until {until}", text=text, until=self.until) if self.until else text
 
 
 class CibDocument:

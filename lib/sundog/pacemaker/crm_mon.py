@@ -76,9 +76,9 @@ class _ReportParser:
         listed = {node.name for node in nodes}
         for name in sorted({name for resource in resources for name in resource.nodes} - listed):
             nodes.append(ClusterNode(name, "", "member", frozenset(), ""))
-        _check_limit(len(nodes), MAX_NODES, "nodes")
-        _check_limit(len(resources), MAX_GROUPS, "groups")
-        _check_limit(sum(len(list(resource.primitives)) for resource in resources), MAX_PRIMITIVES, "resources")
+        _check_limit(len(nodes), MAX_NODES, msg("nodes"))
+        _check_limit(len(resources), MAX_GROUPS, msg("groups"))
+        _check_limit(sum(len(list(resource.primitives)) for resource in resources), MAX_PRIMITIVES, msg("resources"))
         return ClusterReport(
             dc=dc.get("name") if has_dc else None,
             has_quorum=has_dc and self._flag(dc, "with_quorum"),
@@ -100,10 +100,12 @@ class _ReportParser:
         text = clean(self._root.get("api-version", "none"), 20)
         version = re.fullmatch(r"([0-9]+)\.([0-9]+)", text)
         if self._root.tag != "pacemaker-result" or version is None or int(version[1]) != NEWEST_SCHEMA[0]:
-            raise UnreadableOutput(f"crm_mon uses XML schema {text}, which Sundog cannot read", _UPGRADE_REMEDY)
+            raise UnreadableOutput(
+                msg("crm_mon uses XML schema {version}, which Sundog cannot read", version=text), _UPGRADE_REMEDY
+            )
         if int(version[2]) > NEWEST_SCHEMA[1]:
             known = ".".join(map(str, NEWEST_SCHEMA))
-            self._surprises.append(msg("XML schema {text} is newer than {known}", text=text, known=known))
+            self._surprises.append(msg("XML schema {version} is newer than {known}", version=text, known=known))
 
     def _require(self, path: str) -> Element:
         element = self._root.find(path)

@@ -58,24 +58,29 @@ def assess_group(resource: TopResource, report: ClusterReport, is_changing: bool
         return result("offline", DOWN, msg("Pacemaker runs it on no node"))
     for primitive in resource.primitives:
         if len(primitive.nodes) > 1:
-            why = msg("{id} is active on {nodes}", id=primitive.id, nodes=", ".join(primitive.nodes))
+            why = msg("{resource} is active on {nodes}", resource=primitive.id, nodes=", ".join(primitive.nodes))
             if primitive.role == "migrating" or (is_changing and not primitive.is_failed):
                 return result("starting", CHANGING, why)  # A live migration passes through this state.
             return result("online", MULTIPLE_ACTIVE, why)
     failed_stops = {failure.resource for failure in report.failures if failure.action == "stop"}
     for primitive in resource.primitives:
         if primitive.is_failed and primitive.nodes and primitive.id in failed_stops:
-            return result("stop-failed", STOP_FAILED, msg("{id} failed to stop", id=primitive.id), primitive.nodes[0])
+            return result(
+                "stop-failed", STOP_FAILED, msg("{resource} failed to stop", resource=primitive.id), primitive.nodes[0]
+            )
     # The CIB shows an instance as started until its node has been fenced. That may be the guest node of a bundle.
     lost = [node for node in (*active_on, *resource.nodes) if not report.nodes[node].is_up]
     instances = [one for one in instances if not any(node in lost for primitive in one for node in primitive.nodes)]
     if not instances or owner in lost and active_on[owner] == PROMOTED:
-        return result("online", OWNER_LOST, msg("{lost} is lost, and may still run it", lost=lost[0]), lost[0])
+        return result("online", OWNER_LOST, msg("{node} is lost, and may still run it", node=lost[0]), lost[0])
     owner = owner if owner not in lost else next((node for node in active_on if node not in lost), None)
     for primitive in resource.primitives:
         if primitive.is_blocked:
             return result(
-                "online", BLOCKED, msg("{id} is blocked, so Pacemaker does not recover it", id=primitive.id), owner
+                "online",
+                BLOCKED,
+                msg("{resource} is blocked, so Pacemaker does not recover it", resource=primitive.id),
+                owner,
             )
     if wanted == "offline" and resource.is_managed:
         return result("stopping", CHANGING, msg("Pacemaker is stopping it"), owner)
@@ -115,11 +120,11 @@ def _find_defect(resource: TopResource, instances: list[Instance]) -> str:
     if not any(all(primitive.is_running for primitive in instance) for instance in instances):
         primitive = next(one for one in instances[0] if not one.is_running)
         if primitive.target_role == STOPPED:
-            return msg("{id} is disabled in Pacemaker", id=primitive.id)
+            return msg("{resource} is disabled in Pacemaker", resource=primitive.id)
         return (
-            msg("{id} has failed", id=primitive.id)
+            msg("{resource} has failed", resource=primitive.id)
             if primitive.is_failed
-            else msg("{id} is not running", id=primitive.id)
+            else msg("{resource} is not running", resource=primitive.id)
         )
     needs_promotion = resource.is_promotable and all(one.target_role != UNPROMOTED for one in resource.primitives)
     is_promoted = any(one.role == PROMOTED and one.is_running for instance in instances for one in instance)
@@ -154,10 +159,10 @@ def describe_failure(failure: FailedAction) -> str:
     if not failure.action:
         return msg("{resource} has a fail count", resource=failure.resource)
     return msg(
-        "the {action} action of {resource} failed: {reason}",
+        "the {action} action of {resource} failed: {output}",
         action=failure.action,
         resource=failure.resource,
-        reason=failure.reason,
+        output=failure.reason,
     )
 
 

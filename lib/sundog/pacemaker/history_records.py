@@ -85,17 +85,17 @@ class HistoryDeriver:
         nodes = reading.report.nodes
         for name in sorted(self._lost.keys() - nodes.keys()):
             del self._lost[name]
-            yield make_entry("NODE-REMOVED", "notice", msg("{name} is removed from the cluster", name=name), "", name)
+            yield make_entry("NODE-REMOVED", "notice", msg("{node} is removed from the cluster", node=name), "", name)
         for name, node in nodes.items():
             before = self._previous.report.nodes.get(name) if self._previous else None
             if node.is_up and name in self._lost:
                 del self._lost[name]
-                yield make_entry("JOINED", "notice", msg("{name} has joined the cluster", name=name), "", name)
+                yield make_entry("JOINED", "notice", msg("{node} has joined the cluster", node=name), "", name)
             elif not node.is_up and before is not None and before.is_up and node.kind != "guest":
                 flags = node.flags | before.flags
                 is_planned = bool(flags & {"shutdown", "standby"}) and not flags & {"unclean", "standby_onfail"}
                 cause = self._lost[name] = Cause(codes.SHUTDOWN if is_planned else codes.NODE_SILENT, name)
-                text = msg("{name} has left the cluster", name=name)
+                text = msg("{node} has left the cluster", node=name)
                 entry = make_entry("NODE-DOWN", "warning", text, "", name, {"cause": cause.as_json()})
                 yield {**entry, "silent_s": round(self._elapsed_s, 3)}
 
@@ -129,7 +129,7 @@ class HistoryDeriver:
             known.starts = starts
             known.node = group.owner or ""
             known.cause = None
-            text = msg("group {id} is online on {node}", id=resource.id, node=known.node)
+            text = msg("group {group} is online on {node}", group=resource.id, node=known.node)
             fields = {"cause": codes.NO_CAUSE.as_json()}
             yield {**make_entry("GROUP-ONLINE", "notice", text, resource.id, known.node, fields), "starts": starts}
         known.is_migrating = False
@@ -196,7 +196,7 @@ def _has_started_again(before: _Starts, after: _Starts) -> bool:
 
 def _record_down(name: str, known: _RecordedGroup, cause: Cause, beginning: Entry) -> Iterator[Entry]:
     if cause != known.cause:
-        text = msg("group {name} is offline: {cause}", name=name, cause=sentences.render_cause(cause))
+        text = msg("group {group} is offline: {cause}", group=name, cause=sentences.render_cause(cause))
         entry = make_entry("OFFLINE", "notice", text, name, known.node, {"cause": cause.as_json()})
         yield {**entry, "was": known.node, **beginning} if known.cause is None else entry
         known.cause = cause
@@ -206,7 +206,7 @@ def _follow_double_run(name: str, group: GroupState, known: _RecordedGroup) -> I
     """Record the beginning and the end of a period in which a resource is active on several nodes."""
     is_double = group.condition == group_states.MULTIPLE_ACTIVE
     if is_double != (known.double_run is not None):
-        text = group.why if is_double else msg("group {name} is no longer active on several nodes", name=name)
+        text = group.why if is_double else msg("group {group} is no longer active on several nodes", group=name)
         entry = make_entry("DOUBLE-OWNER", "error", text, name, known.node)
         fields = known.double_run or {"nodes": sorted(group.active_on), "since": entry["time"]}
         known.double_run = fields if is_double else None

@@ -5,13 +5,20 @@ from typing import Mapping, Optional, Sequence
 from sundog.health.problem import Key, Problem
 from sundog.health.problem_codes import CRITICAL
 from sundog.journal.writer import JournalWriter
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.pacemaker.cluster_view import ClusterView
 from sundog.pacemaker.model import PROMOTED
 from sundog.pacemaker.status import explain_no_leader
 
 #: The entries about groups already say this.
 _NOT_LOGGED = ("group-in-transition",)
+_PLACES = {
+    "online": msg("group {group} is online on {nodes}"),
+    "offline": msg("group {group} is offline on {nodes}"),
+    "starting": msg("group {group} is starting on {nodes}"),
+    "stopping": msg("group {group} is stopping on {nodes}"),
+    "stop-failed": msg("group {group} is stop-failed on {nodes}"),
+}
 
 
 class ChangeRecorder:
@@ -52,17 +59,19 @@ class ChangeRecorder:
 
     def _record_places(self, view: ClusterView, dc: Optional[str]) -> None:
         if dc != self._dc:
-            self._journal.add("PCMK-DC", "notice", msg("{dc} is the DC, and has quorum", dc=dc), node=dc or "")
+            self._journal.add("PCMK-DC", "notice", msg("{node} is the DC, and has quorum", node=dc), node=dc or "")
             self._dc = dc
         groups = {name: (group.state, group.active_on) for name, group in view.groups.items()}
         for name, (state, active_on) in groups.items():
             if groups[name] != self._groups.get(name):
-                nodes = ", ".join(f"{node} ({role})" if role == PROMOTED else node for node, role in active_on.items())
-                text = (
-                    msg("group {name} is {state} on {nodes}", name=name, state=state, nodes=nodes)
-                    if nodes
-                    else msg("group {name} is offline", name=name)
-                )
+                text = _describe_place(name, state, active_on)
                 fields = {"state": state, "active_on": active_on}
                 self._journal.add("PCMK-GROUP", "notice", text, name, view.groups[name].owner or "", fields=fields)
         self._groups = groups
+
+
+def _describe_place(group: str, state: str, active_on: Mapping[str, str]) -> str:
+    if not active_on:
+        return msg("group {group} is offline", group=group)
+    nodes = [msg("{node} (promoted)", node=node) if role == PROMOTED else node for node, role in active_on.items()]
+    return _PLACES[state].format(group=group, nodes=join(", ", nodes))

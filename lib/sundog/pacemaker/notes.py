@@ -1,11 +1,12 @@
 """Stores what the agent knows and Pacemaker does not: the details of maintenance, and unfinished moves."""
 
 import json
-import os
 from typing import NamedTuple
 
+from sundog.atomic_files import write_atomically
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.message_codec import attach, restore
+from sundog.messages import msg, strerror
 from sundog.system.log import log
 
 
@@ -29,7 +30,7 @@ class AgentNotes:
         self.overdue: dict[str, SundogError] = {}
         try:
             with open(path, encoding="utf-8") as file:
-                stored = json.load(file)
+                stored = restore(json.load(file))
             self.moves = {str(group): str(node) for group, node in stored["moves"].items()}
             for subject, (reason, by, since, until) in stored["maintenance"].items():
                 self.maintenance[subject] = MaintenanceNote(str(reason), str(by), float(since), float(until))
@@ -46,15 +47,12 @@ class AgentNotes:
 
     def save(self) -> None:
         """Raises SundogError."""
+        stored = attach({"maintenance": self.maintenance, "moves": self.moves})
         try:
-            with open(f"{self._path}.new", "w", encoding="utf-8") as file:
-                json.dump({"maintenance": self.maintenance, "moves": self.moves}, file)
-                file.flush()
-                os.fsync(file.fileno())
-            os.replace(f"{self._path}.new", self._path)
+            write_atomically(self._path, json.dumps(stored).encode())
         except OSError as error:
             raise SundogError(
-                msg("cannot write {path}: {error}", path=self._path, error=error.strerror),
+                msg("cannot write {path}: {error}", path=self._path, error=strerror(error)),
                 msg("check the free space in /var"),
             ) from None
 

@@ -16,17 +16,17 @@ OFFERED = (
 )
 _GENERAL_REASON = msg("Sundog does not offer this for a Pacemaker cluster; use pcs or crm")
 _REASONS = {
-    "Pacemaker keeps the configuration of this cluster; change it with pcs or crm": (
+    msg("Pacemaker keeps the configuration of this cluster; change it with pcs or crm"): (
         *("apply", "rollback", "diff", "check", "export", "versions", "inventory", "node-replace"),
         *("secrets", "secret-set", "secret-remove"),
     ),
-    "Pacemaker fences the nodes of this cluster; use stonith_admin": ("fence", "fence-test"),
-    "Corosync has the votes and links of this cluster; use corosync-quorumtool and corosync-cfgtool": (
+    msg("Pacemaker fences the nodes of this cluster; use stonith_admin"): ("fence", "fence-test"),
+    msg("Corosync has the votes and links of this cluster; use corosync-quorumtool and corosync-cfgtool"): (
         *("quorum", "quorum-force", "links", "silent-nodes"),
     ),
-    "the agent does not time the steps of a move; see 'sundog log'": ("timeline",),
-    "Pacemaker recovers nothing that is in maintenance, even if its node fails": ("maintain:fail_over",),
-    "Pacemaker has no forced stop; repeat the request without --force": (
+    msg("the agent does not time the steps of a move; see 'sundog log'"): ("timeline",),
+    msg("Pacemaker recovers nothing that is in maintenance, even if its node fails"): ("maintain:fail_over",),
+    msg("Pacemaker has no forced stop; repeat the request without --force"): (
         "request:move-anyway",
         "request:offline-anyway",
     ),
@@ -64,8 +64,8 @@ def check_offered(name: str, fields: Mapping[str, Any]) -> None:
 
 def describe_unmovable(resource: TopResource) -> UnsupportedOperation:
     reason = msg(
-        "{id} is a {kind}, whose instances Pacemaker places; to empty a node, drain it",
-        id=resource.id,
+        "{group} is a {kind}, whose instances Pacemaker places; to empty a node, drain it",
+        group=resource.id,
         kind=resource.kind,
     )
     return {"code": CODE, "reason": reason}

@@ -18,7 +18,7 @@ from sundog.pacemaker.model import (
     TopResource,
     UnreadableOutput,
 )
-from sundog.pacemaker.notes import MaintenanceNote
+from sundog.pacemaker.notes import MaintenanceNote, describe_subject
 from sundog.pacemaker.reader import Reading
 
 _SEE_PACEMAKER = msg("see 'crm_mon --one-shot --inactive' and 'journalctl -u pacemaker'")
@@ -35,7 +35,7 @@ def find_problems(
         )
         return
     if error is not None:
-        message = msg("{what}: {said}", what=error.what, said=error.said) if error.said else error.what
+        message = msg("{what}: {output}", what=error.what, output=error.said) if error.said else error.what
         yield Problem(
             "manager-down",
             cluster,
@@ -51,7 +51,7 @@ def find_problems(
             "manager-output-unknown",
             cluster,
             None,
-            msg("the status may be incomplete: {join_names}", join_names=join_names(report.surprises)),
+            msg("the status may be incomplete: {reasons}", reasons=join_names(report.surprises)),
             msg("compare it with 'crm_mon', and upgrade Sundog"),
         )
     yield from _maintenance_problems(view, notes, overdue)
@@ -92,12 +92,12 @@ def _node_problems(node: ClusterNode, view: ClusterView) -> Iterator[Problem]:
             "node-unclean",
             name,
             name,
-            msg("{name} is unclean, and its resources start elsewhere only after it is fenced", name=name),
-            msg("see 'stonith_admin --history {name}'", name=name),
+            msg("{node} is unclean, and its resources start elsewhere only after it is fenced", node=name),
+            msg("see 'stonith_admin --history {node}'", node=name),
         )
     elif "pending" in node.flags:
         yield Problem(
-            "node-down", name, name, msg("{name} is pending: it is up, but has not joined", name=name), _SEE_PACEMAKER
+            "node-down", name, name, msg("{node} is pending: it is up, but has not joined", node=name), _SEE_PACEMAKER
         )
     elif not node.is_up and node.kind != "guest":  # A guest node is down whenever its group is.
         connection = view.groups.get(name) if node.kind == "remote" else None
@@ -105,16 +105,17 @@ def _node_problems(node: ClusterNode, view: ClusterView) -> Iterator[Problem]:
             "node-down",
             name,
             name,
-            msg("{name} is down or not in the cluster", name=name),
-            msg("boot {name} if it is off, else check the network and Pacemaker there", name=name),
-            planned=f"node {name}" in view.maintenance or (connection is not None and connection.wanted == "offline"),
+            msg("{node} is down or not in the cluster", node=name),
+            msg("boot {node} if it is off, else check the network and Pacemaker there", node=name),
+            planned=describe_subject(node=name) in view.maintenance
+            or (connection is not None and connection.wanted == "offline"),
         )
     elif "standby_onfail" in node.flags:
         yield Problem(
             "host-unhealthy",
             name,
             name,
-            msg("{name} is in standby after a failure (on-fail=standby)", name=name),
+            msg("{node} is in standby after a failure (on-fail=standby)", node=name),
             msg("remove the cause, and clear the group's failures"),
         )
     elif node.health in ("red", "yellow"):
@@ -122,20 +123,20 @@ def _node_problems(node: ClusterNode, view: ClusterView) -> Iterator[Problem]:
             "host-unhealthy",
             name,
             name,
-            msg("the node health of {name} is {health}", name=name, health=node.health),
+            msg("the node health of {node} is {health}", node=name, health=node.health),
             _SEE_PACEMAKER,
         )
 
 
 def _group_problems(name: str, group: GroupState, report: ClusterReport) -> Iterator[Problem]:
     node = group.owner
-    message = msg("group {name}: {why}", name=name, why=group.why)
-    repair = msg("remove the cause, then run 'sundog group clear {name}'", name=name)
+    message = msg("group {group}: {why}", group=name, why=group.why)
+    repair = msg("remove the cause, then run 'sundog group clear {group}'", group=name)
     resource = report.resources[name]
     is_suspended = not resource.is_managed
     if group.condition == group_states.DOWN:
         yield Problem(
-            "group-down", name, None, message, msg("see 'sundog explain {name}'", name=name), name, is_suspended
+            "group-down", name, None, message, msg("see 'sundog explain {group}'", group=name), name, is_suspended
         )
     elif group.condition == group_states.OWNER_LOST:
         yield Problem(
@@ -160,7 +161,7 @@ def _group_problems(name: str, group: GroupState, report: ClusterReport) -> Iter
         yield Problem("action-failed", failure.resource, failure.node, text, repair, name, occurrences=count)
     for primitive in resource.primitives if not failures else ():
         if primitive.is_failed and primitive.nodes:
-            text = msg("{id} has failed", id=primitive.id)
+            text = msg("{resource} has failed", resource=primitive.id)
             yield Problem("action-failed", primitive.id, primitive.nodes[0], text, repair, name, occurrences=1)
 
 
@@ -174,8 +175,8 @@ def _ban_problems(resource: TopResource, report: ClusterReport) -> Iterator[Prob
             resource.id,
             None,
             msg(
-                "group {id} has no ready standby: constraint {constraint} bans it from {node}",
-                id=resource.id,
+                "group {group} has no ready standby: constraint {constraint} bans it from {node}",
+                group=resource.id,
                 constraint=ban.constraint,
                 node=ban.node,
             ),
@@ -202,9 +203,9 @@ def _resource_problems(report: ClusterReport) -> Iterator[Problem]:
             orphan.id,
             orphan.nodes[0],
             msg(
-                "{id} is active on {join_names}, but is not in the configuration (orphaned)",
-                id=orphan.id,
-                join_names=join_names(orphan.nodes),
+                "{resource} is active on {nodes}, but is not in the configuration (orphaned)",
+                resource=orphan.id,
+                nodes=join_names(orphan.nodes),
             ),
             _SEE_PACEMAKER,
         )
@@ -236,10 +237,10 @@ def _fencing_problems(reading: Reading, cluster: str) -> Iterator[Problem]:
     for name, device in devices.items():
         ids = name, reading.cib.find_top(name)
         if device.target_role == STOPPED:
-            message = msg("fence device {name} is disabled, so Pacemaker cannot use it", name=name)
+            message = msg("fence device {device} is disabled, so Pacemaker cannot use it", device=name)
             yield Problem("fence-device-failed", name, None, message, msg("enable it with pcs or crm"))
         elif members <= {ban.node for ban in report.bans if ban.resource in ids}:
-            message = msg("fence device {name} is banned from every node, so Pacemaker cannot use it", name=name)
+            message = msg("fence device {device} is banned from every node, so Pacemaker cannot use it", device=name)
             yield Problem("fence-device-failed", name, None, message, msg("remove a ban with pcs or crm"))
 
 
@@ -251,7 +252,7 @@ def _maintenance_problems(
         if one.node:
             command = f"sundog node resume {one.node}"
         note = notes.get(subject)
-        reason = one.setting if note is None else msg("{reason} ({by})", reason=note.reason, by=note.by)
+        reason = one.setting if note is None else msg("{comment} ({user})", comment=note.reason, user=note.by)
         message = (
             msg("{subject} is drained: {reason}", subject=subject, reason=reason)
             if one.done == "drained"

@@ -164,11 +164,11 @@ class ClusterQueries:
                 "remedy": msg("run 'sundog node drain {node}'", node=node),
             }
         if remaining:
-            message = msg("{node} still runs {join_names}", node=node, join_names=join_names(remaining))
+            message = msg("{node} still runs {groups}", node=node, groups=join_names(remaining))
             yield {"code": "groups-left", "message": message, "remedy": msg("see 'sundog status'")}
         orphans = [one.id for one in self._last_reading().report.orphans if node in one.nodes]
         if orphans:
-            message = msg("{node} still runs {join_names}", node=node, join_names=join_names(orphans))
+            message = msg("{node} still runs {groups}", node=node, groups=join_names(orphans))
             yield {"code": "stray", "message": message, "remedy": msg("see 'sundog health'")}
 
     async def _check_vote(self, node: str, node_id: str) -> list[SwitchOffHazard]:

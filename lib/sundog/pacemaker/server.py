@@ -120,7 +120,8 @@ class AgentServer(BaseControlServer):
         if not 0 <= for_s <= MAX_MAINTENANCE_S:
             raise BadRequest(msg("for_s must be from 0 to {max_maintenance_s}", max_maintenance_s=MAX_MAINTENANCE_S))
         verb = "drain" if node and request == "suspend" else request
-        call.log_request(by, f"{verb} {f'node {node}' if node else group or 'the cluster'}", group)
+        subject = group if group and not node else describe_subject(node=node)
+        call.log_request(by, msg("{request} {subject}", request=verb, subject=subject), group)
         if request == "resume":
             return await self._change(lambda: self._changer.resume(group, node), group)
         now = int(time.time())

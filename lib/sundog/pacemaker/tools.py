@@ -39,17 +39,17 @@ class PacemakerTools:
         except CommandMissing:
             raise PacemakerDown(
                 msg(
-                    "Pacemaker is not installed on this host: there is no {directory}/{name}",
+                    "Pacemaker is not installed on this host: there is no {directory}/{command}",
                     directory=DIRECTORY,
-                    name=name,
+                    command=name,
                 ),
                 msg("run the agent on a node of the Pacemaker cluster"),
             ) from None
         if done.timed_out:
             raise PacemakerDown(
                 msg(
-                    "Pacemaker does not respond: {name} did not end within {timeout_s:g} s",
-                    name=name,
+                    "Pacemaker does not respond: {command} did not end within {timeout_s:g} s",
+                    command=name,
                     timeout_s=TIMEOUT_S,
                 ),
                 START_REMEDY,
@@ -85,9 +85,9 @@ class PacemakerTools:
         if not done.ok or not states:
             raise PacemakerDown(
                 msg(
-                    "the controller on {node} does not respond: {last_line}",
+                    "the controller on {node} does not respond: {output}",
                     node=node,
-                    last_line=clean(done.last_line, 200),
+                    output=clean(done.last_line, 200),
                 ),
                 START_REMEDY,
             )

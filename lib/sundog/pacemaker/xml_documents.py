@@ -14,7 +14,7 @@ def parse_document(text: str, command: str) -> Element:
     remedy = msg("run '{command}' to see its output", command=command)
     if len(text) > MAX_BYTES:
         raise UnreadableOutput(
-            msg("the output of '{command}' is larger than {max_bytes} MiB", command=command, max_bytes=MAX_BYTES >> 20),
+            msg("the output of '{command}' is larger than {size} MiB", command=command, size=MAX_BYTES >> 20),
             remedy,
         )
     # A document type can define entities. Pacemaker writes none, and escapes every '<' in a value.

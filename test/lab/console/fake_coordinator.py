@@ -5,7 +5,7 @@ import socketserver
 import threading
 from contextlib import contextmanager, suppress
 
-from sundog.message_codec import restore
+from sundog.message_codec import attach, restore
 
 LINKS = ("private", "public")
 
@@ -105,10 +105,10 @@ class Client(socketserver.StreamRequestHandler):
     def handle(self):
         with suppress(OSError, ValueError):
             server = self.server
-            request = restore(json.loads(self.rfile.readline()))
+            request = restore(restore(json.loads(self.rfile.readline())))
             server.asked.append(request)
             while status := server.status:
-                self.wfile.write(json.dumps(server.answer(request, status)).encode() + b"\n")
+                self.wfile.write(json.dumps(attach(server.answer(request, status))).encode() + b"\n")
                 if request["op"] != "watch":
                     return
                 with server.news:

@@ -71,7 +71,7 @@ async def _connect(url: str, trust: ssl.SSLContext, networks: Networks) -> Strea
     allowed = [str(entry[4][0]) for entry in found if is_allowed_address(str(entry[4][0]), networks)]
     if not allowed:
         raise AddressNotAllowed(
-            msg("the console may not contact {hostname}", hostname=parts.hostname),
+            msg("the console may not contact {host}", host=parts.hostname),
             msg("use another address, or ask root to add its network to cluster_networks in console.yaml"),
         )
     failure = OSError(errno.EHOSTUNREACH, os.strerror(errno.EHOSTUNREACH))

@@ -7,7 +7,7 @@ from typing import Any, Callable, Generic, Iterable, Mapping, Optional, TypeVar
 from sundog.config.install import write_atomically, write_failure_hint
 from sundog.console.service_remedies import restart_command
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 
 T = TypeVar("T")
 
@@ -36,9 +36,7 @@ class StateFile(Generic[T]):
         if self._damage:
             raise StateUnavailable(
                 self._damage,
-                msg(
-                    "repair or remove the file, and run '{restart_command}'", restart_command=restart_command("console")
-                ),
+                msg("repair or remove the file, and run '{command}'", command=restart_command("console")),
             )
 
     def write(self, records: Iterable[T], encode: Callable[[T], Mapping[str, Any]]) -> None:
@@ -51,6 +49,6 @@ class StateFile(Generic[T]):
         except OSError as error:
             hint = write_failure_hint(os.path.dirname(self._path))
             raise StateUnavailable(
-                msg("{path} cannot be written: {error}", path=self._path, error=error.strerror), hint
+                msg("{path} cannot be written: {error}", path=self._path, error=strerror(error)), hint
             ) from None
         self.records = records

@@ -50,6 +50,6 @@ def decode_file(name: str, raw: bytes) -> str:
     except UnicodeDecodeError as error:
         line = raw.count(b"\n", 0, error.start) + 1
         raise ConfigProblem(
-            msg("{quoted} is not UTF-8 on line {line}", quoted=quoted(name), line=line), msg("save it as UTF-8")
+            msg("{file} is not UTF-8 on line {line}", file=quoted(name), line=line), msg("save it as UTF-8")
         ) from error
     return text.replace("\r\n", "\n").replace("\r", "\n")

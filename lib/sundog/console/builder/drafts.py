@@ -26,7 +26,7 @@ def check_draft(draft: Draft, in_force: bool = False) -> dict[str, Any]:
         if name not in draft:
             missing.append(name)
             raise BadValue(
-                msg("file {quoted} is not in the draft", quoted=quoted(name)),
+                msg("file {file} is not in the draft", file=quoted(name)),
                 msg("import it, or select it above the text editor"),
             )
         return draft[name]

@@ -28,7 +28,8 @@ from sundog.config.sections import recovery
 from sundog.config.sections.single_mode import CLUSTER_ONLY_KEYS
 from sundog.json_types import Plain
 from sundog.kinds import ALERTS, FENCES, MONITORS, usable
-from sundog.messages import msg
+from sundog.message_codec import rebuild
+from sundog.messages import Message, msg
 from sundog.platforms import SOLARIS
 from sundog.resource import RESOURCES, parameters
 
@@ -46,6 +47,7 @@ _CATEGORIES = {
 }
 _FAMILIES = {"resource": RESOURCES, "monitor": MONITORS, "fence": FENCES, "alert": ALERTS}
 _TARGETS = {(reference.place.replace("GROUP", "*"), reference.is_key): reference.targets for reference in REFERENCES}
+_TEXT_KEYS = ("title", "meaning", "defaultText", "example")
 _HOST_MONITOR = "monitors.*"
 _GROUP_ONLY_PATHS = tuple(f"{_HOST_MONITOR}.{key}" for key in ("resource", "recovery.moves", "recovery.restart_scope"))
 _MONITOR_TIMES_S = {
@@ -77,7 +79,21 @@ def build_form_schema(platform: str = "") -> Plain:
     shape = schema.cluster_shape(parameters())
     document = json_schema.schema_document(shape, FILE)
     _annotate(shape, document, _Place(platform=platform))
+    _add_ids(document)
     return document
+
+
+def _add_ids(part: Any) -> None:
+    """Turn the form's plain texts into messages. They are extracted from the finished schema."""
+    if isinstance(part, list):
+        for item in part:
+            _add_ids(item)
+    elif isinstance(part, dict):
+        for key, value in part.items():
+            if key in _TEXT_KEYS and isinstance(value, str) and value and not isinstance(value, Message):
+                part[key] = rebuild({"id": value})
+            else:
+                _add_ids(value)
 
 
 def _annotate(shape: Shape, target: Plain, place: _Place) -> None:
@@ -105,7 +121,7 @@ def _annotate(shape: Shape, target: Plain, place: _Place) -> None:
 
 def _annotate_types(shape: Typed, target: Plain, place: _Place) -> None:
     category = _CATEGORIES[place.name]
-    type_help = {"title": "Type", "meaning": msg("determines the other settings"), "manual": place.manual}
+    type_help = {"title": msg("Type"), "meaning": msg("determines the other settings"), "manual": place.manual}
     target["properties"]["type"].update(type_help)
     for (kind, section), branch in zip(usable(shape.kinds).items(), target["allOf"]):
         about = {"title": kind, "manual": place.manual, **load_entries().get(f"{category}<{kind}>", {})}
@@ -165,13 +181,13 @@ def _describe_default(entry_name: str, entry: Plain, key: Key, section: _Place) 
     from_type = section.defaults.get(entry_name)
     is_of_host_monitor = section.path.startswith(_HOST_MONITOR)
     if section.name.endswith(".recovery") and not is_of_host_monitor and entry_name != "recovery.restart_scope":
-        return from_type or "inherited"
+        return from_type or msg("inherited")
     is_host_recovery = key.shape is recovery.MONITOR_RECOVERY and is_of_host_monitor
     documented = "" if is_host_recovery else entry.get("default") or key.without or from_type
     if documented:
         return str(documented)
     if isinstance(key.shape, (ListOf, Named)):
-        return "none"
+        return msg("none")
     return msg("the default of each setting") if isinstance(key.shape, Section) else ""
 
 

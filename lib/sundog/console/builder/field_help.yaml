@@ -3,7 +3,7 @@
 # An entry is a title, or a mapping with `title`, `meaning`, `default`, `manual` and `suggest` (likely values).
 # `unused` marks a common key that one type refuses.
 # A type's own file states the meaning and the default of its keys, so those keys need only a title here.
-# Text in backticks is a literal value. The Japanese is in sundog/language/ja/fields.json.
+# Text in backticks is a literal value. Titles, meanings and defaults are extracted for translation.
 
 # The cluster and its nodes
 cluster:

@@ -223,7 +223,7 @@ def _merge_text(texts: Sequence[str], decide: Decide) -> str:
     def resolve(old: list[str], my: list[str], their: list[str]) -> list[str]:
         side = decide((), "\n".join(my), "\n".join(their))
         if side is None:
-            return [msg("<<<<<<< your draft"), *my, "=======", *their, msg(">>>>>>> active configuration")]
+            return ["<<<<<<< your draft", *my, "=======", *their, ">>>>>>> active configuration"]
         return my if side == MINE else their
 
     return _merge_lines(texts, resolve)

@@ -14,6 +14,7 @@ from sundog.config.yaml_parser import MAX_DEPTH
 from sundog.console.builder import archive, drafts, field_help, membership_edits, merging
 from sundog.console.builder.wizards import add_group, clusterpro_upload, new_cluster
 from sundog.console.request_context import read_json_body
+from sundog.console.translations import add_translations, page_language
 from sundog.control.operation_table import TEXT, TEXT_MAPPING, BadRequest, RequestField, parse_field
 from sundog.errors import SundogError
 from sundog.json_types import Answer
@@ -46,11 +47,11 @@ def _make_route(name: str, handler: Callable[[RequestBody], Answer]) -> Route:
         fields = await read_json_body(request)
         try:
             # A large draft takes a second to parse, and must not block the event streams.
-            return JSONResponse({"ok": True, **await run_in_threadpool(handler, fields)})
+            return await run_in_threadpool(lambda: _respond({"ok": True, **handler(fields)}))
         except SundogError as error:
-            return JSONResponse(error.answer(), 400)
+            return _respond(error.answer(), 400)
         except UnicodeEncodeError:
-            return JSONResponse(
+            return _respond(
                 SundogError(
                     msg("the text contains an invalid Unicode character"), msg("remove it"), code="invalid"
                 ).answer(),
@@ -58,6 +59,10 @@ def _make_route(name: str, handler: Callable[[RequestBody], Answer]) -> Route:
             )
 
     return Route(f"/api/v1/builder/{name}", endpoint, methods=["POST"])
+
+
+def _respond(answer: Answer, status: int = 200) -> Response:
+    return JSONResponse(add_translations(answer, page_language.get()), status)
 
 
 def _get_schema(fields: RequestBody) -> Answer:

@@ -10,7 +10,6 @@ from typing import Any
 from sundog.config import json_schema, schema
 from sundog.console.builder.field_help import build_form_schema
 from sundog.json_types import Plain
-from sundog.messages import msg
 from sundog.resource import parameters
 
 _BOOLEANS = {"true": True, "false": False}
@@ -45,11 +44,7 @@ def _state_default(form: Plain, target: Plain) -> None:
         target["default"] = {}
     else:
         meaning = target.get("description") or form["meaning"]
-        target["description"] = (
-            msg("{meaning}. Default: {text}", meaning=meaning, text=text)
-            if meaning
-            else msg("Default: {text}", text=text)
-        )
+        target["description"] = f"{meaning}. Default: {text}" if meaning else f"Default: {text}"
 
 
 def _convert_literal(text: str, target: Plain) -> Any:

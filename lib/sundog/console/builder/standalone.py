@@ -34,8 +34,9 @@ from sundog.console.builder import archive, drafts
 from sundog.console.builder import routes as builder
 from sundog.console.middleware import SECURITY_HEADERS
 from sundog.console.request_context import HttpRefusal, json_response, secrets_match
+from sundog.console.translations import set_page_language
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 
 ADDRESS = "127.0.0.1"
 #: Any port is accepted, because an ssh tunnel may have another one.
@@ -56,7 +57,7 @@ def read_draft(path: Path) -> drafts.Draft:
             continue  # The page reports it, and lets the user write it.
         except OSError as error:
             raise BadValue(
-                msg("cannot read {filename}: {error}", filename=error.filename, error=error.strerror),
+                msg("cannot read {path}: {error}", path=error.filename, error=strerror(error)),
                 msg("check its permissions"),
             ) from error
     if not drafts.check_draft(draft)["usable"]:
@@ -77,7 +78,7 @@ def listen(port: int) -> socket.socket:
     try:
         listener = socket.create_server((ADDRESS, port))
     except OSError as error:
-        reason = os.strerror(error.errno or errno.EINVAL)
+        reason = strerror(OSError(error.errno, os.strerror(error.errno or errno.EINVAL)))
         raise SundogError(
             msg("cannot listen on port {port}: {reason}", port=port, reason=reason), msg("choose another with --port")
         ) from None
@@ -137,6 +138,7 @@ class _Guard:
                 headers.setdefault("Cache-Control", "no-store")
             await send(message)
 
+        set_page_language(Request(scope))
         try:
             self._check(Request(scope))
         except HttpRefusal as refusal:
@@ -160,6 +162,4 @@ class _Guard:
         if "transfer-encoding" in request.headers:
             raise HttpRefusal(411, msg("the request has no Content-Length"))
         if int(request.headers.get("content-length", 0)) > MAX_MESSAGE_BYTES:
-            raise HttpRefusal(
-                413, msg("the request is larger than {max_message_bytes} bytes", max_message_bytes=MAX_MESSAGE_BYTES)
-            )
+            raise HttpRefusal(413, msg("the request is larger than {max_bytes} bytes", max_bytes=MAX_MESSAGE_BYTES))

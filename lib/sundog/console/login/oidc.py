@@ -17,6 +17,7 @@ from sundog.console.login.oidc_account_mapping import MappedLogin
 from sundog.console.settings import OidcProvider
 from sundog.errors import SundogError
 from sundog.messages import join, msg
+from sundog.net import bounded_http
 from sundog.text import clean
 
 CALLBACK_PATH = "/login/oidc/callback"
@@ -35,7 +36,7 @@ def derive_state(seed: str) -> str:
 
     State, nonce and verifier derive from a random seed, kept only in the browser's cookie.
     """
-    return _digest(msg("state {seed}", seed=seed))
+    return _digest(f"state {seed}")
 
 
 def error_text(answer: Mapping[str, Any]) -> str:
@@ -64,8 +65,8 @@ class OidcClient:
                     "scope": " ".join(scopes),
                     "redirect_uri": self._provider.console_url + CALLBACK_PATH,
                     "state": derive_state(seed),
-                    "nonce": _digest(msg("nonce {seed}", seed=seed)),
-                    "code_challenge": _digest(_digest(msg("verifier {seed}", seed=seed))),
+                    "nonce": _digest(f"nonce {seed}"),
+                    "code_challenge": _digest(_digest(f"verifier {seed}")),
                     "code_challenge_method": "S256",
                 }
             )
@@ -89,7 +90,7 @@ class OidcClient:
     def _userinfo(self, tokens: Mapping[str, Any], claims: Mapping[str, Any]) -> dict[str, Any]:
         userinfo = self._fetch(
             self._endpoint("userinfo"),
-            {"Authorization": msg("Bearer {access_token}", access_token=tokens.get("access_token"))},
+            {"Authorization": f"Bearer {tokens.get('access_token')}"},
         )
         if userinfo.get("sub") != claims["sub"]:
             raise SundogError(msg("the provider's userinfo is about another user than its ID token"))
@@ -102,13 +103,13 @@ class OidcClient:
             "grant_type": "authorization_code",
             "code": code,
             "redirect_uri": provider.console_url + CALLBACK_PATH,
-            "code_verifier": _digest(msg("verifier {seed}", seed=seed)),
+            "code_verifier": _digest(f"verifier {seed}"),
         }
         headers = {"Content-Type": "application/x-www-form-urlencoded"}
         methods = self._discovered.get("token_endpoint_auth_methods_supported")
         if not methods or "client_secret_basic" in methods:
             pair = f"{quote_plus(provider.client_id)}:{quote_plus(provider.secret)}"
-            headers["Authorization"] = msg("Basic ") + base64.b64encode(pair.encode()).decode()
+            headers["Authorization"] = "Basic " + base64.b64encode(pair.encode()).decode()
         else:
             form.update(client_id=provider.client_id, client_secret=provider.secret)
         return self._fetch(url, headers, urlencode(form))
@@ -120,20 +121,29 @@ class OidcClient:
             header, claims = (dict(json.loads(base64.urlsafe_b64decode(part + "=="))) for part in parts)
             audience = claims["aud"] if isinstance(claims["aud"], list) else [claims["aud"]]
             party = claims.get("azp", client if len(audience) == 1 else None)
-            faults = {
-                "is not signed": header["alg"] == "none" or not signature,
-                "is from another issuer": claims["iss"] != self._discovered["issuer"],
-                "is for another client": client not in audience or party != client,
-                "has expired, by the clock of this host": not time.time() < claims["exp"] + _CLOCK_SKEW_S,
-                "is not valid yet, by the clock of this host": time.time() + _CLOCK_SKEW_S < claims.get("nbf", 0),
-                "belongs to another login": claims.get("nonce") != _digest(f"nonce {seed}"),
-                "has no subject": not claims["sub"],
-            }
+            faults = [
+                (header["alg"] == "none" or not signature, msg("the provider's ID token is not signed")),
+                (claims["iss"] != self._discovered["issuer"], msg("the provider's ID token is from another issuer")),
+                (client not in audience or party != client, msg("the provider's ID token is for another client")),
+                (
+                    not time.time() < claims["exp"] + _CLOCK_SKEW_S,
+                    msg("the provider's ID token has expired, by the clock of this host"),
+                ),
+                (
+                    time.time() + _CLOCK_SKEW_S < claims.get("nbf", 0),
+                    msg("the provider's ID token is not valid yet, by the clock of this host"),
+                ),
+                (
+                    claims.get("nonce") != _digest(f"nonce {seed}"),
+                    msg("the provider's ID token belongs to another login"),
+                ),
+                (not claims["sub"], msg("the provider's ID token has no subject")),
+            ]
         except (ValueError, KeyError, TypeError):
             raise SundogError(msg("the provider's ID token is missing, encrypted or incomplete")) from None
-        for fault, applies in faults.items():
+        for applies, fault in faults:
             if applies:
-                raise SundogError(msg("the provider's ID token {fault}", fault=fault))
+                raise SundogError(fault)
         return claims
 
     def _endpoint(self, name: str) -> str:
@@ -160,32 +170,30 @@ class OidcClient:
         try:
             parts = urlsplit(url)
             connection = http.client.HTTPSConnection(parts.netloc, timeout=_TIMEOUT_S, context=self._provider.trust)
-            try:
-                connection.request(
-                    "POST" if form else "GET",
-                    parts._replace(scheme="", netloc="").geturl(),
-                    form,
-                    {"Accept": "application/json", **headers},
-                )
-                response = connection.getresponse()
-                text = response.read(_MAX_RESPONSE_BYTES)
-            finally:
-                connection.close()
+            response = bounded_http.request(
+                connection,
+                "POST" if form else "GET",
+                parts._replace(scheme="", netloc="").geturl(),
+                {"Accept": "application/json", **headers},
+                form,
+                deadline=time.monotonic() + _TIMEOUT_S,
+                max_bytes=_MAX_RESPONSE_BYTES,
+            )
         except (OSError, ValueError, http.client.HTTPException) as error:
             raise SundogError(
                 msg("{url} does not respond: {error}", url=url, error=error), msg("check oidc.issuer and oidc.ca_file")
             ) from None
         try:
-            answer = dict(json.loads(text))
+            answer = dict(json.loads(response.body))
         except (ValueError, TypeError):
             answer = {"error": msg("not a JSON object")}
         if response.status != 200 or "error" in answer:
             raise SundogError(
                 msg(
-                    "{url} returned {status}: {error_text}",
+                    "{url} returned {status}: {output}",
                     url=url,
                     status=response.status,
-                    error_text=error_text(answer) or response.reason,
+                    output=error_text(answer) or response.reason,
                 ),
                 msg("check oidc in console.yaml"),
             )

@@ -39,7 +39,7 @@ def choose_account(provider: OidcProvider, claims: Claims) -> MappedLogin:
     takes precedence over `rights`.
     """
     name = _trusted_name(provider, claims)
-    person = clean(name or msg("subject {sub}", sub=claims["sub"]), _MAX_PERSON_LENGTH)
+    person = clean(name or f"subject {claims['sub']}", _MAX_PERSON_LENGTH)
     memberships = _memberships(provider, claims) or []
     account = _own_account(provider, name)
     if account is None:
@@ -112,21 +112,21 @@ def _explain_refusal(provider: OidcProvider, claims: Claims) -> SundogError:
         referenced = claims.get("_claim_names")
         if isinstance(referenced, dict) and provider.groups_claim in referenced:
             return SundogError(
-                msg("{name} is in too many groups for the provider to list them", name=name or claims["sub"]),
+                msg("{user} is in too many groups for the provider to list them", user=name or claims["sub"]),
                 msg("have the provider send only the groups that are assigned to this application"),
             )
         return SundogError(
             msg(
-                "the provider sends no claim '{groups_claim}' for {name}",
+                "the provider sends no claim '{groups_claim}' for {user}",
                 groups_claim=provider.groups_claim,
-                name=name or claims["sub"],
+                user=name or claims["sub"],
             ),
             msg("have the provider send the groups, and check oidc.groups_claim and oidc.scopes"),
         )
     if uses_groups:
         return SundogError(
             msg(
-                "{name} has no account here, and is in none of oidc.groups and oidc.rights", name=name or claims["sub"]
+                "{user} has no account here, and is in none of oidc.groups and oidc.rights", user=name or claims["sub"]
             ),
             msg("join such a group at the provider, or have root add an entry to console.yaml"),
         )
@@ -136,9 +136,9 @@ def _explain_refusal(provider: OidcProvider, claims: Claims) -> SundogError:
         )
     if not _trusted_name(provider, claims):
         return SundogError(
-            msg("the provider has not verified {name}", name=name),
+            msg("the provider has not verified {user}", user=name),
             msg("verify it there, or use 'claim: sub'; with Entra ID, 'claim: oid'"),
         )
     return SundogError(
-        msg("{name} has no account here", name=name), msg("ask root to add it to oidc.users in console.yaml")
+        msg("{user} has no account here", user=name), msg("ask root to add it to oidc.users in console.yaml")
     )

@@ -16,6 +16,7 @@ from sundog.console.login import pam
 from sundog.console.service_remedies import restart_command
 from sundog.directories import make_directory
 from sundog.errors import SundogError
+from sundog.json_lines import encode_line
 from sundog.messages import msg
 from sundog.solaris.rbac import peer_uid
 from sundog.system.async_wait import wait_for
@@ -75,14 +76,14 @@ class PasswordChecker:
         try:
             reader, writer = await asyncio.open_unix_connection(self._path)
             with closing(writer):
-                writer.write(json.dumps([user, password, address]).encode() + b"\n")
+                writer.write(encode_line([user, password, address]))
                 return str(json.loads(await wait_for(reader.readline(), CHECK_TIMEOUT_S)))
         except (OSError, ValueError, asyncio.TimeoutError):
             raise SundogError(
                 msg("PAM did not respond"),
                 msg(
-                    "check the host's name service and the console's log, then: {restart_command}",
-                    restart_command=restart_command("console"),
+                    "check the host's name service and the console's log, then: {command}",
+                    command=restart_command("console"),
                 ),
             ) from None
         finally:
@@ -100,8 +101,8 @@ def _serve(listener: socket.socket, ended: int, uid: int) -> None:
                     signal.signal(signal.SIGCHLD, signal.SIG_DFL)
                     signal.alarm(CHECK_TIMEOUT_S)
                     user, password, address = json.loads(client.makefile("rb").readline(_MAX_REQUEST_BYTES))
-                    client.sendall(json.dumps(pam.check_password(user, password, address)).encode() + b"\n")
+                    client.sendall(encode_line(pam.check_password(user, password, address)))
                 except (OSError, AttributeError, MemoryError) as error:
-                    log(msg("sundog-console: cannot call PAM: {name}: {error}", name=type(error).__name__, error=error))
+                    log(f"sundog-console: cannot call PAM: {type(error).__name__}: {error}")
                 finally:
                     os._exit(0)

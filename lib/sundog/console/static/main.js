@@ -7,6 +7,7 @@ import { health } from "./base/health.js";
 import { formatTime, preferredLanguage, translate, setLanguage, t } from "./base/language.js";
 import { FRESH_MS } from "./base/query.js";
 import { link, path } from "./base/route.js";
+import { stateName } from "./base/states.js";
 import { banner, button, empty, errorBanner, loading, state, unsupportedNote } from "./base/widgets.js";
 import { builder } from "./builder/builder.js";
 import { availability } from "./views/availability.js";
@@ -95,7 +96,7 @@ function clusterPage(name, viewName, item) {
   const offered = views().filter((entry) => !entry.tab && (!entry.right || session.rights[name]?.[entry.right]));
   const { status } = cluster;
   const { stateLabel, tone } = health(cluster);
-  title(`${name}: ${translate(stateLabel)}`, view.label);
+  title(`${name}: ${stateName(stateLabel)}`, view.label);
   return [
     h("div.page-head", h("h1", name), h("span.pill", { role: "status" }, state(stateLabel, tone)),
       status && h("span.muted", describeKind(status), " · ", describeSource(status))),
@@ -144,7 +145,7 @@ function sidebar() {
       h("a", { href: "#/", ...current(!place) }, t("All clusters")),
       byName.map((cluster) => h("a.state", { key: cluster.name, href: link(cluster, "overview"),
         class: health(cluster).tone, ...current(name === cluster.name) },
-      h("span", cluster.name), h("small", translate(health(cluster).stateLabel)))),
+      h("span", cluster.name), h("small", stateName(health(cluster).stateLabel)))),
       h("a", { href: "#/builder/new-cluster", ...current(place === "builder") }, t("New cluster"))),
     userMenu());
 }
@@ -169,7 +170,8 @@ function page() {
 }
 
 setTheme(localStorage.theme ?? "auto");
-await Promise.all([setLanguage(preferredLanguage()), connect()]);
+await setLanguage(preferredLanguage());
+await connect();
 mount(document.getElementById("console"), page);
 setInterval(redraw, FRESH_MS / 2);
 document.addEventListener("visibilitychange", redraw);

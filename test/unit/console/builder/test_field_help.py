@@ -8,7 +8,8 @@ from sundog.config.load import validate
 from sundog.config.yaml_editor import with_value
 from sundog.console.builder import field_help
 from sundog.console.manual import Manual
-from sundog.language.matching import load_catalogue
+from sundog.language import PSEUDO
+from sundog.language.translation import translate
 from sundog.resource import parameters
 
 
@@ -59,9 +60,10 @@ def test_every_manual_link_leads_to_a_page_and_a_heading(fields):
 
 
 def test_every_text_has_its_japanese_with_the_same_literals(fields):
-    japanese = load_catalogue("ja")
     texts = texts_to_translate(fields)
-    assert [text for text in texts if text not in japanese] == []
+    japanese = {text: translate(text, "ja") for text in texts}
+    assert [text for text in texts if translate(text, PSEUDO) == text] == []
+    assert [text for text in texts if japanese[text] == text and re.search("[a-z]{3} [a-z]{3}", text)] == []
     for text in texts:
         assert set(re.findall("`[^`]*`", text)) == set(re.findall("`[^`]*`", japanese[text])), text
 

@@ -26,7 +26,7 @@ def convert_upload(name: str, raw: bytes) -> dict[str, Any]:
     return {
         "files": {FILE: result.cluster_yaml, **{file: decode_script(data) for file, data in result.files.items()}},
         "report": {key: report[key] for key in ("source", "counts", "todo", "assumed", "safety", "steps")},
-        "report_text": f"{result.report.format()}\n",
+        "report_text": result.report.format() + "\n",
     }
 
 
@@ -35,16 +35,14 @@ def _read_archive(name: str, raw: bytes) -> Source:
         with tarfile.open(fileobj=io.BytesIO(raw), mode="r:") as archive:
             members = {PurePosixPath(member.name): member for member in archive if not member.isdir()}
     except tarfile.TarError as error:
-        raise ConfigProblem(msg("{quoted} is not a tar archive", quoted=quoted(name)), _TAR_REMEDY) from error
+        raise ConfigProblem(msg("{file} is not a tar archive", file=quoted(name)), _TAR_REMEDY) from error
 
     def read(member: tarfile.TarInfo) -> bytes:
         return raw[member.offset_data : member.offset_data + member.size]
 
     configs = [path for path, member in members.items() if path.name == CONFIG_NAME and member.isfile()]
     if not configs:
-        raise ConfigProblem(
-            msg("{quoted} has no {config_name}", quoted=quoted(name), config_name=CONFIG_NAME), _TAR_REMEDY
-        )
+        raise ConfigProblem(msg("{file} has no {config_name}", file=quoted(name), config_name=CONFIG_NAME), _TAR_REMEDY)
     config = min(configs, key=lambda path: len(path.parts))
     folder = config.parent
     if folder.name == "etc" and not any(folder / SCRIPTS in path.parents for path in members):
@@ -57,7 +55,7 @@ def _read_archive(name: str, raw: bytes) -> Source:
     }
     if len(scripts) > MAX_FILES:
         raise ConfigProblem(
-            msg("{quoted} has more than {max_files} scripts", quoted=quoted(name), max_files=MAX_FILES),
+            msg("{file} has more than {max_files} scripts", file=quoted(name), max_files=MAX_FILES),
             msg("pack only the scripts that are used"),
         )
     files = {}
@@ -66,9 +64,7 @@ def _read_archive(name: str, raw: bytes) -> Source:
         if not member.isfile():
             unreadable[path] = Unreadable(msg("it is not a regular file"))
         elif member.size > MAX_FILE_BYTES:
-            unreadable[path] = Unreadable(
-                msg("it is larger than {max_file_bytes} MiB", max_file_bytes=MAX_FILE_BYTES >> 20)
-            )
+            unreadable[path] = Unreadable(msg("it is larger than {size} MiB", size=MAX_FILE_BYTES >> 20))
         else:
             files[path] = read(member)
     return Source(CONFIG_NAME, read(members[config]), files, unreadable)

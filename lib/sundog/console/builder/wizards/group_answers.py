@@ -9,7 +9,6 @@ from sundog.config.fields import Address, Cidr, Name, ZoneName
 from sundog.console.builder.wizards.findings import Findings, split_list
 from sundog.console.builder.wizards.offers import NetworkOffer, Offers
 from sundog.console.builder.wizards.typed_text import read_answer
-from sundog.messages import msg
 from sundog.platforms import PLATFORMS
 from sundog.resource.parts import zone_file
 from sundog.resource.parts.zone_file import ZoneFile
@@ -127,9 +126,7 @@ class GroupAnswers:
                 path = ""
             brand = self._choose("zone_brand", BRANDS)
             settings = (f"zonepath={path}", f"brand={brand}", "autoboot=false", "ip-type=shared")
-            self.zone_config = msg("create -b\n") + "".join(
-                msg("set {setting}\n", setting=setting) for setting in settings
-            )
+            self.zone_config = "create -b\n" + "".join(f"set {setting}\n" for setting in settings)
         self._data_path = zone_file.zonepath(self.zone, self.zone_config)
 
     def _ask_for_database(self) -> str:

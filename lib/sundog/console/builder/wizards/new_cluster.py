@@ -126,7 +126,9 @@ class _ClusterBuilder:
         rows = default if self._is_import or table not in self._given else split_list(self._given[table])
         if len(rows) > MAX_ROWS:
             raise SundogError(
-                msg("there are more than {max_rows} {table}", max_rows=MAX_ROWS, table=table),
+                msg("there are more than {limit} nodes", limit=MAX_ROWS)
+                if table == "nodes"
+                else msg("there are more than {limit} links", limit=MAX_ROWS),
                 msg("remove some of them"),
                 code="too-large",
             )

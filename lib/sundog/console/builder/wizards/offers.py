@@ -9,7 +9,6 @@ from sundog.config.sections.single_mode import SINGLE
 from sundog.control.operation_table import UNKNOWN_OP
 from sundog.control.replies.inventory import HostInventory, HostPool
 from sundog.core.cause import legacy
-from sundog.messages import msg
 from sundog.platforms import SOLARIS
 from sundog.resource import trait
 from sundog.resource.parts import zone_file
@@ -148,10 +147,7 @@ def _offer_pools(inventories: Inventories, owners: Mapping[str, str]) -> dict[st
     for node, found in inventories.items():
         for pool in found["pools"]:
             sightings.setdefault(pool["name"], []).append((node, pool))
-    return {
-        name: _offer_pool(name, sightings[name], owners.get(msg("pool {name}", name=name), ""))
-        for name in sorted(sightings)
-    }
+    return {name: _offer_pool(name, sightings[name], owners.get(f"pool {name}", "")) for name in sorted(sightings)}
 
 
 def _offer_pool(name: str, sightings: list[tuple[str, HostPool]], group: str) -> PoolOffer:
@@ -184,7 +180,7 @@ def _offer_zones(inventories: Inventories, owners: Mapping[str, str]) -> dict[st
     for node, zone in sightings:
         name = zone["name"]
         if name not in offers:
-            group = owners.get(msg("zone {name}", name=name), "")
+            group = owners.get(f"zone {name}", "")
             offers[name] = ZoneOffer(name, node, zone["state"], zone["path"], zone["brand"], zone["config"], [], group)
         if zone_file.sets_autoboot(zone["config"]):
             offers[name].autoboot_on.append(node)
@@ -219,9 +215,7 @@ def _offer_services(inventories: Inventories, owners: Mapping[str, str]) -> dict
     offers: dict[str, ServiceOffer] = {}
     for node, found in inventories.items():
         for fmri, state in found["services"].items():
-            offer = offers.setdefault(
-                fmri, ServiceOffer(fmri, [], [], owners.get(msg("service {fmri}", fmri=fmri), ""))
-            )
+            offer = offers.setdefault(fmri, ServiceOffer(fmri, [], [], owners.get(f"service {fmri}", "")))
             offer.nodes.append(node)
             if state != smf.DISABLED:
                 offer.running_on.append(node)

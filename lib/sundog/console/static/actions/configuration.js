@@ -78,7 +78,7 @@ async function applyChange(cluster, op, args) {
   const until = Date.now() + REMOVAL_TIMEOUT_MS;
   let answer = await callOperation(cluster.name, op, args);
   while (answer.ok && Object.keys(answer.leaving ?? {}).length) {
-    if (Date.now() > until) return { ok: false, error: Object.values(answer.leaving).join("; ") };
+    if (Date.now() > until) return { ok: false, error: Object.values(answer.leaving).map(translate).join("; ") };
     await new Promise((resume) => setTimeout(resume, 500));
     answer = await callOperation(cluster.name, op, { ...args, base_version: answer.version });
   }
@@ -162,7 +162,8 @@ export function versions(cluster) {
       command: (yes) => ["rollback", version, yes] });
   const heads = [t("Version"), t("Time"), t("Change"), t("User"), t("Comment"), t("Actions")];
   const line = (item, active) => row(item.version, item.version,
-    h("time", formatTime(item.time)), translate(item.change), item.author ?? "", item.comment ?? "",
+    h("time", formatTime(item.time)), translate(item.change), translate(item.author),
+    item.undoes ? translate(item.comment) : item.comment,
     item.version === active
       ? h("span.tag", t("Active"))
       : button(t("Roll back"), () => rollBack(item.version, active)));

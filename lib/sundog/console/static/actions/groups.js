@@ -3,10 +3,11 @@ import { callOperation, live, hasRight } from "../base/api.js";
 import { isSupported, managerOf, whyUnsupported } from "../base/capabilities.js";
 import { h } from "../base/dom.js";
 import { groupState, nodesOf, ownerOf, maintenanceOf } from "../base/health.js";
-import { formatDuration, reasonText, translate, t } from "../base/language.js";
+import { formatDuration, t, translate } from "../base/language.js";
 import { actionMenu } from "../base/menu.js";
 import { query } from "../base/query.js";
-import { renderReply, banner, button, state } from "../base/widgets.js";
+import { stateName } from "../base/states.js";
+import { renderReply, banner, button, marked, state } from "../base/widgets.js";
 import { openDialog, flagField } from "./dialog.js";
 import { resumeButton, suspend } from "./maintenance.js";
 import { actionButton, greyedButton, optionField } from "./unsupported.js";
@@ -32,7 +33,7 @@ function forecast({ preview }) {
       : fact(t("Duration"), expectedDuration(preview.request === "online" ? preview.start_s : preview.stop_s)),
     preview.others.length > 0 && fact(t("Also affected"), preview.others.map((item) => item.group).join(", ")),
     fact(t("Blocking processes"), obstacles.length
-      ? obstacles.map((text) => h("p", state(text, "warn"))) : t("None known.")));
+      ? obstacles.map((text) => h("p", marked(translate(text), "warn"))) : t("None known.")));
 }
 
 const remainderNote = (names) =>
@@ -53,7 +54,7 @@ export function progress({ status }, names) {
   return [names.filter((name) => status.groups[name]).slice(0, MAX_SHOWN).map((name) => {
     const group = status.groups[name];
     return h("p", h("strong", name), " ", state(groupState(status, name)), " ", nodesOf(group).join(", "), h("br"),
-      h("span.muted", translate(String(group.waits_for ?? "")) || reasonText(group.why, group.cause)));
+      h("span.muted", translate(group.waits_for) || translate(group.why)));
   }), remainderNote(names)];
 }
 
@@ -82,8 +83,8 @@ function followRequest(cluster, names, verb, label, target) {
     }
     const failed = known.filter((name) => outcomes.get(name) === "failed");
     const failure = (name) => banner("bad", h("div", h("strong.state.bad", t("Failed: {text}", { text: label })),
-      h("p", reasonText(groups[name].why, groups[name].cause)),
-      h("p", h("strong", name), " ", translate(groupState(now.status, name)), " ", nodesOf(groups[name]).join(", "))));
+      h("p", translate(groups[name].why)),
+      h("p", h("strong", name), " ", stateName(groupState(now.status, name)), " ", nodesOf(groups[name]).join(", "))));
     const others = names.filter((name) => !failed.includes(name));
     return [failed.slice(0, MAX_SHOWN).map(failure), remainderNote(failed), progress(now, others)];
   };

@@ -4,11 +4,11 @@ import { isSupported, managerOf } from "../base/capabilities.js";
 import { h } from "../base/dom.js";
 import { outcome } from "../base/forecast.js";
 import { drainOf, groupsOn } from "../base/health.js";
-import { formatTime, translate, t } from "../base/language.js";
+import { eventText, formatTime, t, translate } from "../base/language.js";
 import { actionMenu } from "../base/menu.js";
 import { query } from "../base/query.js";
 import { link } from "../base/route.js";
-import { banner, button, loading, renderReply, row, state, table } from "../base/widgets.js";
+import { banner, button, loading, renderReply, marked, row, state, table } from "../base/widgets.js";
 import { openDialog, flagField } from "./dialog.js";
 import { expectedDuration, noForecastNote } from "./groups.js";
 import { maintenancePeriod } from "./maintenance.js";
@@ -33,7 +33,7 @@ function drainPreview(cluster, node) {
     blocked.length > 0 && banner("warn", t("{n} of {all} groups would stay on {node}.", { ...counts, node })),
     table(t("Groups"), [t("Group"), t("To"), t("Downtime")], [
       blocked.map((item) => row(item.group, item.group,
-        [state(t("cannot move"), "bad"), obstacles(item).map((text) => h("p", translate(text)))], "–")),
+        [marked(t("cannot move"), "bad"), obstacles(item).map((text) => h("p", translate(text)))], "–")),
       free.map((item) => row(item.group, item.group, item.to ?? state("nowhere"), expectedDuration(item.away_s)))]),
   ];
 }
@@ -75,8 +75,8 @@ export function confirmByName(name, ...fields) {
 function fence(cluster, node) {
   const codes = "FENCED,FENCE-LEVEL,FENCE-FAILED,FENCE-WRONG,FENCE-STAYS-OFF";
   const reports = { nodes: node, codes, since: "10m", lines: 3 };
-  const report = (item) =>
-    h("p", h("time.muted", formatTime(item.time)), " ", state(item.text, item.code === "FENCED" ? "idle" : "bad"));
+  const report = (item) => h("p", h("time.muted", formatTime(item.time)), " ",
+    marked(eventText(item), item.code === "FENCED" ? "idle" : "bad"));
   openDialog(cluster, {
     title: `${t("Fence")}: ${node}`,
     confirm: t("Fence"),
@@ -116,8 +116,8 @@ export function testFence(cluster, node) {
 }
 
 export function fenceDevices(levels) {
-  return levels?.map((level) =>
-    h("div", level.device, " ", state(level.error || level.state || "unknown", level.error ? "bad" : "idle"))) ?? "–";
+  return levels?.map((level) => h("div", level.device, " ",
+    level.error ? marked(translate(level.error), "bad") : state(level.state || "unknown", "idle"))) ?? "–";
 }
 
 /** Returns a node's main action, and a menu of the others. */

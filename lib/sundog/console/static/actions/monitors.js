@@ -2,6 +2,7 @@
 import { callOperation, hasRight } from "../base/api.js";
 import { h } from "../base/dom.js";
 import { formatTime, formatDuration, translate, t } from "../base/language.js";
+import { stateName } from "../base/states.js";
 import { button, row, state, table } from "../base/widgets.js";
 import { openDialog, durationField, seconds } from "./dialog.js";
 
@@ -23,7 +24,7 @@ function test(cluster, item) {
 
 function failures(label, found) {
   const heads = [t("Time"), t("Node"), t("Effect"), t("Reason")];
-  const line = (item) => row(item.time, formatTime(item.time), item.node, translate(item.action), translate(item.why));
+  const line = (item) => row(item.time, formatTime(item.time), item.node, stateName(item.action), translate(item.why));
   return [h("h3", label, ": ", found.length), found.length > 0 && table(label, heads, found.map(line))];
 }
 

@@ -1,8 +1,9 @@
 // Actions on replicated datasets.
 import { callOperation, hasRight } from "../base/api.js";
 import { h } from "../base/dom.js";
-import { formatBytes, formatTime, translate, t } from "../base/language.js";
+import { formatBytes, formatTime, t, tIn, translate } from "../base/language.js";
 import { query } from "../base/query.js";
+import { stateName } from "../base/states.js";
 import { banner, button, renderReply, row, state, table } from "../base/widgets.js";
 import { flagField, openDialog } from "./dialog.js";
 import { progress } from "./groups.js";
@@ -19,8 +20,8 @@ async function runTask(cluster, op, args) {
   return {
     ok: false,
     error: failed.map(({ node, cause, differences }) =>
-      [`${node}: ${cause.detail || cause.code}`, ...differences].join("; ")).join("; "),
-    remedy: [...new Set(failed.map(({ cause }) => cause.remedy))].filter(Boolean).join("; "),
+      [`${node}: ${translate(cause.detail) || cause.code}`, ...differences.map(translate)].join("; ")).join("; "),
+    remedy: [...new Set(failed.map(({ cause }) => translate(cause.remedy)))].filter(Boolean).join("; "),
   };
 }
 
@@ -67,9 +68,9 @@ function describeLoss({ node, replica }) {
 /** Compares the copies of a group whose source is unknown or lost. Returns nothing for any other group. */
 export function comparisonTable({ copies }) {
   const rows = Object.entries(copies).filter(([, copy]) => copy.history).map(([node, { history }]) => row(node, node,
-    state(history.order, ORDER_TONES[history.order] ?? "idle"), translate(history.was_source ? "source" : "standby"),
+    state(history.order, ORDER_TONES[history.order] ?? "idle"), stateName(history.was_source ? "source" : "standby"),
     formatTime(history.last_start), formatTime(history.last_round)));
-  const heads = [t("Node"), t("Copy"), t("Last role"), t("Last start"), t("Last round")];
+  const heads = [t("Node"), tIn("noun", "Copy"), t("Last role"), t("Last start"), t("Last round")];
   return rows.length > 0 && table(t("Comparison of the copies"), heads, rows);
 }
 

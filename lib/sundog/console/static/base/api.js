@@ -1,6 +1,6 @@
 // The client of the web API: the session, the cluster states from the event stream, and operations.
 import { redraw } from "./dom.js";
-import { t } from "./language.js";
+import { language, learnTranslations, onLanguageChange, t } from "./language.js";
 import { closeStream, listen } from "./stream.js";
 
 const RECONNECT_MS = 2000;
@@ -21,15 +21,18 @@ let used = true;
 for (const type of ["keydown", "pointerdown"]) addEventListener(type, () => { used = true; }, true);
 // The user may have logged in again in another tab.
 addEventListener("focus", () => session.ended && connect());
+onLanguageChange(() => session.csrf && !session.ended && listen(session.csrf, onMessage));
 
 /** Sends a request and never throws. A failure is {ok: false, error, remedy}, and `lost` if no reply came. */
 export async function call(method, path, body, signal) {
   const { csrf } = session;
   const headers = { "Content-Type": "application/json", "X-CSRF-Token": csrf, ...!used && { "X-Background": "1" } };
+  headers["X-Language"] = language;
   used = false;
   try {
     const response = await fetch(`api/v1/${path}`, { method, headers, signal, body: JSON.stringify(body) });
     const answer = await response.json();
+    learnTranslations(answer, path.startsWith("builder/"));
     if (response.status === 403 && answer.code === "csrf-token") reconnect();
     if (response.status === 401 && csrf === session.csrf) {
       Object.assign(session, { ended: true, logins: answer.logins ?? session.logins });
@@ -114,6 +117,7 @@ function removeCluster(name) {
 
 async function updateCluster(cluster) {
   const before = live.clusters.get(cluster.name);
+  learnTranslations(cluster);
   cluster.receivedAt = performance.now();
   live.clusters.set(cluster.name, cluster);
   redraw();

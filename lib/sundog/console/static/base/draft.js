@@ -2,7 +2,7 @@
 import { callOperation, call, session } from "./api.js";
 import { redraw } from "./dom.js";
 import { download, fromBase64, toBase64 } from "./files.js";
-import { t } from "./language.js";
+import { language, onLanguageChange, t } from "./language.js";
 
 export const MAIN = "cluster.yaml";
 const TYPING_MS = 300;
@@ -51,6 +51,7 @@ class Draft {
   version = 0;
   platform = ""; // of the cluster; the form offers only what it has
   schema = null;
+  schemaLanguage = "";
   report = null; // the result of the last check
   checked = null; // the files of the last check
   failure = null;
@@ -67,6 +68,7 @@ class Draft {
     this.name = name;
     this.storageKey = `draft ${session.user} ${name}`;
     Object.assign(this, JSON.parse(sessionStorage.getItem(this.storageKey)));
+    onLanguageChange(() => this.enqueue(() => Object.assign(this, { schemaLanguage: "", checked: null })));
   }
 
   get changed() {
@@ -105,7 +107,11 @@ class Draft {
 
   async check() {
     const { files, base } = this;
-    this.schema ??= (await this.callWithRetry(() => builder("schema", { platform: this.platform }))).schema;
+    if (this.schemaLanguage !== language) {
+      const asked = language;
+      const { schema } = await this.callWithRetry(() => builder("schema", { platform: this.platform }));
+      Object.assign(this, { schema, schemaLanguage: asked });
+    }
     this.report = await this.callWithRetry(() => builder("check", { draft: files, base }));
     Object.assign(this, { checked: files, failure: null });
   }

@@ -2,6 +2,7 @@
 import { call, callOperation, session } from "./api.js";
 import { whyUnsupported } from "./capabilities.js";
 import { redraw } from "./dom.js";
+import { onLanguageChange } from "./language.js";
 
 export const FRESH_MS = 5000;
 const PAUSE_MS = 700;
@@ -13,6 +14,7 @@ const receivedAt = new WeakMap();
 addEventListener("hashchange", () => {
   for (const [key, { once }] of queries) if (once) queries.delete(key);
 });
+onLanguageChange(() => queries.clear());
 
 /** Returns whether a reply should have been replaced by now, as after the page was hidden. */
 export const isStale = (answer) => Date.now() - receivedAt.get(answer) > FORGET_MS;

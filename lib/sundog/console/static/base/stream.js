@@ -1,4 +1,5 @@
 // One event stream shared by all tabs. A browser opens at most six connections to a host, so six tabs would block.
+import { language } from "./language.js";
 
 const NAME = `sundog events ${location.pathname}`;
 const tabs = new BroadcastChannel(NAME);
@@ -14,7 +15,7 @@ export function listen(csrf, onMessage, steal = true) {
   tabs.onmessage = (event) => onMessage(event.data);
   const pass = ({ type, data }) => { tabs.postMessage({ type, data, csrf }); onMessage({ type, data, csrf }); };
   navigator.locks.request(NAME, steal ? { steal } : { signal }, () => signal.aborted || new Promise((release) => {
-    const source = new EventSource("api/v1/events");
+    const source = new EventSource(language === "en" ? "api/v1/events" : `api/v1/events?language=${language}`);
     for (const type of ["cluster", "removed", "alive", "ended", "error"]) source.addEventListener(type, pass);
     signal.onabort = () => { source.close(); release(); };
   })).catch((error) => {

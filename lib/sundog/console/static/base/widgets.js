@@ -2,6 +2,7 @@
 import { h } from "./dom.js";
 import { translate, t } from "./language.js";
 import { filter, setFilter } from "./route.js";
+import { stateName } from "./states.js";
 
 const TONES = {
   good: ["up", "online", "good", "answers", "chosen", "serves", "healthy", "ready", "active", "done"],
@@ -15,7 +16,8 @@ const TONE = new Map(Object.entries(TONES).flatMap(([tone, words]) => words.map(
 
 /** Each tone has a colour and a shape of its own (style/parts.css). */
 export const toneOf = (word) => TONE.get(word) ?? "idle";
-export const state = (word, tone = toneOf(word)) => h("span.state", { class: tone }, translate(word));
+export const marked = (text, tone) => h("span.state", { class: tone }, text);
+export const state = (word, tone = toneOf(word)) => marked(stateName(word), tone);
 export const empty = (text) => h("p.empty", text);
 export const loading = () => h("p.empty", { "aria-busy": true }, t("Loading…"));
 export const banner = (tone, ...content) =>

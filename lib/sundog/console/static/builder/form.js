@@ -1,6 +1,7 @@
 // Builds forms from the JSON Schema of cluster.yaml, which the types define themselves. No type is named here.
 import { h } from "../base/dom.js";
 import { translate, t } from "../base/language.js";
+import { stateName } from "../base/states.js";
 import { button, select } from "../base/widgets.js";
 import { helpOf, titleOf } from "./help.js";
 import { input, inputId, items, removeButton, shortForm } from "./inputs.js";
@@ -20,7 +21,7 @@ function offeredTypes(schema, chosen) {
 
 /** Returns the options of a pick-list of types. */
 function typeOptions(schema) {
-  return offeredTypes(schema).map((type) => [type, `${type} – ${t(branchOf(schema, type).title)}`]);
+  return offeredTypes(schema).map((type) => [type, `${type} – ${translate(branchOf(schema, type).title)}`]);
 }
 
 function problemNotes(problems) {
@@ -112,7 +113,7 @@ function adder(draft, schema, item, path, value) {
   return h("form.controls.adder", { key: "+", onsubmit: submit },
     named && nameInput(draft, schema, path, value),
     item.allOf && select({ name: "type", "aria-label": typeLabel }, typeOptions(item)),
-    h("button", t("Add to {name}", { name: schema.title ? t(schema.title) : path.at(-1) })));
+    h("button", t("Add to {name}", { name: schema.title ? translate(schema.title) : path.at(-1) })));
 }
 
 function rename(draft, path) {
@@ -157,7 +158,7 @@ function entry(draft, schema, path, value, required, own = false) {
   const head = [
     titleOf(schema, step),
     remark && h("span.tag", remark),
-    hasErrors(draft, path) && h("span.state.bad", translate("error")),
+    hasErrors(draft, path) && h("span.state.bad", stateName("error")),
   ];
   const content = () => [
     helpOf(schema, {}),

@@ -7,7 +7,7 @@ import { resumeButton } from "../actions/maintenance.js";
 import { resumeReplicationButton } from "../actions/replicas.js";
 import { hasRight } from "../base/api.js";
 import { isSupported } from "../base/capabilities.js";
-import { problemText, translate, t } from "../base/language.js";
+import { t, translate } from "../base/language.js";
 import { link } from "../base/route.js";
 import { button } from "../base/widgets.js";
 import { drillButton } from "./drills.js";
@@ -133,7 +133,7 @@ export const subjectName = ({ subject }) => subject.kind === "maintenance" ? tra
 
 /** A code of a later version has the coordinator's own message. */
 export function alarmSentence(problem) {
-  return ALARMS[problem.code]?.[1]?.({ name: subjectName(problem), node: problem.node }) ?? problemText(problem);
+  return ALARMS[problem.code]?.[1]?.({ name: subjectName(problem), node: problem.node }) ?? translate(problem.message);
 }
 
 /** Returns the button for the next step. A user who may not take that step is offered the log. */

@@ -4,6 +4,7 @@ import { formatDuration, formatTime, t, translate } from "../base/language.js";
 import { query } from "../base/query.js";
 import { link } from "../base/route.js";
 import { sortableTable } from "../base/sortable.js";
+import { stateName } from "../base/states.js";
 import { banner, card, commandLine, empty, filterBySearch, renderReply, search, state } from "../base/widgets.js";
 
 const DAY_S = 86400;
@@ -13,7 +14,7 @@ const LISTED_NODES = 4;
 
 /** Rounds down, so that a group that had an outage never shows 100 %. */
 function formatPercent({ percent }) {
-  return percent == null ? translate("unknown") : `${(Math.floor(percent * 1000) / 1000).toFixed(3)} %`;
+  return percent == null ? stateName("unknown") : `${(Math.floor(percent * 1000) / 1000).toFixed(3)} %`;
 }
 
 const formatDowntime = (seconds) => seconds ? formatDuration(seconds) : t("{n} s", { n: 0 });

@@ -1,6 +1,7 @@
 // Plots how long a monitor's checks took: one line for each node, over a band of the results.
 import { h } from "../base/dom.js";
-import { formatDuration, formatTime, language, t, timeZone, translate } from "../base/language.js";
+import { formatDuration, formatTime, language, t, timeZone } from "../base/language.js";
+import { stateName } from "../base/states.js";
 import { empty, state } from "../base/widgets.js";
 import uPlot from "../vendor/uplot/uPlot.esm.js";
 
@@ -74,7 +75,7 @@ function plotOptions(element, nodes, { within_s: limit, step_s: step }) {
     value: (_, seconds) => formatDuration(seconds),
   });
   const band = ([result, variable]) => ({
-    label: translate(result),
+    label: stateName(result),
     class: "band",
     scale: "band",
     fill: colour(variable),

@@ -8,16 +8,16 @@ import { drainOf, groupState, groupsOn, nodesOf } from "../base/health.js";
 import { formatTime, translate, t } from "../base/language.js";
 import { isStale, query } from "../base/query.js";
 import { link } from "../base/route.js";
-import { banner, button, card, commandLine, empty, loading, row, state, table } from "../base/widgets.js";
+import { banner, button, card, commandLine, empty, loading, marked, row, state, table } from "../base/widgets.js";
 
 const STEPS = ["blocked", "moving", "waiting", "done"];
 
 /** Without a drain, no group waits for anything. */
 function stepLabel(step, drain) {
-  if (step === "waiting" && !drain) return state(t("stays here"), "idle");
-  if (step === "blocked") return state(t("cannot move"), "bad");
-  if (step === "moving") return state(t("moving"), "busy");
-  return step === "waiting" ? state(t("waiting"), "idle") : state(t("moved"), "good");
+  if (step === "waiting" && !drain) return marked(t("stays here"), "idle");
+  if (step === "blocked") return marked(t("cannot move"), "bad");
+  if (step === "moving") return marked(t("moving"), "busy");
+  return step === "waiting" ? marked(t("waiting"), "idle") : marked(t("moved"), "good");
 }
 
 /** Derives a group's step from the status alone, for groups that the coordinator does not list. */
@@ -91,7 +91,7 @@ function verdict(cluster, node, answer, rows) {
     left.length > blocked && h("p", t("Groups still to move: {n}", { n: left.length - blocked })),
     blocked > 0
       && h("p", t("Groups that cannot move: {n}. Remove the obstacle, or take them offline.", { n: blocked })),
-    hazards.map(({ message, remedy }) => h("p", translate(`${message}; ${remedy}`))));
+    hazards.map(({ message, remedy }) => h("p", translate(message), "; ", translate(remedy))));
 }
 
 export function drainPage(cluster, node) {
@@ -108,7 +108,7 @@ export function drainPage(cluster, node) {
   const until = drain?.until ? t("until {text}", { text: formatTime(drain.until) }) : t("until it is resumed");
   const tools = [commandLine("node", "drain", node, "--reason", drain?.reason ?? "TEXT"),
     drain ? resumeButton(cluster, drain) : drainButton(cluster, node)];
-  const details = drain && [drain.reason, drain.by, until].join(" · ");
+  const details = drain && [drain.reason, translate(drain.by), until].join(" · ");
   return card(`${t("Drain")}: ${node}`, tools,
     h("p.muted", details ?? t("{node} is not being drained.", { node })),
     verdict(cluster, node, answer, rows),

@@ -3,9 +3,10 @@ import { writeNote } from "../actions/cluster.js";
 import { actionButton } from "../actions/unsupported.js";
 import { hasRight } from "../base/api.js";
 import { h } from "../base/dom.js";
-import { eventText, formatTime, formatDuration, language, translate, t } from "../base/language.js";
+import { eventText, formatDuration, formatTime, language, t } from "../base/language.js";
 import { query } from "../base/query.js";
 import { filter, setFilter } from "../base/route.js";
+import { stateName } from "../base/states.js";
 import { renderReply, button, card, commandLine, filterBy, paged, prose, row, state, table } from "../base/widgets.js";
 
 const [PAGE, FEW, MAX_ENTRIES] = [100, 300, 10000];
@@ -33,7 +34,7 @@ function filters({ status }) {
 
 /** Returns whether the entry's row shows the text. The English message counts too, because the manual quotes it. */
 function shows(item, text) {
-  const cells = [translate(item.severity), item.code, item.group, item.host || item.node, eventText(item), item.text];
+  const cells = [stateName(item.severity), item.code, item.group, item.host || item.node, eventText(item), item.text];
   const fold = (words) => words.normalize("NFKC").toLowerCase();
   return fold(cells.join("\n")).includes(fold(text));
 }

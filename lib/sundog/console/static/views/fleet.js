@@ -5,6 +5,7 @@ import { h } from "../base/dom.js";
 import { health, nodeState, worstFirst } from "../base/health.js";
 import { translate, t } from "../base/language.js";
 import { link } from "../base/route.js";
+import { stateName } from "../base/states.js";
 import { empty, loading, state, toneOf } from "../base/widgets.js";
 import { addClusterButton } from "./connections.js";
 import { problemList } from "./problems.js";
@@ -28,7 +29,7 @@ function summary(cluster) {
     cluster.reachable && status ? [
       figure(t("Nodes up"), nodesUp(status)), figure(t("Groups online"), groupsOnline(status)),
       h("div.rest", h("div.dots", Object.keys(status.nodes ?? {}).map((name) => {
-        const label = `${name}: ${translate(nodeState(status, name))}`;
+        const label = `${name}: ${stateName(nodeState(status, name))}`;
         const nodeTone = toneOf(nodeState(status, name));
         return h("span.state", { class: nodeTone, role: "img", "aria-label": label, title: label });
       })), problemList(cluster, 3)),

@@ -3,7 +3,7 @@ import { hasRight } from "../base/api.js";
 import { isSupported } from "../base/capabilities.js";
 import { h } from "../base/dom.js";
 import { groupState, ownerOf } from "../base/health.js";
-import { reasonText, translate, t } from "../base/language.js";
+import { t, translate } from "../base/language.js";
 import { logExcerpt } from "../base/log-excerpt.js";
 import { query } from "../base/query.js";
 import { link } from "../base/route.js";
@@ -28,8 +28,8 @@ export function failureCard(cluster, name, { logs, missing }) {
   const isShownByLog = ({ node, cause }) => logs.some((log) => log.node === node && log.resource === cause?.resource);
   return card(t("Why it failed"), isSupported(cluster, "explain") && commandLine("explain", name),
     logs.map(logExcerpt),
-    failures.filter((failure) => !isShownByLog(failure)).map(({ node, reason, cause }) =>
-      banner("warn", t("failed on {node}: {why}", { node, why: reasonText(reason, cause) }))),
+    failures.filter((failure) => !isShownByLog(failure)).map(({ node, reason }) =>
+      banner("warn", t("failed on {node}: {why}", { node, why: translate(reason) }))),
     Object.entries(missing).map(([node, error]) =>
       h("p.note", t("The log on {node} is not available: {why}", { node, why: translate(error) }))));
 }

@@ -5,8 +5,9 @@ import { hasRight } from "../base/api.js";
 import { isSupported, serviceManagerOf } from "../base/capabilities.js";
 import { h } from "../base/dom.js";
 import { isReasonPast, liveGroupState, nodesOf, ownerOf } from "../base/health.js";
-import { formatTime, reasonText, translate, t } from "../base/language.js";
+import { formatTime, t, translate } from "../base/language.js";
 import { query } from "../base/query.js";
+import { stateName } from "../base/states.js";
 import { renderReply, button, card, commandLine, empty, row, state, table, toneOf } from "../base/widgets.js";
 import { availabilityCard } from "./availability.js";
 import { failureCard, historyCards, methodLogs } from "./group-failures.js";
@@ -44,13 +45,12 @@ function resourceStates({ resources, watch }) {
 }
 
 function placement(cluster, name, { explain }) {
-  const fits = (verdict) => verdict === "fits" || verdict.startsWith("it takes over only on request");
-  const tone = (verdict) => verdict === "chosen" ? "good" : fits(verdict) ? "idle" : "warn";
+  const tone = (verdict, fits) => verdict === "chosen" ? "good" : fits ? "idle" : "warn";
   const mayMove = hasRight(cluster, "manage", name) && isSupported(cluster, "request:move", name);
   const movable = mayMove && explain.state === "online";
-  return table(t("Placement"), [t("Node"), t("Reason"), t("Actions")], explain.candidates.map(({ node, verdict }) =>
-    row(node, node, state(verdict, tone(verdict)),
-      movable && tone(verdict) === "idle" && button(t("Move here"), () => moveGroup(cluster, name, node)))));
+  const line = ({ node, verdict, fits }) => row(node, node, state(verdict, tone(verdict, fits)),
+    movable && fits && button(t("Move here"), () => moveGroup(cluster, name, node)));
+  return table(t("Placement"), [t("Node"), t("Reason"), t("Actions")], explain.candidates.map(line));
 }
 
 export function groupPage(cluster, name) {
@@ -70,8 +70,8 @@ export function groupPage(cluster, name) {
         fact(t("State"), state(liveGroupState(cluster, name))),
         fact(t("Node"), nodesOf(group).map((node) => nodeWithRole(group, node)).join(", ") || "–"),
         fact(t("Since"), `${group.earlier ? "< " : ""}${formatTime(group.since)}`),
-        fact(isReasonPast(group) ? t("Last move") : t("Reason"), reasonText(group.why, group.cause)),
-        fact(t("Waits for"), translate(String(group.waits_for ?? ""))),
+        fact(isReasonPast(group) ? t("Last move") : t("Reason"), translate(group.why)),
+        fact(t("Waits for"), translate(group.waits_for)),
         fact(t("Placement"), translate(group.misplaced)))),
     failureCard(cluster, name, failed),
     problemCard(cluster, name),
@@ -93,5 +93,5 @@ export function groupPage(cluster, name) {
 }
 
 function nodeWithRole(group, node) {
-  return group.active_on?.[node] === "promoted" ? `${node} (${t("promoted")})` : node;
+  return group.active_on?.[node] === "promoted" ? `${node} (${stateName("promoted")})` : node;
 }

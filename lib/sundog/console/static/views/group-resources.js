@@ -1,7 +1,8 @@
 // What a group consists of: a drawing of the dependencies, and each resource's type and settings.
 import { h, redraw } from "../base/dom.js";
-import { translate, t } from "../base/language.js";
+import { t } from "../base/language.js";
 import { query } from "../base/query.js";
+import { stateName } from "../base/states.js";
 import { card, commandLine, row, table, toneOf } from "../base/widgets.js";
 
 const BOX = { width: 184, height: 66 };
@@ -64,7 +65,7 @@ function box(item, [x, y], size, hasFailed) {
     h("rect", { ...size, rx: 8 }),
     h("text.name", { x: 12, y: 20 }, fit(item.resource)),
     h("text", { x: 12, y: 38 }, fit(setting || item.type)),
-    h("text.condition", { x: 12, y: 56 }, translate(label)));
+    h("text.condition", { x: 12, y: 56 }, stateName(label)));
 }
 
 function drawing(resources, failed) {

@@ -3,9 +3,10 @@ import { groupActions, manyGroupButtons } from "../actions/groups.js";
 import { hasRight } from "../base/api.js";
 import { h } from "../base/dom.js";
 import { isReasonPast, liveGroupState, nodesOf, toneRank } from "../base/health.js";
-import { reasonText, translate, t } from "../base/language.js";
+import { t, translate } from "../base/language.js";
 import { filter, link } from "../base/route.js";
 import { sortableTable } from "../base/sortable.js";
+import { stateName } from "../base/states.js";
 import { card, filterBy, search, filterBySearch, state, toneOf } from "../base/widgets.js";
 import { wizardButtons } from "../wizards/wizards.js";
 import { groupPage } from "./group-page.js";
@@ -13,13 +14,13 @@ import { replicaSummary } from "./replicas.js";
 
 const PAGE = 50;
 
-const reason = (group) => reasonText(group.why, group.cause);
+const reason = (group) => translate(group.why);
 
 function resources(group) {
   return h("div.words", Object.entries(group.resources).map(([name, reported]) => {
     const stateLabel = group.watch?.[name]?.state === "bad" ? "unhealthy" : reported;
-    return h("span.state", { class: toneOf(stateLabel), title: translate(stateLabel) }, name,
-      !["online", "disabled"].includes(stateLabel) && ` (${translate(stateLabel)})`);
+    return h("span.state", { class: toneOf(stateLabel), title: stateName(stateLabel) }, name,
+      !["online", "disabled"].includes(stateLabel) && ` (${stateName(stateLabel)})`);
   }));
 }
 
@@ -55,7 +56,7 @@ function list(cluster) {
   const all = Object.entries(status.groups)
     .map(([name, group]) => ({ name, group, stateLabel: liveGroupState(cluster, name) }));
   const isFailed = ({ stateLabel }) => toneOf(stateLabel) === "bad";
-  const found = filterBySearch(all, ({ name, stateLabel }) => `${name} ${translate(stateLabel)}`)
+  const found = filterBySearch(all, ({ name, stateLabel }) => `${name} ${stateName(stateLabel)}`)
     .filter(({ group }) => !filter("host") || nodesOf(group).includes(filter("host")))
     .sort((a, b) => isFailed(b) - isFailed(a));
   const canManage = all.some(({ name }) => hasRight(cluster, "manage", name));

@@ -10,6 +10,7 @@ import { formatDuration, translate, t } from "../base/language.js";
 import { query } from "../base/query.js";
 import { link } from "../base/route.js";
 import { hasSites, nodesBySite, siteOf } from "../base/sites.js";
+import { stateName } from "../base/states.js";
 import { renderReply, banner, button, card, commandLine, row, state, table, toneOf } from "../base/widgets.js";
 import { drainPage } from "./drain.js";
 import { maintenanceBanners } from "./overview.js";
@@ -21,7 +22,7 @@ const inSiteOrder = (status) => [...nodesBySite(status).values()].flat();
 
 function describeLink(item) {
   const silence = item.for_s ? ` (${formatDuration(item.for_s)})` : "";
-  return `${item.link} · ${translate(item.state)}${silence}`;
+  return `${item.link} · ${stateName(item.state)}${silence}`;
 }
 
 function linkMatrix(names, links) {
@@ -41,7 +42,7 @@ function linkMatrix(names, links) {
 
 function votes(cluster, { quorum }) {
   const removable = (item) => hasRight(cluster, "configure") && ["disk", "witness"].includes(item.kind);
-  const line = ([name, item]) => row(name, name, translate(item.kind), state(item.state, item.answers ? "good" : "bad"),
+  const line = ([name, item]) => row(name, name, stateName(item.kind), state(item.state, item.answers ? "good" : "bad"),
     removable(item) && button(t("Remove"), () => removeMember(cluster, "quorum", name)));
   return [
     quorum.waits && banner("warn", translate(quorum.waits)),

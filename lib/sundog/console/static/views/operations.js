@@ -9,7 +9,7 @@ import { isSupported, whyUnsupported } from "../base/capabilities.js";
 import { h } from "../base/dom.js";
 import { formatTime, translate, t } from "../base/language.js";
 import { query } from "../base/query.js";
-import { renderReply, card, commandLine, empty, row, state, table } from "../base/widgets.js";
+import { renderReply, card, commandLine, empty, marked, row, state, table } from "../base/widgets.js";
 import { maintenanceBanners } from "./overview.js";
 
 function tasks(cluster) {
@@ -56,7 +56,7 @@ function alerts(cluster, rows) {
   const line = (item) => row(item.alert, item.alert, item.type,
     item.ping_s ? `ping: ${item.ping_s}s` : [...item.when, ...item.groups].join(", ") || t("Every incident"),
     item.waiting,
-    item.trouble ? state(item.trouble, "bad") : "–",
+    item.trouble ? marked(translate(item.trouble), "bad") : "–",
     hasRight(cluster, "manage")
       && actionButton(cluster, "alert-test", t("Test"), () => testAlert(cluster, item.alert)));
   return table(t("Alerts"), heads, rows.map(line));
@@ -73,7 +73,7 @@ function linkEvents({ events }) {
 function historyCard(done) {
   const title = t("Actions in this window");
   const line = ({ time, command, answer }) => row(time, h("time", formatTime(time)), commandLine(command),
-    answer.ok ? translate(answer.text) : state(answer.error, "bad"));
+    answer.ok ? translate(answer.text) : marked(translate(answer.error), "bad"));
   return card(title, null, table(title, [t("Time"), t("Command"), t("Message")], done.map(line)));
 }
 

@@ -7,6 +7,7 @@ import { drainOf, isDrainComplete } from "../base/health.js";
 import { formatTime, translate, t } from "../base/language.js";
 import { query } from "../base/query.js";
 import { link } from "../base/route.js";
+import { stateName } from "../base/states.js";
 import { renderReply, banner, card, commandLine } from "../base/widgets.js";
 import { firstGroupCard } from "../wizards/wizards.js";
 import { incidentTable } from "./incidents.js";
@@ -22,14 +23,14 @@ function drainLink(cluster, item) {
 }
 
 function describeMaintenance(status, item) {
-  if (isDrain(status, item) && !isDrainComplete(status, item)) return translate("draining");
-  return item.factor ? t("multiplied by {n}", { n: item.factor }) : translate(item.done);
+  if (isDrain(status, item) && !isDrainComplete(status, item)) return stateName("draining");
+  return item.factor ? t("multiplied by {n}", { n: item.factor }) : stateName(item.done);
 }
 
 export function maintenanceBanners(cluster, wanted = () => true) {
   return (cluster.status.maintenance ?? []).filter(wanted).map((item) => banner("held",
     h("div", h("strong", `${translate(item.what)}: ${describeMaintenance(cluster.status, item)}`), " ", item.reason,
-      h("p.muted", item.by, " · ",
+      h("p.muted", translate(item.by), " · ",
         item.until ? t("until {text}", { text: formatTime(item.until) }) : t("until it is resumed"))),
     h("div.tools", drainLink(cluster, item), resumeButton(cluster, item))));
 }

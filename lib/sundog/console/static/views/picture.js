@@ -4,10 +4,11 @@ import { hasRight } from "../base/api.js";
 import { isSupported } from "../base/capabilities.js";
 import { h } from "../base/dom.js";
 import { isSilent, liveGroupState, liveNodeState, nodesOf, ownerOf } from "../base/health.js";
-import { translate, t } from "../base/language.js";
+import { t } from "../base/language.js";
 import { query } from "../base/query.js";
 import { link } from "../base/route.js";
 import { hasSites, nodesBySite } from "../base/sites.js";
+import { stateName } from "../base/states.js";
 import { state, toneOf } from "../base/widgets.js";
 
 const ICONS = {
@@ -62,13 +63,13 @@ function chip(cluster, name, node, dense, from) {
     class: toneOf(stateLabel),
     href: link(cluster, "groups", name),
     "data-group": name,
-    title: translate(stateLabel),
+    title: stateName(stateLabel),
     created: from && ((element) => glide(element, from)),
   };
   return h("a.chip", props,
     h("strong.state", { class: toneOf(stateLabel) }, name),
-    (!dense || stateLabel !== "online") && h("span", translate(stateLabel)),
-    !dense && h("small", role && role !== "started" && [h("strong", translate(role)), " · "],
+    (!dense || stateLabel !== "online") && h("span", stateName(stateLabel)),
+    !dense && h("small", role && role !== "started" && [h("strong", stateName(role)), " · "],
       Object.keys(group.resources).join(" · ")));
 }
 
@@ -96,7 +97,7 @@ function wiring(names, links, up) {
     return h("g", { class: toneOf(stateLabel) }, h("line.rail", { x1: 0, x2: "100%", y1: y, y2: y }), states && [
       h("line.drop", { x1: x, x2: x, y1: 0, y2: y }),
       stateLabel === "up" ? h("circle", { cx: x, cy: y, r: 4 }) : h("path", { d: `M${x - 4} ${y - 4}l8 8m0-8l-8 8` }),
-      h("text", { x: 24 + 10 * names.length, y: y - 6 }, `${name} · ${translate(stateLabel)}`)]);
+      h("text", { x: 24 + 10 * names.length, y: y - 6 }, `${name} · ${stateName(stateLabel)}`)]);
   }));
 }
 
@@ -114,7 +115,7 @@ function votes(cluster) {
     ? t("At least {n} of {all} votes present, {needed} needed for quorum", counts)
     : t("{n} of {all} votes present, {needed} needed for quorum", counts);
   const vote = ([name, item]) => h("div.vote", { key: name }, icon(item.kind),
-    h("div", h("strong", name), " ", h("span.muted", translate(item.kind)),
+    h("div", h("strong", name), " ", h("span.muted", stateName(item.kind)),
       h("div", state(item.state, item.answers ? "good" : "bad"))));
   return h("div.votes",
     h("div", h("h3", t("Votes")), h("span.muted", tally)),

@@ -1,7 +1,7 @@
 // The dialog behind "Show log": a problem in full, the output of its group's failed methods, and the latest events.
 import { openDialog } from "../actions/dialog.js";
 import { h } from "../base/dom.js";
-import { eventText, formatTime, problemText, t } from "../base/language.js";
+import { eventText, formatTime, t, translate } from "../base/language.js";
 import { logExcerpt } from "../base/log-excerpt.js";
 import { query } from "../base/query.js";
 import { empty, renderReply } from "../base/widgets.js";
@@ -21,7 +21,7 @@ export function showLog(cluster, problem, host) {
   const filters = group ? { groups: group } : { severity: "warning", ...host && { hosts: host } };
   openDialog(cluster, {
     title: t("Log of {name}", { name: group || host || cluster.name }),
-    text: [problemText(problem), h("br"), h("span.muted", problemText(problem, "remedy"))],
+    text: [translate(problem.message), h("br"), h("span.muted", translate(problem.remedy))],
     preview: (_, now) => [
       group && now.status?.groups[group] && methodLogs(now, group).logs.map(logExcerpt),
       h("h3", t("Latest events")),

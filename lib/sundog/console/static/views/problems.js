@@ -2,7 +2,7 @@
 import { isCurrent, hasRight } from "../base/api.js";
 import { h } from "../base/dom.js";
 import { health, problemTone } from "../base/health.js";
-import { formatTime, problemText, t } from "../base/language.js";
+import { formatTime, t, translate } from "../base/language.js";
 import { link } from "../base/route.js";
 import { card, commandLine, paged, row, state, table } from "../base/widgets.js";
 import { alarmButton, alarmSentence, subjectName } from "./alarms.js";
@@ -22,8 +22,8 @@ const keyOf = (problem) => `${problem.code} ${problem.subject.name} ${problem.no
 /** Returns the problem's sentence, which unfolds to the coordinator's message and remedy. */
 function alarm(problem) {
   return h("details.alarm", h("summary", { title: t("Show details") }, alarmSentence(problem)),
-    h("p", problemText(problem), " ", h("span.tag", { lang: "en" }, problem.code)),
-    h("p.muted", problemText(problem, "remedy")));
+    h("p", translate(problem.message), " ", h("span.tag", { lang: "en" }, problem.code)),
+    h("p.muted", translate(problem.remedy)));
 }
 
 /** Returns the note that replaces an empty list of problems. */

@@ -4,7 +4,7 @@ import { callOperation } from "../base/api.js";
 import { h, redraw } from "../base/dom.js";
 import { MAIN, draftOf } from "../base/draft.js";
 import { groupState } from "../base/health.js";
-import { reasonText, t, translate } from "../base/language.js";
+import { learnTranslations, t, translate } from "../base/language.js";
 import { link } from "../base/route.js";
 import { banner, button, errorBanner, loading, state } from "../base/widgets.js";
 import { failureCard, methodLogs } from "../views/group-failures.js";
@@ -45,6 +45,7 @@ class GroupWizard extends WizardState {
   async askNodes() {
     this.isAsking = true;
     this.inventory = await afterLogin(() => callOperation(this.name, "inventory"));
+    learnTranslations(this.inventory, true);
     this.isAsking = false;
     redraw();
   }
@@ -227,7 +228,7 @@ function finishButtons(wizard, cluster) {
 
 /** Says why the new group does not run, or that it runs only after a failure. */
 function startNotice(group) {
-  const why = h("p", reasonText(group.why, group.cause));
+  const why = h("p", translate(group.why));
   const hasFailed = group.failures.length > 0;
   if (group.state === "online") return hasFailed && banner("warn", t("The group runs, but it has failed before."));
   if (hasFailed) return banner("bad", h("div", h("strong", t("The group failed to start.")), why));

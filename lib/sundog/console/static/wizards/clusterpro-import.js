@@ -59,7 +59,7 @@ export function importReport({ report, report_text: text }) {
     section(t("Assumptions of the import"), report.assumed),
     section(t("Where Sundog behaves differently"), report.safety),
     section(t("Commands for the cut-over"), report.steps),
-    h("div", button(t("Save the full report"), () => download("report.txt", text))));
+    h("div", button(t("Save the full report"), () => download("report.txt", translate(text)))));
 }
 
 export function startStep(wizard) {

@@ -1,6 +1,7 @@
 // The questions of the wizard "Add group".
 import { h } from "../base/dom.js";
-import { t, translate } from "../base/language.js";
+import { t } from "../base/language.js";
+import { stateName } from "../base/states.js";
 import { banner } from "../base/widgets.js";
 import {
   checklistField, columns, findingsOf, flagField, listOf, radioField, selectField, textField,
@@ -38,7 +39,7 @@ export function purposeStep(wizard, choose) {
 }
 
 function zoneFields(wizard) {
-  const describe = (zone) => t("{brand}, {path}; {state} on {node}", { ...zone, state: translate(zone.state) });
+  const describe = (zone) => t("{brand}, {path}; {state} on {node}", { ...zone, state: stateName(zone.state) });
   const zones = wizard.plan.offers.zones.map((zone) => (
     { value: zone.name, text: inGroup(zone) || describe(zone), disabled: Boolean(zone.group) }
   ));

@@ -1,6 +1,7 @@
 // The state of a wizard. The page keeps the answers, and the server turns them into a plan after each change.
 import { call, session } from "../base/api.js";
 import { redraw } from "../base/dom.js";
+import { language, learnTranslations } from "../base/language.js";
 
 const TYPING_MS = 250;
 const RETRY_MS = 3000;
@@ -29,7 +30,7 @@ export class WizardState {
   failure = null;
   showsErrors = false; // whether the user has tried to leave this step
   busy = false;
-  #planned = []; // the arguments of the last request
+  #planned = []; // the arguments and the language of the last request
   #running = null;
   #typedAt = 0;
   #retryAt = Infinity;
@@ -48,7 +49,7 @@ export class WizardState {
   }
 
   get isSettled() {
-    const now = Object.values(this.#request());
+    const now = [...Object.values(this.#request()), language];
     return !this.#running && now.every((value, index) => value === this.#planned[index]);
   }
 
@@ -120,9 +121,11 @@ export class WizardState {
 
   async #fetchPlan() {
     const request = this.#request();
+    const planned = [...Object.values(request), language];
     this.#retryAt = Infinity;
     const answer = await callWizard(this.route, request);
-    this.#planned = Object.values(request);
+    this.#planned = planned;
+    learnTranslations(this.imported, true);
     this.#running = null;
     this.failure = answer.ok ? null : answer;
     if (answer.ok) this.plan = answer;
