@@ -6,7 +6,7 @@ import pytest
 import yaml
 
 from sundog.config.load import validate
-from sundog.language.matching import translate_line
+from sundog.language.translation import translate
 from sundog.resource import parameters
 from unit.clusterpro.importer.samples import TEXT, add, ready, run, todo
 from unit.clusterpro.importer.test_sections import with_monitor, with_resource
@@ -34,7 +34,7 @@ def test_table_shows_both_sides_and_marks_the_difference():
         ["1 x shutdown of the host", "1 x reset of the host", "TODO"],
     ]
     assert row.plain()["differences"] == ["actions"]
-    japanese = "".join(row.format(lambda text: translate_line(text, "ja"))[2:])
+    japanese = "".join(row.format(lambda text: translate(text, "ja"))[2:])
     assert set(re.findall("[a-z]{2,}", japanese)) == {"failover"}
 
 
