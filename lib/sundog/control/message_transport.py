@@ -20,7 +20,11 @@ def encode_document(document: Mapping[str, Any]) -> bytes:
 
 async def encode_with_ids(document: Mapping[str, Any]) -> bytes:
     """Return the document as JSON. The IDs are left out if they would make it too large for its reader."""
-    descriptions = await _map_in_batches(message_codec.describe, message_codec.find_messages(document))
+    messages = message_codec.find_messages(document)
+    descriptions = await _map_in_batches(message_codec.describe, messages)
+    if any(message.context or " " not in message for message in messages):
+        # Such a text may also be a name, so its description must say where it applies.
+        descriptions = message_codec.attach(document)[message_codec.KEY]
     if descriptions:
         encoded = encode_document({**document, message_codec.KEY: descriptions})
         if len(encoded) < MAX_MESSAGE_BYTES:
@@ -33,8 +37,14 @@ async def restore_ids(document: dict[str, Any]) -> dict[str, Any]:
     descriptions = document.get(message_codec.KEY)
     if not isinstance(descriptions, list):
         return document
-    messages = await _map_in_batches(message_codec.rebuild, descriptions)
+    messages = await _map_in_batches(_rebuild_early, descriptions)
     return dict(message_codec.restore({**document, message_codec.KEY: messages}))
+
+
+def _rebuild_early(description: Any) -> Any:
+    """Return the message, which describes itself. A description that is limited to some keys must stay."""
+    is_limited = isinstance(description, dict) and "keys" in description
+    return description if is_limited else message_codec.rebuild(description)
 
 
 async def _map_in_batches(convert: Callable[[Any], Any], items: Sequence[Any]) -> list[Any]:

@@ -51,6 +51,18 @@ def test_foreign_text_differs_from_an_entry_of_an_earlier_release():
     assert translate(entries[0]["text"], "qps") == "/data: {write} error"
 
 
+def test_reading_and_copying_an_entry_does_not_rebuild_its_text(monkeypatch):
+    line = encode_entry(make_entry("NOTE", "notice", FULL, "", ""))
+    monkeypatch.delattr(message_codec, "rebuild")
+    assert encode_entry(parse_entry(line.encode())) == line
+
+
+@pytest.mark.parametrize("description", [7, {}, {"id": "another text"}])
+def test_damaged_description_leaves_the_english(description):
+    stored = {**make_entry("NOTE", "notice", FULL, "", ""), message_codec.KEY: [description]}
+    assert translate(parse_entry(json.dumps(stored).encode())["text"], "qps") == "pool tank is full"
+
+
 def test_masked_password_is_not_stored_in_an_argument():
     text = msg("cannot reach {url}", url="https://ann:hunter2@db/")
     assert "hunter2" not in encode_entry(make_entry("NOTE", "notice", text, "", ""))
@@ -81,6 +93,12 @@ def test_ids_are_left_out_of_a_reply_that_they_would_make_too_large(monkeypatch)
     assert message_transport.MAX_MESSAGE_BYTES == size_limits.MAX_MESSAGE_BYTES
     monkeypatch.setattr(message_transport, "MAX_MESSAGE_BYTES", 50)
     assert json.loads(asyncio.run(message_transport.encode_with_ids({"error": FULL}))) == {"error": FULL}
+
+
+def test_name_that_equals_a_message_is_not_translated():
+    encoded = asyncio.run(message_transport.encode_with_ids({"group": "silent", "state": msg("silent")}))
+    reply = asyncio.run(message_transport.restore_ids(json.loads(encoded)))
+    assert translate(reply["group"], "qps") == "silent" != translate(reply["state"], "qps")
 
 
 def test_other_tasks_run_while_a_long_reply_is_restored():
