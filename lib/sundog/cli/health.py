@@ -8,11 +8,13 @@ from typing import TYPE_CHECKING
 import click
 
 from sundog.cli.parts import dialogue
+from sundog.cli.parts.click_messages import describe_click_error
 from sundog.cli.parts.command_context import Session, json_option, pass_session
 from sundog.cli.parts.durations import parse_seconds
 from sundog.control.client import Control
 from sundog.errors import SundogError
 from sundog.health.problem_codes import CRITICAL, DEGRADED, OK, SEVERITIES, STOPPED
+from sundog.language import ENGLISH, current_language
 from sundog.language.records import localise_problem
 from sundog.language.translation import translate
 from sundog.messages import join, msg
@@ -44,9 +46,10 @@ class PluginCommand(click.Command):
         try:
             return super().parse_args(ctx, args)
         except click.UsageError as error:
+            text = error.format_message() if current_language() == ENGLISH else describe_click_error(error)
             if not ctx.ensure_object(Session).json:
-                dialogue.echo(plugin_line(EXIT_UNKNOWN, error.format_message()))  # only standard output is shown there
-            raise PluginUsageError(error.format_message(), ctx) from error
+                dialogue.echo(plugin_line(EXIT_UNKNOWN, text))  # only standard output is shown there
+            raise PluginUsageError(text, ctx) from error
 
 
 def parse_plugin_timeout(context: click.Context, option: click.Parameter, value: str) -> float:

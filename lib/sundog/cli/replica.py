@@ -19,6 +19,7 @@ from sundog.control.client import REPLY_TIMEOUT_S, Control
 from sundog.control.operation_table import MAX_RESTART_WAIT_S
 from sundog.messages import join, msg
 from sundog.terminal import formatting, replicas
+from sundog.terminal.vocabulary import word
 
 if TYPE_CHECKING:
     from sundog.control.replies.common import ChangedReply
@@ -444,7 +445,7 @@ def report_task(session: Session, task: str, reply: ReplicaTaskReply, lines: Seq
         reasons = join(
             "; ",
             (
-                msg("on {node}: {detail}", node=node, detail=cause["detail"] or cause["code"])
+                msg("on {node}: {detail}", node=node, detail=cause["detail"] or word(cause["code"]))
                 for node, cause in causes.items()
             ),
         )

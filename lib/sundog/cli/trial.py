@@ -19,7 +19,7 @@ from sundog.terminal import formatting
 from sundog.terminal.vocabulary import word
 from sundog.trial import report, zone
 from sundog.trial.anonymise import Anonymiser
-from sundog.trial.cleanup import NAME, TRIAL_DIRECTORY, TrialFailed
+from sundog.trial.cleanup import NAME, TRIAL_DIRECTORY, TrialFailed, label_object
 from sundog.trial.command_recorder import CommandRecorder
 from sundog.trial.host_actions import CLEAN_COMMAND, TrialActions
 from sundog.trial.one_host import TrialOptions, one_host_steps
@@ -412,7 +412,7 @@ def clean_leftovers(session: Session, here: LocalTestHost) -> int:
         raise Failed(join("; ", errors))
     session.record_change(bool(objects))
     session.print_result(
-        msg("removed: {objects}", objects=", ".join(objects))
+        msg("removed: {objects}", objects=join(", ", map(label_object, objects)))
         if objects
         else msg("no self-test has left anything on this host"),
         {"ok": True, "removed": objects},

@@ -53,7 +53,7 @@ def _copy_row(replica: ReplicaInfo, node: str) -> Row:
 def describe_copy(replica: ReplicaInfo, copy: ReplicaCopyStatus) -> str:
     condition = copy["condition"]
     if condition == "failing" and copy["cause"]:
-        return msg("failing: {detail}", detail=copy["cause"]["detail"] or copy["cause"]["code"])
+        return msg("failing: {detail}", detail=copy["cause"]["detail"] or word(copy["cause"]["code"]))
     if condition == "copying" and copy["full_copy"]:
         return msg("full copy {progress}", progress=describe_full_copy(copy["full_copy"]))
     if condition == "source":

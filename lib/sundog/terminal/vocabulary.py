@@ -64,6 +64,7 @@ _WORDS = {
     "passed": msg("passed"),
     "skipped": msg("skipped"),
     "done": msg("done"),
+    "unreachable": msg("unreachable"),
     # Secrets
     "missing": msg("missing"),
     "modified": msg("modified"),
