@@ -6,7 +6,7 @@ from typing import Annotated, Any, Iterator, NamedTuple, Optional
 
 from sundog.config.fields import Duration, Field
 from sundog.config.monitor_fields import DatabaseLevel, PasswordFile, Port, ServerHost
-from sundog.messages import msg
+from sundog.messages import msg, msg_in
 from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.sql.child_process_driver import IsolatedDatabase
 from sundog.monitor.parts.sql.config_keys import ConnectionKey, ConnectionPolicy, LagKey, LevelKey, TableKey
@@ -61,7 +61,7 @@ class OdbcSource(Field):
 
     @classmethod
     def told(cls, text: str) -> str:
-        return msg("the source")  # the value may contain a password
+        return msg_in("ODBC", "the source")  # the value may contain a password
 
     @classmethod
     def objection(cls, text: str) -> str:

@@ -2,7 +2,7 @@
 
 from typing import Iterator, Mapping
 
-from sundog.messages import join, msg
+from sundog.messages import join, msg, msg_in
 from sundog.replication.model import Dataset, Manifest, ManifestDataset, PoolView
 from sundog.replication.planning.copies import describe_copy
 from sundog.replication.planning.names import ROUND_SNAPSHOT, STAGING_PREFIX, absolute_name, is_round_snapshot
@@ -92,7 +92,7 @@ def _compare_dataset(dataset: Dataset, wanted: ManifestDataset, guids: Mapping[s
         expected.pop("keylocation", None)
     for prop in sorted(actual.keys() | expected.keys()):
         if actual.get(prop) != expected.get(prop):
-            place = msg("every standby") if prop == "readonly" else msg("the source")
+            place = msg("every standby") if prop == "readonly" else msg_in("replication", "the source")
             yield (
                 msg(
                     "{dataset}: {prop} is {actual}, and {expected} on {place}",

@@ -12,7 +12,7 @@ from typing import Any, Optional
 from sundog import version
 from sundog.json_lines import decode_line, encode_line
 from sundog.message_codec import restore
-from sundog.messages import msg, strerror
+from sundog.messages import msg, msg_in, strerror
 from sundog.method_args import format_param
 from sundog.monitor.parts import zone_shell
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive
@@ -39,10 +39,12 @@ class IsolatedDatabase(Database):
     def login(self, call: CheckContext, password: str) -> None:
         if self._socket is None:
             self._start(call)
-        self.product = self._request(call, msg("the database"), {"password": password}, heard=False)
+        self.product = self._request(
+            call, msg_in("monitored server", "the database"), {"password": password}, heard=False
+        )
 
     def run(self, call: CheckContext, statement: str) -> Rows:
-        rows: Rows = self._request(call, msg("the database"), {"statement": statement})
+        rows: Rows = self._request(call, msg_in("monitored server", "the database"), {"statement": statement})
         return rows
 
     def close(self) -> None:

@@ -9,7 +9,7 @@ from enum import Enum, auto
 from typing import Any, Iterator, NamedTuple, Optional, Sequence
 
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.messages import msg, msg_in
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, TargetMissing
 from sundog.monitor.parts.connection import CheckContext
 from sundog.net.key_files import read_password
@@ -106,7 +106,7 @@ class Database(ABC):
 
 def statement_timeout_s(call: CheckContext) -> float:
     """Return a statement timeout just below the monitor's, so that no statement outlives its check."""
-    return max(0.9 * call.left_s(msg("the database"), True), 0.001)
+    return max(0.9 * call.left_s(msg_in("monitored server", "the database"), True), 0.001)
 
 
 def check_database(kind: type[Database], params: Any, call: CheckContext) -> str:

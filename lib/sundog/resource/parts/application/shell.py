@@ -12,7 +12,7 @@ import re
 from typing import NamedTuple, Optional, Sequence
 
 from sundog.errors import ConfigProblem
-from sundog.messages import msg
+from sundog.messages import msg, msg_in
 from sundog.solaris.host import Host
 from sundog.system.run import CommandFailed, CommandResult
 
@@ -53,7 +53,11 @@ class ServerShell:
 
     @property
     def where(self) -> str:
-        return msg("in zone {zone}", zone=self.zone) if self.zone else msg("on this host")
+        return (
+            msg_in("value of where", "in zone {zone}", zone=self.zone)
+            if self.zone
+            else msg_in("value of where", "on this host")
+        )
 
     def for_operator(self, command: str) -> str:
         """Return a command as an operator types it in the global zone."""

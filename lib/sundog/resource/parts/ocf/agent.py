@@ -9,7 +9,7 @@ from typing import Any, Mapping, Optional, Sequence
 
 from sundog import platforms
 from sundog.config.ocf_fields import OCF_ROOT
-from sundog.messages import msg
+from sundog.messages import msg, msg_in
 from sundog.resource.parts.ocf.exit_codes import ActionResult, OcfCode
 from sundog.system.run import CommandFailed, CommandResult, run, spawn
 from sundog.text import clean
@@ -82,7 +82,11 @@ class OcfAgent:
 
     @property
     def where(self) -> str:
-        return msg("in zone {zone}", zone=self.zone) if self.zone else msg("on this host")
+        return (
+            msg_in("value of where", "in zone {zone}", zone=self.zone)
+            if self.zone
+            else msg_in("value of where", "on this host")
+        )
 
     def call(self, action: str, timeout_s: float, interval_s: float = 0.0, depth: int = 0) -> ActionResult:
         """Run an action. A monitor action without an interval is a probe, which expects a stopped resource."""
