@@ -9,7 +9,7 @@ from sundog.alert.parts.tls import Certificate, context, reason
 from sundog.config.fields import AbsPath, Field, Word, strangers
 from sundog.config.monitor_fields import PasswordFile, Port, ServerHost
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 
 if TYPE_CHECKING:
     from sundog.alert.parts.smtp import SmtpClient
@@ -285,7 +285,7 @@ def _explain(params: Params, error: Exception, secrets: list[str], is_partly_del
         if params.server == "localhost"
         else ""
     )
-    return SundogError(msg("no mail server at {where}: {error}", where=where, error=error.strerror or error), remedy)
+    return SundogError(msg("no mail server at {where}: {error}", where=where, error=strerror(error)), remedy)
 
 
 def _explain_reply(params: Params, error: Any, answer: str) -> SundogError:

@@ -6,7 +6,7 @@ from sundog.alert import ANSWER_S, Message
 from sundog.config.fields import Word
 from sundog.config.monitor_fields import Port, ServerHost
 from sundog.errors import SundogError
-from sundog.messages import join, msg
+from sundog.messages import join, msg, strerror
 
 TITLE = "warning light"
 EXAMPLE = "{type: patlite, server: 10.0.0.60}"
@@ -87,7 +87,7 @@ def send(params: Params, message: Message) -> None:
         (_send_by_http if params.protocol == "http" else _send_by_pns)(params, pattern(params, message))
     except OSError as error:
         raise SundogError(
-            msg("the light at {host} cannot be set: {error}", host=params.server, error=error.strerror or error)
+            msg("the light at {host} cannot be set: {error}", host=params.server, error=strerror(error))
         ) from None
 
 

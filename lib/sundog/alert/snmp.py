@@ -10,7 +10,7 @@ from sundog.alert import Message
 from sundog.config.fields import Field, Word
 from sundog.config.monitor_fields import PasswordFile, Port, ServerHost
 from sundog.errors import ConfigProblem, SundogError
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 
 TITLE = "SNMP notification"
 EXAMPLE = "{type: snmp, server: 10.0.0.50, community_file: /etc/sundog/community}"
@@ -168,7 +168,7 @@ def send(params: Params, message: Message) -> None:
             msg(
                 "cannot send to {host} by SNMP: {error}",
                 host=params.server,
-                error=getattr(error, "strerror", None) or error,
+                error=strerror(error),
             )
         ) from None
     if error_text:

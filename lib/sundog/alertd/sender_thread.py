@@ -8,7 +8,7 @@ from sundog import alert
 from sundog.alert import Message
 from sundog.config.model import Alert
 from sundog.errors import NoThread
-from sundog.messages import msg
+from sundog.messages import msg, text_of
 from sundog.system.log import log
 from sundog.text import clean
 
@@ -48,7 +48,7 @@ def describe_error(error: Exception, config: Alert) -> str:
     The error may quote a reply that repeats the secret path of a URL.
     """
     urls = [value for value in config.params or () if isinstance(value, str) and "://" in value]
-    return clean(str(error), secrets=urls) or type(error).__name__
+    return clean(text_of(error), secrets=urls) or type(error).__name__
 
 
 def retry_delay(failures: int, pauses_s: Sequence[float] = PAUSES_S) -> float:

@@ -24,7 +24,7 @@ from urllib.parse import urljoin, urlsplit
 from sundog.config.fields import AbsPath, Address, Field
 from sundog.config.model import FenceLevel
 from sundog.fence.parts.device import OFF, ON, UNKNOWN, Device, FenceFailed, LoginRefused, NoAnswer, read_password
-from sundog.messages import msg
+from sundog.messages import msg, text_of
 from sundog.net import bounded_http, pinned_tls
 from sundog.text import clean
 
@@ -359,7 +359,7 @@ class RedfishDevice(Device):
             raise NoAnswer(
                 msg("{name} does not answer {method} {path}", name=self.name, method=method, path=path),
                 self._remedy(path),
-                str(error),
+                text_of(error),
             ) from None
 
     def _parse_response(self, method: str, path: str, status: int, text: bytes) -> dict[str, Any]:

@@ -9,7 +9,7 @@ from sundog.errors import SundogError
 from sundog.joining.config_install import StagedInstall
 from sundog.joining.initial_config import InitialConfig
 from sundog.joining.node_paths import NodePaths
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.net.key_files import KEY_BYTES, load_key
 from sundog.resource import parameters
 
@@ -44,7 +44,7 @@ def _load_or_create_key(draft: InitialConfig) -> tuple[bytes, bool]:
         return base64.b64encode(secrets.token_bytes(KEY_BYTES)) + b"\n", True
     except OSError as error:
         raise SundogError(
-            msg("{key_file}: {error}", key_file=draft.key_file, error=error.strerror), msg("run it as root")
+            msg("{key_file}: {error}", key_file=draft.key_file, error=strerror(error)), msg("run it as root")
         ) from None
     load_key(draft.key_file)
     return existing, False

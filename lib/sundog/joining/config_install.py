@@ -20,7 +20,7 @@ from sundog.config.install import (
 )
 from sundog.config.script_files import file_bytes
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 
 
 class StagedInstall:
@@ -38,7 +38,7 @@ class StagedInstall:
         except OSError as error:
             self.abort()
             raise SundogError(
-                msg("{path}: {error}", path=error.filename, error=error.strerror),
+                msg("{path}: {error}", path=error.filename, error=strerror(error)),
                 msg("run it as root; is {directory} writable?", directory=directory),
             ) from None
 
@@ -54,7 +54,7 @@ class StagedInstall:
         except OSError as error:
             self.abort()
             raise SundogError(
-                msg("{path}: {error}", path=error.filename2 or error.filename, error=error.strerror),
+                msg("{path}: {error}", path=error.filename2 or error.filename, error=strerror(error)),
                 msg("check the file and which program writes it, then try again"),
             ) from None
 
@@ -72,7 +72,7 @@ def _has_key(path: str, key: bytes) -> bool:
     except FileNotFoundError:
         return False
     except OSError as error:
-        raise SundogError(msg("{path}: {error}", path=path, error=error.strerror), msg("run it as root")) from None
+        raise SundogError(msg("{path}: {error}", path=path, error=strerror(error)), msg("run it as root")) from None
     if existing.strip() != key.strip():
         raise SundogError(
             msg("this host has a key of another cluster: {path}", path=path),

@@ -9,7 +9,7 @@ from sundog.errors import SundogError
 from sundog.joining import authentication
 from sundog.joining.json_connection import MAX_SHORT_MESSAGE_BYTES, JoinConnection, printable_field
 from sundog.joining.listener import VERSION, parse_hex
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.net.tcp.certificate import unverified_client_context
 
 _CONNECT_TIMEOUT_S = 10.0
@@ -26,12 +26,17 @@ def connect_to_inviter(host: str, port: int, code: str) -> JoinConnection:
         sock = socket.create_connection((host, port), timeout=_CONNECT_TIMEOUT_S)
     except socket.gaierror as error:
         raise JoinHandshakeFailed(
-            msg("{host}: {error}", host=host, error=error.strerror),
+            msg("{host}: {error}", host=host, error=strerror(error)),
             msg("type the address that 'sundog invite' shows there"),
         ) from None
     except OSError as error:
         raise JoinHandshakeFailed(
-            msg("{host} port {port}: {error}", host=host, port=port, error=error.strerror or msg("no answer")),
+            msg(
+                "{host} port {port}: {error}",
+                host=host,
+                port=port,
+                error=strerror(error) if error.strerror else msg("no answer"),
+            ),
             msg(
                 "check that 'sundog invite' is still waiting there, and that no firewall blocks TCP port {port}",
                 port=port,
@@ -46,7 +51,7 @@ def connect_to_inviter(host: str, port: int, code: str) -> JoinConnection:
                 "{host} port {port}: it does not answer as 'sundog invite' does ({error})",
                 host=host,
                 port=port,
-                error=error.strerror or error,
+                error=strerror(error),
             ),
             msg("check the host and the port"),
         ) from None

@@ -13,7 +13,7 @@ from sundog.config.size_limits import MAX_MESSAGE_BYTES
 from sundog.errors import SundogError
 from sundog.json_lines import LineBuffer, MalformedLine, decode_line, encode_line
 from sundog.message_codec import KEY, attach, restore
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.text import printable, shorten_message
 
 PORT = 3123  # TCP; open only while 'sundog invite' runs
@@ -86,4 +86,4 @@ def printable_field(message: JoinMessage, key: str) -> str:
 
 
 def _connection_error(error: OSError) -> JoinConnectionLost:
-    return JoinConnectionLost(msg("the connection to the other host broke: {error}", error=error.strerror or error))
+    return JoinConnectionLost(msg("the connection to the other host broke: {error}", error=strerror(error)))

@@ -13,7 +13,7 @@ from typing import Any, Callable, Sequence, Union
 from sundog.errors import SundogError
 from sundog.joining import authentication
 from sundog.joining.json_connection import MAX_SHORT_MESSAGE_BYTES, JoinConnection, JoinConnectionLost
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.net.tcp.certificate import TemporaryCertificate
 
 VERSION = 1
@@ -64,7 +64,7 @@ class InvitationListener:
                         msg("port {port} of {address} is in use on this host", port=port, address=address),
                         msg("check whether another 'sundog invite' runs here, or choose a port with --port"),
                     ) from None
-                problem = msg("{address}: {error}", address=address, error=error.strerror)
+                problem = msg("{address}: {error}", address=address, error=strerror(error))
         if not self._listening:
             raise SundogError(
                 msg("other hosts cannot reach this host: {problem}", problem=problem),

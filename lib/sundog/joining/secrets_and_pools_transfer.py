@@ -6,7 +6,7 @@ from typing import Any
 
 from sundog.errors import SundogError
 from sundog.joining.node_paths import NodePaths
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.resource.parts import first_import_after_restore
 from sundog.secret.store import SecretStore, parse_updates
 
@@ -28,5 +28,5 @@ def store_state(payload: dict[str, Any], places: NodePaths) -> None:
         )
     except OSError as error:
         raise SundogError(
-            msg("{path}: {error}", path=error.filename, error=error.strerror), msg("run it as root")
+            msg("{path}: {error}", path=error.filename, error=strerror(error)), msg("run it as root")
         ) from None

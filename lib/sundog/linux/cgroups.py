@@ -8,7 +8,7 @@ import os
 from typing import Collection, Iterator, Mapping, Sequence
 
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.platforms.processes import ProcessTracker
 from sundog.system.run import Run
 
@@ -121,6 +121,6 @@ def _read_process_file(pid: int, name: str) -> str:
 
 def _describe_error(error: OSError) -> SundogError:
     return SundogError(
-        msg("cannot read the control group {path}: {error}", path=error.filename, error=error.strerror),
+        msg("cannot read the control group {path}: {error}", path=error.filename, error=strerror(error)),
         "systemd-cgls",
     )

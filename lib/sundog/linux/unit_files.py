@@ -14,7 +14,7 @@ from sundog.linux.python_environment import package_digest
 from sundog.linux.service_commands import UNIT_DIRECTORY
 from sundog.linux.service_units import FINGERPRINT_VARIABLE, MARKER, ServiceUnit, render_unit
 from sundog.linux.systemctl import reload_units, show
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.system.run import Run
 
 JOURNALCTL = "/bin/journalctl"
@@ -92,7 +92,7 @@ def write_units(run: Run, units: Sequence[ServiceUnit], settings: str = "") -> l
             os.chmod(path, 0o644)
         except OSError as error:
             raise SundogError(
-                msg("{path}: {error}", path=path, error=error.strerror), msg("correct that, then repeat the command")
+                msg("{path}: {error}", path=path, error=strerror(error)), msg("correct that, then repeat the command")
             ) from None
     if changed or any(status.needs_reload for status in read_statuses(run, units).values()):
         reload_units(run)

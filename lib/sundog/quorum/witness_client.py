@@ -10,7 +10,7 @@ from typing import Optional
 
 from sundog.core.messages.frames import Block
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.net.codec import FrameError, pack, unpack
 from sundog.net.frame import mac
 from sundog.net.key_files import accepted_keys, derive_witness_key
@@ -94,7 +94,7 @@ class WitnessClient(QuorumDeviceClient):
             return self._accept_reply(witness_messages.decode_reply(self._in.open(raw)))
         except OSError as error:
             failed = QuorumDeviceFailed(
-                msg("{where}: {error}", where=self.where, error=error.strerror or error),
+                msg("{where}: {error}", where=self.where, error=strerror(error)),
                 msg("check that sundogd --witness is running there"),
             )
             self._back_off(failed)

@@ -20,7 +20,7 @@ from sundog.config.model import ZooKeeperHolder
 from sundog.core.messages.frames import Block
 from sundog.core.vote import paxos
 from sundog.errors import ConfigProblem
-from sundog.messages import msg
+from sundog.messages import msg, text_of
 from sundog.net.codec import FrameError, pack, unpack
 from sundog.net.key_files import accepted_keys
 from sundog.quorum.device import QuorumDeviceClient, QuorumDeviceFailed, QuorumDeviceRefused
@@ -274,7 +274,7 @@ class ZooKeeperClient(QuorumDeviceClient):
         return result.get(timeout=max(0.001, deadline - time.monotonic()))
 
     def _exchange_error(self, error: BaseException) -> QuorumDeviceFailed:
-        reason = str(error) or type(error).__name__
+        reason = text_of(error) or type(error).__name__
         remedy = (
             msg("check that user and password_file match the path's ACL")
             if type(error).__name__ in ("NoAuthError", "AuthFailedError")

@@ -18,7 +18,7 @@ from typing import Any, Optional
 
 from sundog.config.model import ZooKeeperHolder
 from sundog.errors import ConfigProblem
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.net import pinned_tls
 from sundog.net.key_files import read_password, require_private_file
 
@@ -90,7 +90,7 @@ class ZooKeeperSession:
             sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             return self._tls.wrap_socket(sock) if self._tls else sock
         except OSError as error:
-            self.failed = error.strerror or str(error)
+            self.failed = strerror(error)
             self.state_changed.set()
             raise
 

@@ -24,7 +24,7 @@ from sundog.config.install import (
 )
 from sundog.directories import make_directory
 from sundog.errors import ConfigProblem, SundogError
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.secret.validation import MAX_BYTES, is_name
 
 VAR = "/var/sundog"
@@ -115,7 +115,7 @@ class SecretStore:
             return {}
         except OSError as error:
             raise SundogError(
-                msg("{index}: {error}", index=self._index, error=error.strerror), msg("run it as root")
+                msg("{index}: {error}", index=self._index, error=strerror(error)), msg("run it as root")
             ) from None
         except (ValueError, SundogError):
             raise SundogError(
@@ -176,7 +176,7 @@ class SecretStore:
             except OSError as error:
                 path = error.filename2 or error.filename or self.etc
                 raise SundogError(
-                    msg("{path}: {error}", path=path, error=error.strerror), write_failure_hint(os.path.dirname(path))
+                    msg("{path}: {error}", path=path, error=strerror(error)), write_failure_hint(os.path.dirname(path))
                 ) from None
             return names
 

@@ -20,7 +20,7 @@ from sundog.kinds import defect
 from sundog.linux import hold_drop_ins, systemctl, unit_journal, unit_names
 from sundog.linux.systemctl import ListedUnit
 from sundog.linux.unit_query_cache import UnitQueryCache
-from sundog.messages import join, msg
+from sundog.messages import join, msg, strerror
 from sundog.platforms.service_manager import ServiceManager, StartRecord, UnitLog, UnitSetupFailed
 from sundog.service_managers.systemd_unit_files import find_host_service, parse_needs, render_group
 from sundog.system.run import Run
@@ -272,7 +272,7 @@ def _list_defined() -> dict[str, Unit]:
 def _describe_file_error(error: OSError) -> SundogError:
     directory = systemctl.RUNTIME_DIRECTORY
     return SundogError(
-        msg("{path}: {error}", path=error.filename or directory, error=error.strerror), f"df -h {directory}"
+        msg("{path}: {error}", path=error.filename or directory, error=strerror(error)), f"df -h {directory}"
     )
 
 

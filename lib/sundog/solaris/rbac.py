@@ -8,7 +8,7 @@ import sys
 from typing import Any, Mapping, Optional, Sequence
 
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.system.run import CommandFailed, Run
 
 AUTHS = "/usr/bin/auths"
@@ -69,7 +69,7 @@ def read_all_attributes(path: str = USER_ATTR) -> dict[str, dict[str, str]]:
         with open(path, encoding="utf-8", errors="replace") as file:
             lines = file.read().replace("\\\n", "").splitlines()
     except OSError as error:
-        raise SundogError(msg("{path}: {error}", path=path, error=error.strerror)) from None
+        raise SundogError(msg("{path}: {error}", path=path, error=strerror(error))) from None
     attributes: dict[str, dict[str, str]] = {}
     for fields in (line.split(":", 4) for line in lines):
         if len(fields) == 5:

@@ -7,7 +7,7 @@ import contextlib
 import os
 from typing import Any
 
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 
 _child_options: dict[str, Any] = {}
 
@@ -23,7 +23,7 @@ def enter_realtime_class() -> str:
     except AttributeError:
         return msg("this Python has no sched_setscheduler")
     except OSError as error:
-        return msg("{error}; the privilege proc_priocntl, or on Linux CAP_SYS_NICE, is required", error=error.strerror)
+        return msg("{error}; the privilege proc_priocntl, or on Linux CAP_SYS_NICE, is required", error=strerror(error))
     if previous_policy != os.SCHED_RR:
         _child_options["scheduler"] = (previous_policy, os.sched_param(0))
     return ""

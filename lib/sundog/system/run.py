@@ -12,7 +12,7 @@ import time
 from typing import Callable, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.errors import CHECK_MEMORY, SundogError
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.system import host_speed, process, stuck_processes
 
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin", "LC_ALL": "C"}
@@ -171,7 +171,7 @@ def _check_stuck_limit(argv: Sequence[str]) -> None:
 
 
 def _start_error(command: str, error: OSError) -> CommandNotRun:
-    message = msg("{command} cannot be run: {error}", command=command, error=error.strerror)
+    message = msg("{command} cannot be run: {error}", command=command, error=strerror(error))
     if error.errno in (errno.EAGAIN, errno.ENOMEM):
         return CommandNotRun(message, CHECK_MEMORY)
     if error.errno in (errno.EMFILE, errno.ENFILE):

@@ -19,7 +19,7 @@ from sundog.config.validation_errors import ERROR, ConfigError, Problem
 from sundog.config.witness_config import WITNESS_USER, WitnessConfig, load
 from sundog.errors import ConfigProblem, SundogError
 from sundog.language.translation import translate
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.net.key_files import load_key, require_trusted_owner
 from sundog.net.tcp.connection_limits import raise_descriptor_limit
 from sundog.system.log import log
@@ -103,7 +103,7 @@ def bind_problem(settings: WitnessConfig, path: str, error: OSError) -> Problem:
             "listen: {address} port {port} cannot be listened on: {error}",
             address=settings.address,
             port=settings.port,
-            error=error.strerror,
+            error=strerror(error),
         ),
         REMEDIES.get(error.errno or 0, NO_SUCH_ADDRESS_REMEDY),
     )

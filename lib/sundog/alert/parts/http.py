@@ -20,7 +20,7 @@ from sundog import alert
 from sundog.alert.parts import tls
 from sundog.alert.parts.limited_socket import ANSWER_BYTES, AnswerCutOff, LimitedSocket
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.net import bounded_http
 
 #: A longer Retry-After is shortened to this, so that no receiver can silence an alert for days.
@@ -176,7 +176,7 @@ def _explain(error: Exception) -> str:
         return msg("it closed the connection without a reply")
     if isinstance(error, HTTPException):
         return msg("it does not speak HTTP; correct the url's port, or write https")
-    return getattr(error, "strerror", None) or type(error).__name__
+    return strerror(error) if getattr(error, "strerror", None) else type(error).__name__
 
 
 def _http_date(value: str) -> Optional[float]:

@@ -4,7 +4,7 @@ from typing import Any
 
 from sundog.config.fields import AbsPath, Field
 from sundog.errors import ConfigProblem
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 
 #: OpenSSL otherwise trusts only a self-signed certificate in a file. Python 3.9 has no name for this flag.
 _PARTIAL_CHAIN = 0x80000
@@ -34,7 +34,7 @@ def context(certificate: str) -> Any:
         verified = ssl.create_default_context(cafile=None if certificate == "trusted" else certificate)
     except OSError as error:  # ssl.SSLError is one
         raise ConfigProblem(
-            msg("certificate file {certificate}: {error}", certificate=certificate, error=error.strerror or error),
+            msg("certificate file {certificate}: {error}", certificate=certificate, error=strerror(error)),
             msg("the file must exist on every node, in PEM format"),
         ) from None
     # Python 3.13 is strict by default, and then refuses many private authorities.

@@ -9,7 +9,7 @@ from concurrent import futures
 from typing import Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.fence.parts.device import FenceFailed, NoAnswer
-from sundog.messages import msg
+from sundog.messages import msg, strerror, text_of
 from sundog.net import bounded_http, pinned_tls
 from sundog.net.bounded_http import socket_timeout_s
 
@@ -46,7 +46,7 @@ class HttpsServer(NamedTuple):
             return pinned_tls.create_modern_client_context(self.certificate)
         except OSError as error:
             raise FenceFailed(
-                msg("certificate {certificate}: {error}", certificate=self.certificate, error=error.strerror or error),
+                msg("certificate {certificate}: {error}", certificate=self.certificate, error=strerror(error)),
                 msg("write the certificate of the hypervisor or of its issuer into it, as PEM"),
             ) from None
 
@@ -67,7 +67,7 @@ class HttpsServer(NamedTuple):
             raise NoAnswer(
                 msg("{name}: {authority} does not answer", name=self.name, authority=self.authority),
                 msg("check the hypervisor and the network to it"),
-                str(error),
+                text_of(error),
             ) from None
         if reply.is_too_large:
             raise FenceFailed(

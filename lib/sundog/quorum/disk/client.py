@@ -24,7 +24,7 @@ from typing import Optional
 from sundog.core.messages.frames import Block
 from sundog.core.vote.paxos import merge_blocks
 from sundog.errors import ConfigProblem, SundogError
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.net.codec import FrameError, pack, unpack
 from sundog.net.frame import cluster_id, mac
 from sundog.net.key_files import accepted_keys
@@ -95,7 +95,7 @@ class QuorumDiskClient(QuorumDeviceClient):
             self.close()
             reject_pool_disk(self.device)
             raise DiskFailed(
-                msg("{device}: {error}", device=self.device, error=error.strerror),
+                msg("{device}: {error}", device=self.device, error=strerror(error)),
                 msg("check the disk and its paths: iostat -En"),
             ) from None
 

@@ -9,7 +9,7 @@ import time
 from typing import Optional
 
 from sundog.core.messages.frames import Block
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.net.frame import cluster_id
 from sundog.quorum.disk import disk_label
 from sundog.quorum.disk.client import (
@@ -148,7 +148,7 @@ def _occupied_error(device: str, contents: PartitionContents) -> DiskUnusable:
 def _unreadable_error(device: str, error: OSError) -> DiskFailed:
     reject_pool_disk(device)
     return DiskFailed(
-        msg("{device}: {error}", device=device, error=error.strerror), msg("check the device and its permissions")
+        msg("{device}: {error}", device=device, error=strerror(error)), msg("check the device and its permissions")
     )
 
 
