@@ -79,12 +79,17 @@ def build_form_schema(platform: str = "") -> Plain:
     shape = schema.cluster_shape(parameters())
     document = json_schema.schema_document(shape, FILE)
     _annotate(shape, document, _Place(platform=platform))
+    return document
+
+
+def build_translatable_schema(platform: str = "") -> Plain:
+    """Like `build_form_schema`, whose plain texts are extracted for translation, but make each of them a message."""
+    document = build_form_schema(platform)
     _add_ids(document)
     return document
 
 
 def _add_ids(part: Any) -> None:
-    """Turn the form's plain texts into messages. They are extracted from the finished schema."""
     if isinstance(part, list):
         for item in part:
             _add_ids(item)

@@ -66,7 +66,7 @@ def _respond(answer: Answer, status: int = 200) -> Response:
 
 
 def _get_schema(fields: RequestBody) -> Answer:
-    return {"schema": field_help.build_form_schema(_parse_platform(fields))}
+    return {"schema": field_help.build_translatable_schema(_parse_platform(fields))}
 
 
 def _check_draft(fields: RequestBody) -> Answer:

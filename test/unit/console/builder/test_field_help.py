@@ -8,8 +8,7 @@ from sundog.config.load import validate
 from sundog.config.yaml_editor import with_value
 from sundog.console.builder import field_help
 from sundog.console.manual import Manual
-from sundog.language import PSEUDO
-from sundog.language.translation import translate
+from sundog.language.translation import load_translations, translate
 from sundog.resource import parameters
 
 
@@ -31,7 +30,7 @@ def walk(schema, path="", required=False):
 
 @pytest.fixture(scope="module")
 def fields():
-    return list(walk(field_help.build_form_schema()))
+    return list(walk(field_help.build_translatable_schema()))
 
 
 def texts_to_translate(fields):
@@ -61,9 +60,10 @@ def test_every_manual_link_leads_to_a_page_and_a_heading(fields):
 
 def test_every_text_has_its_japanese_with_the_same_literals(fields):
     texts = texts_to_translate(fields)
+    # A name, such as IPMI, is its own translation.
+    listed = load_translations("ja").forms
     japanese = {text: translate(text, "ja") for text in texts}
-    assert [text for text in texts if translate(text, PSEUDO) == text] == []
-    assert [text for text in texts if japanese[text] == text and re.search("[a-z]{3} [a-z]{3}", text)] == []
+    assert [text for text in texts if japanese[text] == text and text not in listed] == []
     for text in texts:
         assert set(re.findall("`[^`]*`", text)) == set(re.findall("`[^`]*`", japanese[text])), text
 
