@@ -13,6 +13,7 @@ from starlette.requests import Request
 
 from sundog.console.legacy_replies import translate_legacy_texts
 from sundog.language import ENGLISH, LANGUAGES, PSEUDO
+from sundog.language.authors import describe_author, describe_origin
 from sundog.language.translation import translate
 from sundog.messages import Message
 
@@ -44,6 +45,9 @@ def add_translations(reply: Mapping[str, Any], language: str) -> Mapping[str, An
             messages.add(value)
         elif isinstance(value, dict):
             table.update(translate_legacy_texts(value, language))
+            for key, describe in (("by", describe_author), ("from", describe_origin)):
+                if isinstance(value.get(key), str):
+                    table[value[key]] = translate(describe(value[key]), language)
     table.update((message, translate(message, language)) for message in messages)
     translations = {english: text for english, text in table.items() if text != english}
     return {**reply, "language": language, "translations": translations}

@@ -64,6 +64,8 @@ def _render_pieces(message: Message, translations: NullTranslations) -> Iterator
     """Yield each piece of the translation, and whether it is Sundog's own text."""
     from string import Formatter
 
+    from sundog.language.authors import AUTHOR_PLACEHOLDERS, describe_author
+
     if message.parts:
         for part in message.parts:
             if isinstance(part, Message):
@@ -80,6 +82,8 @@ def _render_pieces(message: Message, translations: NullTranslations) -> Iterator
         yield literal, True
         if name is not None:
             argument = message.arguments[name]
+            if name in AUTHOR_PLACEHOLDERS and isinstance(argument, str):
+                argument = describe_author(argument)
             is_own = isinstance(argument, Message)
             value = render(argument, translations) if is_own else argument
             yield format(formatter.convert_field(value, conversion), spec or ""), is_own

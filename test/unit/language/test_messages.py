@@ -112,3 +112,16 @@ def test_system_error_is_translated_by_its_errno_and_its_file_name_is_not():
 @pytest.mark.parametrize("error", [OSError(errno.ENOENT, "bad handshake"), OSError("bad handshake")])
 def test_error_text_of_a_library_is_not_taken_for_the_errno(error):
     assert translate(strerror(error), "ja") == "bad handshake"
+
+
+@pytest.mark.parametrize(
+    "author, shown",
+    [
+        ("console", "console"),
+        ("adm1 as root", "adm1 áś root"),
+        ("adm1 from 10.0.0.9 (console)", "adm1 ƒŕóḿ 10.0.0.9 (çóńśóĺé)"),
+        ("adm1 from ::1 (token ci, adm2) by way of hq at ::2", "adm1 ƒŕóḿ ::1 (ţóķéń ci, adm2) ƀý ŵáý óƒ hq áţ ::2"),
+    ],
+)
+def test_stored_author_is_translated_but_not_the_same_words_elsewhere(author, shown):
+    assert translate(msg("{user}: {comment}", user=author, comment=author), PSEUDO) == f"{shown}: {author}"
