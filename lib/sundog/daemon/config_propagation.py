@@ -31,6 +31,7 @@ class PropagationContext(Coordinator, Protocol):
 def propagate_config(daemon: PropagationContext, old: Cluster) -> None:
     """Follow a change of the ledger or of the configuration, which was `old` before."""
     daemon.lan.ids.by_ledger = daemon.node.ledger.timeouts is not None
+    daemon.lan.ledger_format = daemon.node.ledger.format
     daemon.timeout_multipliers.follow()
     daemon.suspensions.follow()
     daemon.host_services.follow()

@@ -5,6 +5,9 @@ name. A value that does not match its annotation exactly raises FrameError: noth
 
 Only trailing fields that a later format added (core/ledger/formats.py) may be omitted, and only while they hold their
 defaults. A sentence that is rendered from a stored cause is sent empty, and the reader renders it again.
+
+From format 4 on, a message for people travels with its ID (net/text_encoding.py). A value that would then be too large
+is encoded without any IDs, so they never cause a write or a frame to be refused.
 """
 
 import collections.abc
@@ -15,19 +18,23 @@ import re
 import typing
 import zlib
 from dataclasses import MISSING, fields, is_dataclass
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import Any, Callable, Mapping, Optional, Sequence
 
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Failure, GroupEntry, Ledger
 from sundog.core.messages import frames
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.messages import Message, msg
+from sundog.net.text_encoding import DeferredText, decode_text_with_id
 
 Decode = Callable[[Any], Any]
 
+_create_encoder = partial(json.JSONEncoder, separators=(",", ":"), allow_nan=False, check_circular=False)
 #: Created once, because json.dumps and json.loads would create an encoder or decoder for every call.
-_ENCODER = json.JSONEncoder(separators=(",", ":"), allow_nan=False, check_circular=False)
+_ENCODER = _create_encoder()
+_ENGLISH_ENCODER = _create_encoder(default=operator.attrgetter("english"))
+_ID_ENCODER = _create_encoder(default=operator.attrgetter("with_id"))
 
 #: The limit on the decompressed size of a peer's message, in bytes.
 MAX_DECOMPRESSED_BYTES = 8 << 20
@@ -35,6 +42,8 @@ MAX_DECOMPRESSED_BYTES = 8 << 20
 #: unfragmented (RFC 9000, section 14). A larger datagram may be lost every time, if the path drops fragments or a
 #: switch has no jumbo frames.
 MAX_PAYLOAD_BYTES = 1050
+#: The limit on a value with message IDs. With all headers, it fits a serial line's message and a quorum disk's slot.
+MAX_BYTES_WITH_IDS = 24_000
 #: Longer text is compressed harder, because the ledger of 500 groups must fit into one slot of a quorum disk.
 _STRONG_COMPRESSION_BYTES = 32 << 10
 _CACHED_LEDGERS = 4  # encoded ledgers that are cached
@@ -59,7 +68,7 @@ def malformed_frame_error(what: str) -> FrameError:
 
 def pack(value: Any) -> bytes:
     """Encode a dataclass as bytes, compressed if it is too large for one datagram."""
-    return _serialize(_to_json(value))
+    return _serialize(value, _to_json(value))
 
 
 def unpack(kind: type, packed: bytes) -> Any:
@@ -67,9 +76,9 @@ def unpack(kind: type, packed: bytes) -> Any:
     return decoder_for(kind)(_parse(packed))
 
 
-def pack_body(body: frames.Body) -> bytes:
-    """Encode a frame body, preceded by its class name."""
-    return _serialize([type(body).__name__, _to_json(body)])
+def pack_body(body: frames.Body, wire_format: int = formats.FIRST) -> bytes:
+    """Encode a frame body, preceded by its class name. A body that contains a ledger has that ledger's format."""
+    return _serialize(body, [type(body).__name__, _to_json(body)], wire_format)
 
 
 class BodyPacker:
@@ -81,18 +90,46 @@ class BodyPacker:
     def __init__(self) -> None:
         self._last: tuple[Optional[frames.Body], bytes] = (None, b"")
 
-    def pack(self, body: frames.Body) -> bytes:
+    def pack(self, body: frames.Body, wire_format: int = formats.FIRST) -> bytes:
         if not isinstance(body, frames.LedgerIs) and not (isinstance(body, frames.Write) and body.block.ledger):
-            return pack_body(body)
+            return pack_body(body, wire_format)
         if body != self._last[0]:
             self._last = (body, pack_body(body))
         return self._last[1]
 
 
-def _serialize(plain: Any) -> bytes:
-    text = _ENCODER.encode(plain).encode()
-    if len(text) < MAX_PAYLOAD_BYTES:
-        return _PLAIN + text
+def _serialize(value: Any, plain: Any, wire_format: int = formats.FIRST) -> bytes:
+    try:
+        return _pack_json(_ENCODER.encode(plain).encode())
+    except TypeError:  # it contains a DeferredText
+        english = _pack_json(_ENGLISH_ENCODER.encode(plain).encode())
+    # A lease depends on a heartbeat, and each further datagram would make its loss more likely.
+    limit = MAX_PAYLOAD_BYTES if isinstance(value, frames.Heartbeat) else MAX_BYTES_WITH_IDS
+    if len(english) > limit or (_ledger_format(value) or wire_format) < formats.FOURTH:
+        return english
+    text = _ID_ENCODER.encode(plain).encode()
+    with_ids = _compress(text)
+    return with_ids if len(with_ids) <= limit and len(text) < MAX_DECOMPRESSED_BYTES else english
+
+
+def _ledger_format(value: Any) -> int:
+    """Return the newest format among the ledgers in a value, or 0 if it contains none."""
+    if isinstance(value, Ledger):
+        return value.format
+    if isinstance(value, (str, int, float, frames.Heartbeat)):
+        return 0
+    if is_dataclass(value):
+        value = [getattr(value, field.name) for field in fields(value)]
+    elif isinstance(value, collections.abc.Mapping):
+        value = value.values()
+    return max(map(_ledger_format, value or ()), default=0)
+
+
+def _pack_json(text: bytes) -> bytes:
+    return _PLAIN + text if len(text) < MAX_PAYLOAD_BYTES else _compress(text)
+
+
+def _compress(text: bytes) -> bytes:
     if len(text) < _STRONG_COMPRESSION_BYTES:
         return _PACKED + zlib.compress(text, 1)
     # A large ledger is full of random digits, which compress better when short matches are ignored.
@@ -111,7 +148,7 @@ def unpack_body(packed: bytes) -> frames.Body:
         raise malformed_frame_error(msg("the body has no class name"))
     kind = _BODIES.get(tagged[0])
     if kind is None:
-        raise malformed_frame_error(msg("unknown body {tagged!r}", tagged=tagged[0][:40]))
+        raise malformed_frame_error(msg("unknown body {name!r}", name=tagged[0][:40]))
     return decoder_for(kind)(tagged[1])  # type: ignore[no-any-return]
 
 
@@ -139,6 +176,8 @@ def _to_json(value: Any) -> Any:
 @lru_cache(maxsize=None)
 def _encoder_for(kind: Any) -> Callable[[Any], Any]:
     """Return the function that converts a value of this class to plain JSON."""
+    if issubclass(kind, Message):
+        return DeferredText
     if issubclass(kind, str):
         return str.__str__  # a member of a string enum is encoded as its value
     if issubclass(kind, (tuple, list)):
@@ -287,11 +326,14 @@ def decoder_for(kind: Any) -> Decode:
 
 def _scalar_decoder(kind: type) -> Decode:
     def decode(plain: Any) -> Any:
-        if type(plain) is not kind:
+        if type(plain) is kind:
+            return plain
+        text = decode_text_with_id(plain) if kind is str else None
+        if text is None:
             raise malformed_frame_error(
-                msg("{name} expected, got {name2}", name=kind.__name__, name2=type(plain).__name__)
+                msg("{expected} expected, got {found}", expected=kind.__name__, found=type(plain).__name__)
             )
-        return plain
+        return text
 
     return decode
 

@@ -53,7 +53,7 @@ class Reassembler:
     def join(self, seq: int, part: bytes) -> bytes:
         """Add a fragment. Return the body that it completes, or b"" while others are missing. Raises FrameError."""
         if not _HEADER.size < len(part) <= MAX_PAYLOAD_BYTES:
-            raise malformed_frame_error(msg("a fragment of {count} bytes", count=len(part)))
+            raise malformed_frame_error(f"a fragment of {len(part)} bytes")
         _, index, count = _HEADER.unpack_from(part)
         self.waiting[seq] = part[_HEADER.size :]
         if len(self.waiting) > MAX_PENDING:

@@ -14,7 +14,6 @@ from functools import lru_cache
 from typing import NamedTuple, Optional
 
 from sundog.core.messages.frames import Body
-from sundog.messages import msg
 from sundog.net.codec import FrameError, malformed_frame_error, unpack_body
 from sundog.net.key_files import accepted_keys
 
@@ -78,24 +77,24 @@ def decode_frame(datagram: bytes, cluster: bytes, key: bytes) -> Frame:
     Raises FrameError with the reason garbage, unknown (another cluster) or key.
     """
     if len(datagram) < _HEADER.size + _MAC_BYTES or datagram[:4] != MAGIC:
-        raise malformed_frame_error(msg("not a Sundog frame"))
+        raise malformed_frame_error("not a Sundog frame")
     _, version, sender_cluster, incarnation, session, echo, seq, name_size, boot_size = _HEADER.unpack_from(datagram)
     if version != VERSION:
-        raise malformed_frame_error(msg("frame version {version}", version=version))
+        raise malformed_frame_error(f"frame version {version}")
     if sender_cluster != cluster:
-        raise FrameError("unknown", msg("frame of another cluster"))
+        raise FrameError("unknown", "frame of another cluster")
     text = datagram[:-_MAC_BYTES]
     for candidate in accepted_keys(key):
         if hmac.compare_digest(mac(candidate, text), datagram[-_MAC_BYTES:]):
             break
     else:
-        raise FrameError("key", msg("the frame's authentication does not match"))
+        raise FrameError("key", "the frame's authentication does not match")
     body_at = _HEADER.size + name_size + boot_size
     if body_at > len(text):
-        raise malformed_frame_error(msg("frame shorter than its header says"))
+        raise malformed_frame_error("frame shorter than its header says")
     try:
         sender = text[_HEADER.size : _HEADER.size + name_size].decode()
         boot_id = text[_HEADER.size + name_size : body_at].decode()
     except UnicodeDecodeError:
-        raise malformed_frame_error(msg("name is not UTF-8")) from None
+        raise malformed_frame_error("name is not UTF-8") from None
     return Frame(sender, boot_id, incarnation, session, echo, seq, text[body_at:])

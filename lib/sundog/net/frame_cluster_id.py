@@ -5,7 +5,6 @@ Once the ledger stores the timeouts, a node uses an ID that does not depend on i
 """
 
 from sundog.config.model import Cluster
-from sundog.messages import msg
 from sundog.net.frame import cluster_id
 
 
@@ -18,10 +17,10 @@ class ClusterIdSelector:
 
     def __init__(self, cluster: Cluster) -> None:
         self.by_ledger = False
-        self._any = cluster_id(msg("{cluster}, any L", cluster=cluster.name))
+        self._any = cluster_id(f"{cluster.name}, any L")
         # Replies have an ID of their own. Otherwise two nodes would keep each other on the timeout-independent ID
         # forever.
-        self._answer = cluster_id(msg("{cluster}, answer", cluster=cluster.name))
+        self._answer = cluster_id(f"{cluster.name}, answer")
         self._answered: set[str] = set()
         self.reconfigure(cluster)
 

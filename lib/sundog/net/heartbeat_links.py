@@ -14,9 +14,10 @@ from typing import Any, Callable, Iterator, Mapping, Optional
 from sundog import runtime
 from sundog.config.model import Cluster, NodeSpec, SerialLink
 from sundog.config.sections import heartbeat_links
+from sundog.core.ledger import formats
 from sundog.core.messages.events import FrameReceived
-from sundog.core.messages.frames import Body, Refused, Write
-from sundog.messages import msg
+from sundog.core.messages.frames import Body, Heartbeat, Refused, Told, Write
+from sundog.messages import msg, strerror
 from sundog.net.codec import BodyPacker, FrameError
 from sundog.net.fragments import split_body
 from sundog.net.frame import NO_SESSION, Frame, claimed_cluster_id, decode_frame, encode_frame
@@ -73,6 +74,8 @@ class HeartbeatLinks:
         self.ids = ClusterIdSelector(cluster)
         self.replay_filter = ReplayFilter(runtime.current().random_bytes(8))
         self.on_final_log: Callable[[str, bytes], None] = lambda sender, packed: None
+        self.ledger_format = formats.FIRST
+        self._peer_formats: dict[str, int] = {}  # as each node's last heartbeat advertised
         self.received = 0
         self.sent = 0
         self.dropped: Counter[str] = Counter()
@@ -190,12 +193,12 @@ class HeartbeatLinks:
             self._log_bind_error(
                 link,
                 msg(
-                    "link {link}: cannot use {address} port {port}: {error}; {bind_remedy}",
+                    "link {link}: cannot use {address} port {port}: {error}; {remedy}",
                     link=link,
                     address=address,
                     port=port,
-                    error=error.strerror,
-                    bind_remedy=_bind_remedy(error),
+                    error=strerror(error),
+                    remedy=_bind_remedy(error),
                 ),
             )
             self._retries[link] = self.loop.call_later(_RETRY_BIND_S, self._bind, link, endpoint)
@@ -282,7 +285,7 @@ class HeartbeatLinks:
         try:
             frame = self._verify(datagram)
             if frame.sender == self.name:
-                raise FrameError("unknown", msg("{sender} is this node", sender=frame.sender))
+                raise FrameError("unknown", f"{frame.sender} is this node")
             verdict = self.replay_filter.admit(self.loop.time(), link, source, frame)
             new = verdict in (NEW, FIRST)
             last = frame.packed.startswith(_FINAL_LOG_MARK)
@@ -299,6 +302,8 @@ class HeartbeatLinks:
         # Final log lines do not count as a heartbeat, because they would delay the failover.
         if verdict == GREET or last:
             return None
+        if isinstance(body, Heartbeat):
+            self._peer_formats[frame.sender] = formats.advertised_format(body.not_ready or {})
         return FrameReceived(link, frame.sender, frame.boot_id, frame.incarnation, body)
 
     def _log_foreign_sender(self, link: str, source: Any, reason: str) -> None:
@@ -369,12 +374,18 @@ class HeartbeatLinks:
             for link in self._peers.get(to, ()):
                 self.greet(link, to)
             return
-        packed = self._packer.pack(body)
+        packed = self._packer.pack(body, self._wire_format(to, body))
         for run in runs:
             self._send_to_run(to, run, packed, type(body).__name__)
         if isinstance(body, Write):
             self._pace.record_write(self.loop.time())
             self._reschedule_poll()
+
+    def _wire_format(self, to: str, body: Body) -> int:
+        """Return the format of a frame. A node that is too old to be admitted must still be able to read why."""
+        if isinstance(body, (Refused, Told)):
+            return min(self.ledger_format, self._peer_formats.get(to, self.ledger_format))
+        return self.ledger_format
 
     def send_final_log(self, kind: str, packed: bytes) -> None:
         """Send final log lines to every node, bypassing the core (daemon/protection/log_transfer_before_reset.py).

@@ -8,7 +8,7 @@ import os
 import stat
 
 from sundog.errors import ConfigProblem
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.secret.validation import name_of_path
 
 KEY_BYTES = 32
@@ -90,7 +90,7 @@ def require_trusted_owner(path: str) -> None:
         owner = os.stat(path).st_uid
         if owner not in (0, os.geteuid()):
             raise ConfigProblem(
-                msg("key file {path} belongs to user {owner}, who can read it", path=path, owner=owner),
+                msg("key file {path} belongs to user {user}, who can read it", path=path, user=owner),
                 f"chown root {path}",
             )
 
@@ -100,10 +100,13 @@ def read_password(path: str) -> str:
 
     Raises ConfigProblem if the file is missing, is empty or is readable by others.
     """
-    remedy = msg("write the password into it{secret_remedy}", secret_remedy=_secret_remedy(path))
+    remedy = msg("write the password into it{how}", how=_secret_remedy(path))
     try:
         line = (
-            _read_private_file(f"password file {path}", path, remedy).split(b"\n")[0].rstrip(b"\r").decode("utf-8-sig")
+            _read_private_file(msg("password file {path}", path=path), path, remedy)
+            .split(b"\n")[0]
+            .rstrip(b"\r")
+            .decode("utf-8-sig")
         )
     except UnicodeDecodeError:
         raise ConfigProblem(msg("password file {path}: it is not UTF-8", path=path), remedy) from None
@@ -117,7 +120,7 @@ def require_private_file(path: str) -> None:
     _read_private_file(
         msg("file {path}", path=path),
         path,
-        msg("write the private key into it{secret_remedy}", secret_remedy=_secret_remedy(path)),
+        msg("write the private key into it{how}", how=_secret_remedy(path)),
     )
 
 
@@ -141,7 +144,7 @@ def _read_private_file(name: str, path: str, remedy: str) -> bytes:
             mode = stat.S_IMODE(os.fstat(file.fileno()).st_mode)
             text = file.read(_MAX_FILE_BYTES)
     except OSError as error:
-        raise ConfigProblem(msg("{name}: {error}", name=name, error=error.strerror), remedy) from None
+        raise ConfigProblem(msg("{name}: {error}", name=name, error=strerror(error)), remedy) from None
     if mode & 0o077:
         raise ConfigProblem(
             msg("{name}: mode {mode:04o} gives access to users other than its owner", name=name, mode=mode),

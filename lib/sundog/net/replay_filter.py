@@ -11,7 +11,6 @@ can refuse one of them.
 from dataclasses import dataclass, field
 from typing import Any, Optional
 
-from sundog.messages import msg
 from sundog.net.codec import FrameError
 from sundog.net.fragments import FRAGMENT_MARK, Reassembler
 from sundog.net.frame import Frame
@@ -56,7 +55,7 @@ class PeerRun:
         age = self.highest_seq - seq
         on_link = self.seen.get(link, 0)
         if age >= WINDOW or on_link >> age & 1:
-            raise FrameError("stale", msg("sequence {seq} was already received", seq=seq))
+            raise FrameError("stale", f"sequence {seq} was already received")
         bit = 1 << age
         is_new = not any(bits & bit for bits in self.seen.values())
         self.seen[link] = on_link | bit
@@ -84,11 +83,7 @@ class ReplayFilter:
             if run.boot_id == frame.boot_id and run.incarnation > frame.incarnation:
                 raise FrameError(
                     "stale",
-                    msg(
-                        "{sender}: incarnation {incarnation} has been replaced",
-                        sender=frame.sender,
-                        incarnation=frame.incarnation,
-                    ),
+                    f"{frame.sender}: incarnation {frame.incarnation} has been replaced",
                 )
         if frame.echo != self.session:
             return GREET

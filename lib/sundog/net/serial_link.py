@@ -19,7 +19,7 @@ from collections import Counter
 from dataclasses import dataclass, field
 from typing import Callable, Optional
 
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.net import serial_port
 
 PACKET_PAYLOAD_BYTES = 400
@@ -283,7 +283,7 @@ class SerialLine:
                 self.loop.add_writer(fd, self._on_writable)
                 return
             except OSError as error:
-                self._handle_failure(error.strerror or "unknown")
+                self._handle_failure(strerror(error))
                 return
 
     def _on_readable(self) -> None:
@@ -293,7 +293,7 @@ class SerialLine:
         except BlockingIOError:
             return
         except OSError as error:
-            self._handle_failure(error.strerror or "unknown")
+            self._handle_failure(strerror(error))
             return
         if not data:
             self._handle_failure(msg("the line was hung up"))

@@ -16,7 +16,8 @@ import pytest
 
 from sundog.config.model import Cluster, LanLink, NodeSpec, Timing
 from sundog.core.messages.events import FrameReceived
-from sundog.core.messages.frames import Ask, Elected, Refused, Told
+from sundog.core.messages.frames import Ask, Elected, Heartbeat, Refused, Told
+from sundog.messages import Message, msg
 from sundog.net.codec import pack_body
 from sundog.net.frame import NO_SESSION, Frame, cluster_id, decode_frame, encode_frame
 from sundog.net.heartbeat_links import HeartbeatLinks
@@ -376,5 +377,21 @@ def test_ipv6_frame_is_accepted_and_answered_at_its_source_address():
                 heard = await one.body()
                 assert (heard.link, heard.sender, heard.body) == ("six", "n2", Ask("n2:1", "online", "web"))
                 assert one.told == []
+
+    asyncio.run(scene())
+
+
+@pytest.mark.parametrize(("ledger_format", "advertised", "has_id"), [(4, "4", True), (4, "3", False), (3, "4", False)])
+def test_refusal_has_its_id_only_if_the_refused_node_can_read_it(cluster, ledger_format, advertised, has_id):
+    async def scene() -> None:
+        one = LinkEndpoint(cluster, "n1")
+        two = LinkEndpoint(cluster, "n2")
+        one.lan.ledger_format = ledger_format
+        with opened(one, two):
+            await wait_for_sessions(one, two)
+            two.lan.send("n1", Heartbeat(1, 1.5, 1, "host", (), {"/format": advertised}))
+            await one.body()
+            one.lan.send("n2", Refused(msg("too old"), "", False))
+            assert isinstance((await two.body()).body.reason, Message) == has_id
 
     asyncio.run(scene())
