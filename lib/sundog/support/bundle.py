@@ -16,9 +16,11 @@ from typing import TYPE_CHECKING, Any, Callable, Mapping
 from sundog import platforms
 from sundog.control.replies.status import ClusterStatus
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.message_codec import attach
+from sundog.messages import msg, strerror, text_of
 from sundog.secret import redaction
 from sundog.support.coordinator_client import DiagnosticClient, SilentClient
+from sundog.support.message_id_removal import without_message_ids
 from sundog.system.run import run as run_command
 from sundog.terminal import formatting
 
@@ -86,8 +88,8 @@ def collect_parts(session: DiagnosticClient, anonymous: bool) -> tuple[str, dict
             try:
                 contents[part] = contents.get(part, "") + read_part()
             except (SundogError, OSError) as error:
-                missing[part] = str(error)
-                contents[part] = contents.get(part, "") + msg("not available: {error}\n", error=error)
+                missing[part] = text_of(error)
+                contents[part] = contents.get(part, "") + f"not available: {error}\n"
         session.step(msg("removing secrets"))
         clean = make_cleaner(anonymous, host, contents)
         if anonymous and "cluster.yaml" not in missing:
@@ -135,9 +137,9 @@ def list_parts(session: DiagnosticClient) -> list[BundlePart]:
     return [
         ("about.txt", version_text),
         ("status.txt", lambda: status_text(control.status())),
-        ("status.json", lambda: json.dumps(control.status())),
-        ("quorum.json", lambda: json.dumps(control.quorum())),
-        ("links.json", lambda: json.dumps(control.links())),
+        ("status.json", lambda: json.dumps(attach(control.status()))),
+        ("quorum.json", lambda: json.dumps(attach(control.quorum()))),
+        ("links.json", lambda: json.dumps(attach(control.links()))),
         ("check.txt", host_check_text),
         ("cluster-log", lambda: cluster_log(session)),
         *(
@@ -164,7 +166,8 @@ def cluster_log(session: DiagnosticClient) -> str:
     from sundog.support.fetch_journal_entries import read_cluster_journal
 
     return "".join(
-        json.dumps(entry) + "\n" for entry in read_cluster_journal(session, RECENT_ENTRIES, False, EntryFilter())
+        json.dumps(attach(entry)) + "\n"
+        for entry in read_cluster_journal(session, RECENT_ENTRIES, False, EntryFilter())
     )
 
 
@@ -204,16 +207,16 @@ def command_output(argv: list[str]) -> str:
     if result.ok:
         note = ""
     elif result.timed_out:
-        note = msg("    [timed out]")
+        note = "    [timed out]"
     else:
-        note = msg("    [status {rc}]", rc=result.rc)
+        note = f"    [status {result.rc}]"
     return f"# {' '.join(argv)}{note}\n{result.out}{result.err}\n"
 
 
 def make_cleaner(anonymous: bool, host: str, contents: Mapping[str, str] = {}) -> Callable[[str], str]:
     """Return a function that removes secrets from a text and, if `anonymous`, names.
 
-    `contents` holds the archive's parts.
+    `contents` holds the archive's parts. Names are learned from the arguments of their messages.
     """
     path = os.path.join(ETC, "cluster.yaml")
     try:
@@ -223,9 +226,11 @@ def make_cleaner(anonymous: bool, host: str, contents: Mapping[str, str] = {}) -
     secrets = redaction.read_secrets([*glob.glob(f"{ETC}/*"), *redaction.find_paths(source)])
     secrets += redaction.find_alert_secrets(source)
     if not anonymous:
-        return lambda text: redaction.redact(text, secrets)
+        return lambda text: redaction.redact(without_message_ids(text), secrets)
     anonymizer = _anonymizer(path, host, contents, secrets)
-    return lambda text: anonymizer.anonymize(redaction.redact(_without_application_output(text), secrets))
+    return lambda text: anonymizer.anonymize(
+        redaction.redact(_without_application_output(without_message_ids(text)), secrets)
+    )
 
 
 def _without_application_output(text: str) -> str:
@@ -273,7 +278,7 @@ def write_archive(path: str, directory: str, texts: dict[str, str]) -> None:
         file = os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb")
     except OSError as error:
         raise SundogError(
-            msg("{path}: {error}", path=path, error=error.strerror), msg("name another file: --output FILE")
+            msg("{path}: {error}", path=path, error=strerror(error)), msg("name another file: --output FILE")
         ) from error
     try:
         with file, tarfile.open(fileobj=file, mode="w:gz") as archive:
@@ -286,7 +291,7 @@ def write_archive(path: str, directory: str, texts: dict[str, str]) -> None:
         os.unlink(path)
         if isinstance(error, OSError):
             raise SundogError(
-                msg("{path}: {error}", path=path, error=error.strerror),
+                msg("{path}: {error}", path=path, error=strerror(error)),
                 msg("name a file on another disk: --output FILE"),
             ) from error
         raise

@@ -7,6 +7,7 @@ from sundog import runtime
 from sundog.control.client import CLUSTER_FILE, CONTROL
 from sundog.errors import SundogError
 from sundog.json_types import Answer
+from sundog.messages import msg
 
 TIMEOUT_S = 3.0
 
@@ -57,4 +58,4 @@ def query_all_peers(control: str, request: Mapping[str, Any]) -> dict[str, Answe
     try:
         return runtime.current().run_loop(load_peer_client(CLUSTER_FILE).ask_all(request, within_s=TIMEOUT_S))
     except SundogError as error:
-        return {"the other hosts": {**error.answer(), "error": str(error)}}
+        return {msg("the other hosts"): {**error.answer(), "error": str(error)}}

@@ -12,6 +12,7 @@ from sundog.control.operation_table import UNKNOWN_OP
 from sundog.incident import journal_entries
 from sundog.incident.entry_parser import SkippedData
 from sundog.incident.journal_entries import MAX_LINES, RECENT_ENTRIES, Entry, EntryFilter, NoJournal
+from sundog.language.translation import translate
 from sundog.messages import msg
 from sundog.support import direct_peer_queries
 from sundog.support.coordinator_client import DiagnosticClient
@@ -88,7 +89,7 @@ def read_journal_files(paths: Sequence[str], lines: int, choice: EntryFilter) ->
     )
     for path, damage in damages.items():
         if damage:
-            _warn(f"{path}: {damage}")
+            _warn(msg("{path}: {damage}", path=path, damage=damage))
     return merged
 
 
@@ -108,8 +109,9 @@ def _read_without_coordinator(
         own = []
     if not choice:
         _warn(
-            msg("{what}: showing its stored journal", what=error.what)
-            + (msg(", and those of the other nodes") if answers else "")
+            msg("{what}: showing its stored journal, and those of the other nodes", what=error.what)
+            if answers
+            else msg("{what}: showing its stored journal", what=error.what)
         )
     here = {"ok": True, "entries": own, "clock": time.time(), "at": time.monotonic()}
     return journal_entries.merge_node_replies({name: here, **answers}, lines, lines)
@@ -139,4 +141,4 @@ def read_local_journal(session: DiagnosticClient, lines: int, follow: bool, choi
 
 
 def _warn(text: str) -> None:
-    click.echo(msg("sundog: {text}", text=formatting.printable(text)), err=True)
+    click.echo("sundog: " + formatting.printable(translate(text)), err=True)

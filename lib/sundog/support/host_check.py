@@ -7,7 +7,7 @@ from sundog import platforms
 from sundog.config.load import ValidationResult, validate_file
 from sundog.config.model import Cluster
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.messages import msg, msg_plural
 from sundog.resource.parts.platform_limits import find_limits
 from sundog.support.host.group_readiness import find_unstartable_groups
 from sundog.support.host.prerequisites import find_missing_prerequisites
@@ -31,9 +31,7 @@ class HostCheckResult(NamedTuple):
 
     @property
     def lacking(self) -> str:
-        return msg(
-            "has {count} missing prerequisite{value}", count=len(self.lacks), value="s" if len(self.lacks) > 1 else ""
-        )
+        return msg_plural("has {count} missing prerequisite", "has {count} missing prerequisites", len(self.lacks))
 
     @property
     def summary(self) -> str:

@@ -10,6 +10,8 @@ from pathlib import Path
 import pytest
 import yaml
 
+from sundog.message_codec import KEY, attach
+from sundog.messages import msg
 from sundog.secret import redaction
 from sundog.support import bundle
 from unit.cli.test_commands import coordinator, sundog  # noqa: F401 (fixtures)
@@ -261,3 +263,31 @@ def test_an_anonymous_archive_keeps_sundogs_own_words(host, coordinator, sundog)
     found = read_archive("x.tar.gz")
     assert json.loads(found["status.json"])["leader"] == "host-2" and "leader host-2" in found["status.txt"]
     assert not re.findall(r".{20}(?<!boot )word-", found["status.txt"] + found["chronicle"] + found["cluster.yaml"])
+
+
+def clean_journal(text, anonymous):
+    return bundle.make_cleaner(anonymous, "n1", {"journal": text})(text)
+
+
+def test_names_are_learned_from_arguments_in_any_wording(host):
+    inner = msg("{host} was stopped for {comment}", host="ledger", comment="the new lease")
+    text = msg("on behalf of {user}, {what}", user="mark as witness", what=inner) + "."
+    cleaned = json.loads(clean_journal(json.dumps(attach({"code": "ASKED", "text": text})), anonymous=True))
+    assert set(cleaned) == {"code", "text"}
+    assert re.fullmatch(r"on behalf of user-\d as user-\d, host-\d was stopped for text-\d\.", cleaned["text"])
+
+
+def test_wording_of_a_message_is_not_searched_for_names(host):
+    text = msg("replication may not start")
+    assert json.loads(clean_journal(json.dumps(attach({"text": text})), anonymous=True)) == {"text": text}
+
+
+@pytest.mark.parametrize("anonymous", [False, True])
+@pytest.mark.parametrize(
+    "damage",
+    [str, lambda line: line[:-3], lambda line: line[line.index('"id"') :], json.dumps, "[{}]".format, "log: {}".format],
+)
+def test_secret_survives_in_no_argument(host, anonymous, damage):
+    line = json.dumps(attach({"text": msg("password: {value} was refused", value="ballot")}))
+    cleaned = clean_journal(damage(line), anonymous)
+    assert "ballot" not in cleaned and KEY not in cleaned

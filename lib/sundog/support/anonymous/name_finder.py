@@ -8,6 +8,9 @@ from urllib.parse import urlsplit
 
 from sundog.config.fields import Address, Field, PoolName, Word, ZoneName
 from sundog.config.monitor_fields import ServerHost, Url
+from sundog.core.cause import codes
+from sundog.message_codec import restore
+from sundog.messages import Message
 from sundog.monitor.parts.host_checks import ImportedPoolName
 
 FoundNames = Iterator[tuple[str, str]]
@@ -20,8 +23,10 @@ _CONFIGURATION_KEYS = {
     **dict.fromkeys(("expect", "say"), "text"),
     "zone": "zone",
 }
-#: Journal entries name people, and quote what they typed, only within their text. These patterns find both, in the
-#: wording that the stored entries have. `by` may have parentheses of its own.
+#: The arguments of a message that name a person.
+_USER_ARGUMENTS = ("user", "other_user", "by")
+#: Entries of earlier releases have no arguments. These patterns find people, and what they typed, in the wording of
+#: those releases. `by` may have parentheses of its own.
 _IN_ANY_TEXT = (
     r"^(?P<by>.{1,400}?) (?:asks: |may not |has forced quorum|has written a backup|accepts the loss)",
     r" asks: (?:give|take from) (?P<by>\S+)",
@@ -86,7 +91,7 @@ def find_in_text(text: str) -> FoundNames:
     yield from (("home", user) for user in re.findall(r"/home/([^/\s'\",:]+)", text))
     for line in text.split("\n"):
         try:
-            names = list(_in_json(json.loads(line)))
+            names = list(_in_json(json.loads(line, object_hook=restore)))
         except (ValueError, RecursionError):
             entries = filter(None, (re.search(pattern, line[:_LONGEST_ENTRY]) for pattern in _OTHER_ENTRIES))
             names = [name for entry in entries for name in _in_sentence(entry[2], entry[1])]
@@ -94,6 +99,8 @@ def find_in_text(text: str) -> FoundNames:
 
 
 def _in_json(value: Any) -> FoundNames:
+    if isinstance(value, Message):
+        yield from _in_message(value)
     if isinstance(value, list):
         for item in value:
             yield from _in_json(item)
@@ -103,11 +110,36 @@ def _in_json(value: Any) -> FoundNames:
         if not isinstance(item, str):
             yield from _in_json(item)
         elif key in ("by", "user", "author"):
-            yield from _people(item)
+            yield from _in_argument("user", item)
         elif key == "comment" or key == "reason" and "by" in value:
+            yield from _in_argument("comment", item)
+        elif isinstance(item, Message):
+            yield from _in_message(item)
+        elif key == "detail" and value.get("code") in (codes.DRAINED, codes.SUSPENDED):
             yield "text", item
         elif key in ("text", "why"):
             yield from _in_sentence(item, str(value.get("code")))
+
+
+def _in_message(message: Message) -> FoundNames:
+    for name, value in (*message.arguments.items(), *(("", part) for part in message.parts)):
+        if isinstance(value, str):
+            yield from _in_argument(name, value)
+
+
+def _in_argument(name: str, value: str) -> FoundNames:
+    if isinstance(value, Message):
+        yield from _in_message(value)
+        if not value.arguments and not value.parts:
+            return  # Sundog's own words, such as "no reason given"
+    if name in _USER_ARGUMENTS:
+        yield from _people(value)
+    elif name == "comment":
+        yield "text", value
+    elif name == "host":
+        yield from _host(value)
+    elif not isinstance(value, Message):
+        yield from _in_sentence(value, "")  # it may have come from a node of an earlier release
 
 
 def _in_sentence(sentence: str, code: str) -> FoundNames:

@@ -8,7 +8,7 @@ from typing import Sequence
 
 from sundog import fmris
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.solaris import smf
 from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm
@@ -42,9 +42,10 @@ def check_addresses(host: Host) -> str:
         if address.address in ("127.0.0.1", "::1") and address[1:3] != ("static", "ok")
     ]
     if "127.0.0.1" not in by_address or unexpected or (0, 0) in map(to_number, by_address):
-        return msg("the loopback interface has ") + (
-            ", ".join(" ".join(address) for address in by_address.values()) or msg("no address")
-        )
+        addresses = ", ".join(" ".join(address) for address in by_address.values())
+        if not addresses:
+            return msg("the loopback interface has no address")
+        return msg("the loopback interface has {addresses}", addresses=addresses)
     return ""
 
 
@@ -76,7 +77,7 @@ def check_instance_names(host: Host) -> str:
     if result.timed_out:
         raise CommandFailed(result)
     return (
-        msg("it refuses the name {fmri}: {last_line}", fmri=fmri, last_line=result.last_line)
+        msg("it refuses the name {fmri}: {output}", fmri=fmri, output=result.last_line)
         if not result.ok and "is invalid" in result.err
         else ""
     )
@@ -85,7 +86,7 @@ def check_instance_names(host: Host) -> str:
 def check_service_states(host: Host) -> str:
     """Check that svcs lists the restarter, which is online on every running host, and ignores an absent instance."""
     reported = smf.read_states(host.run, smf.RESTARTER, ABSENT)
-    state = " ".join(reported.get(smf.RESTARTER, (msg("not listed"),)))
+    state = join(" ", reported.get(smf.RESTARTER, (msg("not listed"),)))
     return "" if state == "online -" else msg("{restarter} is {state}", restarter=smf.RESTARTER, state=state)
 
 
@@ -129,7 +130,7 @@ def check_process_contracts(host: Host) -> str:
 def check_zone_list(host: Host) -> str:
     row = global_zone_fields(host)
     if len(row) < GLOBAL_FIELDS or row[2] != "running" or row[3] != "/":
-        return msg("the global zone is listed as {row}", row=":".join(row) or "nothing")
+        return msg("the global zone is listed as {output}", output=":".join(row) or msg("nothing"))
     return ""
 
 
@@ -152,7 +153,7 @@ def check_pools(host: Host) -> str:
         for name, pool in zpool.list_imported(host.run).items()
         if not pool.guid.isdigit() or not pool.health.isupper()
     ]
-    return msg("pool {malformed} has no GUID or no health", malformed=malformed[0]) if malformed else ""
+    return msg("pool {pool} has no GUID or no health", pool=malformed[0]) if malformed else ""
 
 
 def check_pool_options(host: Host) -> str:

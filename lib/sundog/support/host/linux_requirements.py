@@ -81,14 +81,14 @@ def check_services(host: Host) -> str:
 
 REQUIREMENTS: tuple[HostRequirement, ...] = (
     HostRequirement(
-        "system",
+        msg("system"),
         msg("Linux with systemd as process 1"),
-        msg("systemctl is-system-running"),
+        "systemctl is-system-running",
         check_systemd,
         msg("see 'systemctl is-system-running'; users other than root need D-Bus to reach systemd"),
     ),
     HostRequirement(
-        "release",
+        msg("release"),
         msg("systemd {tested_systemd} or later", tested_systemd=TESTED_SYSTEMD),
         "systemctl --version",
         check_systemd_version,
@@ -98,7 +98,7 @@ REQUIREMENTS: tuple[HostRequirement, ...] = (
     HostRequirement(
         msg("control groups"),
         msg("the unified hierarchy, in which it finds the processes of a resource"),
-        msg("stat -f /sys/fs/cgroup"),
+        "stat -f /sys/fs/cgroup",
         check_control_groups,
         msg("boot with the kernel option systemd.unified_cgroup_hierarchy=1"),
     ),
@@ -110,7 +110,7 @@ REQUIREMENTS: tuple[HostRequirement, ...] = (
         msg("make it a link, or the node will mistake a reboot for a restart of its daemon"),
     ),
     HostRequirement(
-        "clock",
+        msg("clock"),
         msg("a monotonic clock with a resolution of a millisecond or better"),
         "python3 -c 'import time; print(time.get_clock_info(\"monotonic\"))'",
         system_checks.check_clock,
@@ -151,7 +151,7 @@ REQUIREMENTS: tuple[HostRequirement, ...] = (
     HostRequirement(
         msg("Sundog's services"),
         msg("services that run or were stopped"),
-        msg("systemctl --failed"),
+        "systemctl --failed",
         check_services,
         msg("read the log with 'journalctl -u UNIT', correct the cause, then run 'systemctl start UNIT'"),
         must=False,

@@ -5,7 +5,7 @@ from typing import Optional
 
 from sundog.config.model import Cluster, DiskHolder, LanLink, PassiveHolder, SerialLink, WitnessHolder
 from sundog.config.sections.heartbeat_links import Link, address_on
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 
 PARTITION_REMEDY = msg("check the disk's path with 'format', and run this as root")
 SERIAL_PORT_REMEDY = msg("'ls -lL /dev/cua /dev/term' shows the ports and their owners; run this as root")
@@ -97,8 +97,12 @@ def check_device(label: str, device: Optional[str], remedy: str) -> list[str]:
     """Return the problem with a device, if any. If `device` is None, there is nothing to check."""
     if device is None or os.access(device, os.R_OK | os.W_OK):
         return []
-    problem = msg("cannot be read and written") if os.path.exists(device) else msg("does not exist")
-    return [msg("{label}: {device} {problem}; {remedy}", label=label, device=device, problem=problem, remedy=remedy)]
+    problem = (
+        msg("{device} cannot be read and written", device=device)
+        if os.path.exists(device)
+        else msg("{device} does not exist", device=device)
+    )
+    return [msg("{label}: {problem}; {remedy}", label=label, problem=problem, remedy=remedy)]
 
 
 def check_partition(what: str, device: str) -> list[str]:
@@ -140,7 +144,7 @@ def check_address(link: str, address: str) -> list[str]:
                     "addresses of this host",
                     link=link,
                     address=address,
-                    error=error.strerror,
+                    error=strerror(error),
                 )
             ]
     return []
@@ -153,7 +157,7 @@ def check_quorum_device(holder: PassiveHolder, node: str = "") -> list[str]:
     if isinstance(holder, DiskHolder):
         return check_partition(msg("quorum disk {holder}", holder=holder.name), holder.on(node))
     if isinstance(holder, WitnessHolder):
-        return [describe_unreachable(msg("witness ") + holder.name, holder.address, holder.port)] * (
+        return [describe_unreachable(msg("witness {name}", name=holder.name), holder.address, holder.port)] * (
             not can_connect(holder.address, holder.port)
         )
     from sundog.quorum.zookeeper import require_kazoo
@@ -186,9 +190,9 @@ def can_connect(address: str, port: int) -> bool:
 
 def describe_unreachable(what: str, address: str, port: int) -> str:
     return msg(
-        "{what}: cannot connect to {address} port {port} from this host; check that it is running and reachable",
+        "{what}: cannot connect to {host} port {port} from this host; check that it is running and reachable",
         what=what,
-        address=address,
+        host=address,
         port=port,
     )
 
@@ -223,7 +227,7 @@ def check_controller_address(cluster: Cluster, name: str) -> list[str]:
         [
             msg(
                 "fence device of {node}: {own} is the controller of this host, {name}, which would be powered "
-                "off in itsplace; correct the addresses",
+                "off in its place; correct the addresses",
                 node=node,
                 own=own,
                 name=name,

@@ -6,13 +6,13 @@ The rows follow the manuals and sources. Requirements that can only be tested by
 from typing import Any, Callable, Collection, NamedTuple
 
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.resource import RESOURCES
 from sundog.solaris.host import Host
 from sundog.support.host import command_checks, system_checks
 from sundog.system.run import CommandFailed, CommandMissing
 
-AS_ASSUMED = msg("as assumed")
+AS_ASSUMED = "as assumed"
 DIFFERS = "differs"
 UNKNOWN = "unknown"
 INSTALL_REMEDY = msg(
@@ -46,10 +46,10 @@ class RequirementResult(NamedTuple):
 
     def __str__(self) -> str:
         if self.state == UNKNOWN:
-            return msg("{row}: not known: {seen}", row=self.row.name, seen=self.seen)
+            return msg("{requirement}: not known: {seen}", requirement=self.row.name, seen=self.seen)
         return msg(
-            "{row}: {seen}; Sundog expects {made_for}; {remedy}",
-            row=self.row.name,
+            "{requirement}: {seen}; Sundog expects {made_for}; {remedy}",
+            requirement=self.row.name,
             seen=self.seen,
             made_for=self.row.made_for,
             remedy=self.row.remedy,
@@ -73,9 +73,9 @@ IP, ZONE = (RESOURCES.having(kind) for kind in ("address", "zone"))
 POOL = (*RESOURCES.having("pool"), *RESOURCES.having("dataset"))
 
 SYSTEM = HostRequirement(
-    "system",
+    msg("system"),
     msg("SunOS 5.11: Solaris 11.4 and illumos"),
-    msg("uname -sr"),
+    "uname -sr",
     system_checks.check_system,
     msg(
         "this host can check a configuration, but cannot run a cluster; on Linux, single mode needs systemd as "
@@ -84,17 +84,17 @@ SYSTEM = HostRequirement(
 )
 REQUIREMENTS: tuple[HostRequirement, ...] = (
     HostRequirement(
-        "release",
+        msg("release"),
         msg("Solaris 11.4, OmniOS and OpenIndiana"),
-        msg("uname -v"),
+        "uname -v",
         system_checks.check_version,
         msg("test all operations of your groups before you rely on this release"),
         must=False,
     ),
     HostRequirement(
-        "processor",
+        msg("processor"),
         msg("x86, for which the reset behaviour is known from the sources"),
-        msg("uname -p"),
+        "uname -p",
         system_checks.check_processor,
         msg("run 'uadmin 5 1' on an idle host, and verify that it resets at once and boots"),
         must=False,
@@ -118,11 +118,11 @@ REQUIREMENTS: tuple[HostRequirement, ...] = (
         msg("a unique hostid, which ZFS uses to identify a pool's owner"),
         "hostid",
         system_checks.check_hostid,
-        "svcadm restart svc:/system/hostid, then reboot",
+        msg("svcadm restart svc:/system/hostid, then reboot"),
         types=POOL,
     ),
     HostRequirement(
-        "services",
+        msg("services"),
         msg("a fully booted host"),
         "svcs -x",
         system_checks.check_base_services,
@@ -148,7 +148,7 @@ REQUIREMENTS: tuple[HostRequirement, ...] = (
         must=False,
     ),
     HostRequirement(
-        "commands",
+        msg("commands"),
         msg("the standard Solaris commands"),
         "pkg verify",
         system_checks.check_commands,
@@ -162,7 +162,7 @@ REQUIREMENTS: tuple[HostRequirement, ...] = (
         msg("mount a tmpfs there, or the node will mistake a reboot for a restart of its daemon"),
     ),
     HostRequirement(
-        "clock",
+        msg("clock"),
         msg("a monotonic clock with a resolution of a millisecond or better"),
         "python3 -c 'import time; print(time.get_clock_info(\"monotonic\"))'",
         system_checks.check_clock,
@@ -178,7 +178,7 @@ REQUIREMENTS: tuple[HostRequirement, ...] = (
     HostRequirement(
         msg("calls of libc"),
         msg("calls that lock failfast in memory and give it top priority"),
-        msg("nm -D /lib/libc.so.1"),
+        "nm -D /lib/libc.so.1",
         system_checks.check_libc_calls,
         msg("a host that swaps may self-fence too late"),
         must=False,
@@ -196,7 +196,7 @@ REQUIREMENTS: tuple[HostRequirement, ...] = (
     HostRequirement(
         msg("real-time class"),
         msg("a real-time class, so that other programs cannot delay the coordinator"),
-        msg("priocntl -l"),
+        "priocntl -l",
         system_checks.check_realtime_class,
         msg("a busy host may lose its lease: raise timing.timeout"),
         must=False,
@@ -212,15 +212,15 @@ REQUIREMENTS: tuple[HostRequirement, ...] = (
     HostRequirement(
         msg("boot after a panic"),
         msg("a host that reboots after a panic"),
-        msg("grep halt_on_panic /etc/system /etc/system.d/*"),
+        "grep halt_on_panic /etc/system /etc/system.d/*",
         system_checks.check_reboot_after_panic,
         msg("remove that line and reboot, or the host stays down after a self-reset"),
         must=False,
     ),
     HostRequirement(
-        "rights",
+        msg("rights"),
         msg("the rights profile of its package"),
-        msg("profiles -l"),
+        "profiles -l",
         system_checks.check_rights_profile,
         msg("svcadm restart rbac (illumos), or pkg fix sundog; only root can operate groups until then"),
         must=False,
@@ -271,20 +271,20 @@ REQUIREMENTS: tuple[HostRequirement, ...] = (
     HostRequirement(
         "ctstat",
         msg("a ctstat that prints the instance and the members of a contract"),
-        msg("ctstat -v -t process"),
+        "ctstat -v -t process",
         command_checks.check_process_contracts,
     ),
     HostRequirement(
         msg("ps and fuser"),
         msg("commands that list the processes using a file system"),
-        msg("fuser -cu /"),
+        "fuser -cu /",
         command_checks.check_processes,
         must=False,
     ),
     HostRequirement(
         msg("network profile"),
         msg("a host whose addresses are managed only by ipadm"),
-        msg("netadm list -p ncp; svcs network/physical"),
+        "netadm list -p ncp; svcs network/physical",
         system_checks.check_network_profile,
         msg(
             "netadm enable -p ncp DefaultFixed (Solaris 11.4); svcadm disable network/physical:nwam and enable "
@@ -316,7 +316,7 @@ REQUIREMENTS: tuple[HostRequirement, ...] = (
     HostRequirement(
         "ipmpstat",
         msg("an ipmpstat that prints the interfaces of IPMP groups"),
-        msg("ipmpstat -g -P -o group,interfaces"),
+        "ipmpstat -g -P -o group,interfaces",
         command_checks.check_ipmp_groups,
         must=False,
         types=IP,
@@ -343,7 +343,7 @@ REQUIREMENTS: tuple[HostRequirement, ...] = (
         types=POOL,
     ),
     HostRequirement(
-        "spares",
+        msg("spares"),
         msg("each spare in only one pool"),
         "zpool status",
         system_checks.check_shared_spares,
@@ -352,7 +352,7 @@ REQUIREMENTS: tuple[HostRequirement, ...] = (
         types=POOL,
     ),
     HostRequirement(
-        "volumes",
+        msg("volumes"),
         msg("pools without manually exported volumes"),
         "stmfadm list-lu -v",
         system_checks.check_exported_volumes,
@@ -436,13 +436,15 @@ def check_requirement(host: Host, row: HostRequirement) -> RequirementResult:
         return RequirementResult(row._replace(remedy=INSTALL_REMEDY), DIFFERS, missing.what)
     except CommandFailed as failed:
         state = UNKNOWN if failed.done.timed_out else DIFFERS
-        return RequirementResult(row, state, failed.what + (msg(": {said}", said=failed.said) if failed.said else ""))
+        return RequirementResult(
+            row, state, failed.what + (msg(": {output}", output=failed.said) if failed.said else "")
+        )
     except SundogError as error:
         return RequirementResult(row, UNKNOWN, str(error))
     except OSError as error:
         return RequirementResult(
             row,
             UNKNOWN,
-            msg("{filename}: {error}", filename=error.filename or msg("it cannot be checked"), error=error.strerror),
+            msg("{filename}: {error}", filename=error.filename or msg("it cannot be checked"), error=strerror(error)),
         )
     return RequirementResult(row, DIFFERS if seen else AS_ASSUMED, seen)

@@ -10,7 +10,7 @@ import socket
 import time
 from typing import Mapping
 
-from sundog.messages import join, msg
+from sundog.messages import join, msg, strerror
 from sundog.resource import zpool
 from sundog.resource.parts import network_profile_check, smf_instances, stop_blockers
 from sundog.resource.parts.zone_attach import has_files
@@ -35,7 +35,7 @@ VOTES_DIRECTORY = "/var/sundog"
 #: progress (failfast/server.py).
 VOLATILE_DIRECTORIES = ("/var/run", "/etc/svc/volatile")
 PROF_ATTR = "/etc/security/prof_attr"
-PROFILE = msg("Sundog Operation")
+PROFILE = "Sundog Operation"
 BASE_SERVICES = (
     "svc:/system/filesystem/local:default",
     "svc:/milestone/network:default",
@@ -109,7 +109,7 @@ def check_realtime_class(host: Host) -> str:
     except AttributeError:
         return msg("this Python has no sched_get_priority_min")
     except OSError as error:
-        return msg("this host has no real-time class: {error}", error=error.strerror)
+        return msg("this host has no real-time class: {error}", error=strerror(error))
     return ""
 
 
@@ -184,9 +184,9 @@ def check_shared_spares(host: Host) -> str:
         within = words[:1] == ["spares"] or within and line.startswith("\t  ")
         if within and words[0] != "spares" and owners.setdefault(words[0], pool) != pool:
             return msg(
-                "{words} is a spare of pool {owners} and of pool {pool}",
-                words=words[0],
-                owners=owners[words[0]],
+                "{disk} is a spare of pool {other_pool} and of pool {pool}",
+                disk=words[0],
+                other_pool=owners[words[0]],
                 pool=pool,
             )
     return ""
@@ -229,8 +229,12 @@ def check_base_services(host: Host) -> str:
 
 
 def describe_service_state(name: str, reported: Mapping[str, smf.InstanceState]) -> str:
-    state = reported[name].state if name in reported else "absent"
-    return msg("{name} is {value}{state}", name=name, value=msg("in ") if state == smf.MAINTENANCE else "", state=state)
+    state = reported[name].state if name in reported else msg("absent")
+    return (
+        msg("{service} is in maintenance", service=name)
+        if state == smf.MAINTENANCE
+        else msg("{service} is {state}", service=name, state=state)
+    )
 
 
 def check_sundog_services(host: Host) -> str:
