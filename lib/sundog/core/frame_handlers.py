@@ -24,7 +24,6 @@ from sundog.core.messages.frames import (
 from sundog.core.node_state import NodeState
 from sundog.core.proof_handlers import ProofHandlers
 from sundog.core.vote import ping_tie_breaker
-from sundog.messages import msg
 
 
 class FrameHandlers:
@@ -56,7 +55,7 @@ class FrameHandlers:
 
     def on_frame_received(self, now: float, event: events.FrameReceived) -> None:
         if event.sender not in self._peers.peers or event.sender == self.name:
-            self._count_dropped(msg("unknown sender") if event.sender != self.name else msg("our own name"))
+            self._count_dropped("unknown sender" if event.sender != self.name else "our own name")
             self._handle_unknown_sender(now, event)
             return
         self._peers.record_frame(now, event.link, event.sender, event.boot_id)

@@ -4,13 +4,14 @@ permits.
 
 from typing import Optional
 
+from sundog.core.cause.state_words import describe_group_state
 from sundog.core.group import permits
 from sundog.core.group.failfast_deadline import FailfastDeadline
 from sundog.core.messages import events
 from sundog.core.node_state import NodeState
 from sundog.core.proof_handlers import ProofHandlers
 from sundog.core.replica_handlers import ReplicaHandlers
-from sundog.messages import msg
+from sundog.messages import join, msg
 
 
 class GroupHandlers:
@@ -89,9 +90,15 @@ class GroupHandlers:
         self._state.inherited_deadline = event.deadline
         self._agent.adopt(event.groups, self._state.ledger)
         if event.groups:
-            listed = ", ".join(f"{group} ({state})" for group, state in sorted(event.groups.items()))
+            listed = join(
+                ", ",
+                (
+                    msg("{group} ({state})", group=group, state=describe_group_state(state))
+                    for group, state in sorted(event.groups.items())
+                ),
+            )
             self._state.log(
-                "ADOPTED", "notice", msg("{name} adopts running groups: {listed}", name=self.name, listed=listed)
+                "ADOPTED", "notice", msg("{node} adopts running groups: {groups}", node=self.name, groups=listed)
             )
 
     def on_activated(self, now: float, event: events.Activated) -> None:

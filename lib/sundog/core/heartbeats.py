@@ -46,7 +46,7 @@ class HeartbeatSender:
         has_lease = self._following.has_lease(now)
         if self._had_lease and not has_lease:
             self._state.log(
-                "LEASE-LOST", "warning", msg("{name} has lost its lease: no leader renewed it in time", name=self.name)
+                "LEASE-LOST", "warning", msg("{node} has lost its lease: no leader renewed it in time", node=self.name)
             )
         self._had_lease = has_lease
         leadership = self._state.leadership

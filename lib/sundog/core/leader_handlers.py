@@ -100,9 +100,9 @@ class LeaderHandlers:
             "LEADER-ELECTED",
             "notice",
             msg(
-                "{name} leads the cluster, ballot {ballot_number}",
-                name=self.name,
-                ballot_number=forced_quorum_generations.ballot_number(ballot),
+                "{node} leads the cluster, ballot {ballot}",
+                node=self.name,
+                ballot=forced_quorum_generations.ballot_number(ballot),
             ),
         )
         self._peers.forget_heartbeats(now, self.name)
@@ -130,9 +130,9 @@ class LeaderHandlers:
             self._state.stop_groups_after_refusal(
                 now,
                 msg(
-                    "{name} has active groups that are not assigned to it: {wrong}",
-                    name=self.name,
-                    wrong=", ".join(wrong),
+                    "{node} has active groups that are not assigned to it: {groups}",
+                    node=self.name,
+                    groups=", ".join(wrong),
                 ),
                 msg("they are being stopped"),
             )

@@ -150,8 +150,8 @@ class GenerationFilter:
                 "QUORUM-FORCED",
                 "warning",
                 msg(
-                    "{by} has forced quorum: the cluster continues with {survivors}, from ledger {version}",
-                    by=forced.by,
+                    "{user} has forced quorum: the cluster continues with {survivors}, from ledger {version}",
+                    user=forced.by,
                     survivors=survivors,
                     version=forced.version - 1,
                 ),
@@ -161,11 +161,11 @@ class GenerationFilter:
                 "QUORUM-SUPERSEDED",
                 "warning",
                 msg(
-                    "{by} has forced quorum on {survivors}: {state} discards its ledger {version} and rejoins "
+                    "{user} has forced quorum on {survivors}: {node} discards its ledger {version} and rejoins "
                     "the cluster",
-                    by=forced.by,
+                    user=forced.by,
                     survivors=survivors,
-                    state=state.name,
+                    node=state.name,
                     version=state.ledger.version,
                 ),
             )

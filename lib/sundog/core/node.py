@@ -273,17 +273,17 @@ class Node:
     def _describe_lost_leadership(self, now: float, event: events.Event) -> str:
         if type(event) is events.ClockJumped:
             return msg(
-                "{name} is no longer the leader: its clock has jumped, so it must be elected again", name=self.name
+                "{node} is no longer the leader: its clock has jumped, so it must be elected again", node=self.name
             )
         successor = self._following.current_leader(now)
         if successor is not None:
             return msg(
-                "{name} is no longer the leader: {successor} has been elected", name=self.name, successor=successor
+                "{node} is no longer the leader: {successor} has been elected", node=self.name, successor=successor
             )
         if self.voting.roll.is_removed or self._following.is_config_long_outdated(now):
-            return msg("{name} is no longer the leader: it does not have the active configuration", name=self.name)
+            return msg("{node} is no longer the leader: it does not have the active configuration", node=self.name)
         return msg(
-            "{name} is no longer the leader: a majority of the voters did not acknowledge it in time", name=self.name
+            "{node} is no longer the leader: a majority of the voters did not acknowledge it in time", node=self.name
         )
 
     def _is_routine_heartbeat(self, now: float, event: events.Event) -> bool:

@@ -167,8 +167,8 @@ class NodeState:
                 "REFUSED",
                 "error",
                 msg(
-                    "the cluster does not admit {name} yet: {reason}; {remedy}",
-                    name=self.name,
+                    "the cluster does not admit {node} yet: {reason}; {remedy}",
+                    node=self.name,
                     reason=reason,
                     remedy=remedy,
                 ),

@@ -32,7 +32,7 @@ class ReplicaHandlers:
         without_pool = {name for name, replica in self._replicas.items() if replica.lacks_pool}
         self._statuses = {status.group: status for status in event.statuses if status.group not in without_pool}
         self.not_ready = {
-            status.group: msg("pool {partition} is suspended", partition=status.dataset.partition("/")[0])
+            status.group: msg("pool {pool} is suspended", pool=status.dataset.partition("/")[0])
             for status in event.statuses
             if status.is_suspended
         }

@@ -57,7 +57,7 @@ def _cluster_problems(evidence: Evidence) -> Iterator[Problem]:
         detail = evidence.waits or msg("no leader is elected")
         remedy = msg("bring back the missing nodes or quorum devices; see 'sundog quorum status' on each node")
         if len(evidence.cluster.sites) > 1:
-            remedy += msg("; if a site is lost, see 'sundog site takeover --help'")
+            remedy += "; " + msg("if a site is lost, see 'sundog site takeover --help'")
         yield Problem(
             "no-quorum",
             name,
@@ -163,16 +163,21 @@ def _layout_problems(evidence: Evidence) -> Iterator[Problem]:
     for node in {failure["node"] for failure in evidence.layout_failures}:
         failures = [failure for failure in evidence.layout_failures if failure["node"] == node]
         names = [failure["group"] for failure in failures if failure["group"]]
-        what = (
-            msg("set up the services of {join_names}", join_names=join_names(names))
+        message = (
+            msg(
+                "{node} cannot set up the services of {groups}: {cause}",
+                node=node,
+                groups=join_names(names),
+                cause=failures[0]["cause"],
+            )
             if names
-            else msg("apply the configuration")
+            else msg("{node} cannot apply the configuration: {cause}", node=node, cause=failures[0]["cause"])
         )
         yield Problem(
             "layout-failed",
             node,
             node,
-            msg("{node} cannot {what}: {cause}", node=node, what=what, cause=failures[0]["cause"]),
+            message,
             msg("remove the cause on {node}; the node tries again by itself", node=node),
         )
 
@@ -187,7 +192,7 @@ def _maintenance_problems(evidence: Evidence) -> Iterator[Problem]:
         if node:
             command = f"sundog node resume {node}"
         elif "." in name:
-            verb = msg("resource resume") if _is_resource(evidence, name) else msg("monitor thaw")
+            verb = "resource resume" if _is_resource(evidence, name) else "monitor thaw"
             command = f"sundog {verb} {name.lstrip('.')}"
         else:
             command = f"sundog group resume {name}" if name else "sundog resume"
@@ -212,11 +217,11 @@ def _maintenance_problems(evidence: Evidence) -> Iterator[Problem]:
             subject,
             None,
             msg(
-                "{subject} is multiplied by {factor:g}: {reason} ({by})",
+                "{subject} is multiplied by {factor:g}: {comment} ({user})",
                 subject=subject,
                 factor=stretch.factor,
-                reason=stretch.reason,
-                by=stretch.by,
+                comment=stretch.reason,
+                user=stretch.by,
             ),
             msg("to end it, use 'sundog timeouts reset'"),
             group or None,

@@ -3,6 +3,7 @@
 from typing import Callable, Mapping
 
 from sundog.config.model import Cluster
+from sundog.core.cause.message_splicing import one_line
 from sundog.core.lead import ledger_planner, link_health, vote_handover
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, Ledger
 from sundog.core.member.membership import NEVER
@@ -83,7 +84,7 @@ def _find_unready_standbys(cluster: Cluster, nodes: NodeConditions, ledger: Ledg
             entry = ledger.groups.get(name, NEW_ENTRY)
             is_standby = entry.state == ONLINE and node != entry.owner and node in cluster.groups[name].nodes
             if is_standby and (count < _MAX_UNREADY or name not in unready):
-                unready.setdefault(name, {})[node] = " ".join(reasons[name].split())
+                unready.setdefault(name, {})[node] = one_line(reasons[name])
                 count += 1
     return unready
 

@@ -4,6 +4,7 @@ from typing import Collection, Iterator, Mapping, Optional, Sequence
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
+from sundog.core.cause.state_words import describe_group_state
 from sundog.core.group import dependencies
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, GroupEntry, Ledger
@@ -104,25 +105,27 @@ def find_unreported_outages(
         is_suspended = maintenance.find_suspension(records, name) or maintenance.suspended_parts(records, name)
         is_known = entry.is_unhealthy or any((one.code, one.group) == ("group-unhealthy", name) for one in known)
         if entry.state == ONLINE and not (is_suspended or is_known):
-            reason = msg("health check {checks} has not passed since it failed", checks=min(checks))
-            message = msg("group {name} is unhealthy on {owner}: {reason}", name=name, owner=entry.owner, reason=reason)
+            reason = msg("health check {check} has not passed since it failed", check=min(checks))
+            message = msg(
+                "group {group} is unhealthy on {owner}: {reason}", group=name, owner=entry.owner, reason=reason
+            )
             yield Problem(
-                "group-unhealthy", name, entry.owner, message, msg("see 'sundog explain {name}'", name=name), name
+                "group-unhealthy", name, entry.owner, message, msg("see 'sundog explain {group}'", group=name), name
             )
 
 
 def _find_outage(name: str, entry: GroupEntry, evidence: Evidence) -> Optional[Problem]:
     """Return the problem of a group that should be available and is not."""
     owner = entry.owner
-    explain = msg("see 'sundog explain {name}'", name=name)
+    explain = msg("see 'sundog explain {group}'", group=name)
     if is_owner_down(entry, evidence):
         return Problem(
             "group-owner-down",
             name,
             owner,
             msg(
-                "group {name} may be down: its owner {owner} is down, and the failover is waiting",
-                name=name,
+                "group {group} may be down: its owner {owner} is down, and the failover is waiting",
+                group=name,
                 owner=owner,
             ),
             msg(
@@ -137,7 +140,7 @@ def _find_outage(name: str, entry: GroupEntry, evidence: Evidence) -> Optional[P
             "group-stop-failed",
             name,
             owner,
-            msg("group {name} is blocked on {owner}: {reason}", name=name, owner=owner, reason=entry.reason),
+            msg("group {group} is blocked on {owner}: {reason}", group=name, owner=owner, reason=entry.reason),
             msg("remove the cause, then run 'sundog group clear {name}'", name=name),
             name,
         )
@@ -148,17 +151,21 @@ def _find_outage(name: str, entry: GroupEntry, evidence: Evidence) -> Optional[P
             "group-unhealthy",
             name,
             owner,
-            msg("group {name} is unhealthy: {reason}", name=name, reason=entry.reason),
+            msg("group {group} is unhealthy: {reason}", group=name, reason=entry.reason),
             explain,
             name,
         )
     if entry.wanted != ONLINE and not entry.restarter:
         return _find_offline_problem(name, entry)
     node = None if entry.state == OFFLINE else owner
-    state = msg("{state} on {node}", state=entry.state, node=node) if node else entry.state
+    state = (
+        msg("{state} on {node}", state=describe_group_state(entry.state), node=node)
+        if node
+        else describe_group_state(entry.state)
+    )
     message = msg(
-        "group {name} is {state}: {reason}",
-        name=name,
+        "group {group} is {state}: {reason}",
+        group=name,
         state=state,
         reason=entry.reason or msg("it has not been started yet"),
     )
@@ -189,7 +196,9 @@ def _find_outage(name: str, entry: GroupEntry, evidence: Evidence) -> Optional[P
 
 def _find_offline_problem(name: str, entry: GroupEntry) -> Optional[Problem]:
     """Return a problem if the cluster keeps the group offline. A group that an operator took offline has none."""
-    message = msg("group {name} is {state}: {reason}", name=name, state=entry.state, reason=entry.reason)
+    message = msg(
+        "group {group} is {state}: {reason}", group=name, state=describe_group_state(entry.state), reason=entry.reason
+    )
     remedy = msg("run 'sundog group online {name}'", name=name)
     if entry.cause.code in (codes.FINAL_STOP, codes.SPLIT_BRAIN):
         return Problem("group-down", name, None, message, msg("remove the cause, then {remedy}", remedy=remedy), name)
@@ -216,8 +225,8 @@ def _placement_problems(group: Group, entry: GroupEntry, evidence: Evidence, loa
             "group-on-drained-node",
             name,
             owner,
-            msg("group {name} is still on {owner}, which is being drained", name=name, owner=owner),
-            msg("see 'sundog explain {name}' before you shut {owner} down", name=name, owner=owner),
+            msg("group {group} is still on {owner}, which is being drained", group=name, owner=owner),
+            msg("see 'sundog explain {group}' before you shut {owner} down", group=name, owner=owner),
             name,
             planned=True,
         )
@@ -227,7 +236,7 @@ def _placement_problems(group: Group, entry: GroupEntry, evidence: Evidence, loa
             "group-misplaced",
             name,
             owner,
-            msg("group {name} breaks a placement rule: {broken_rule}", name=name, broken_rule=broken_rule),
+            msg("group {group} breaks a placement rule: {broken_rule}", group=name, broken_rule=broken_rule),
             msg("see 'sundog balance'"),
             name,
         )
@@ -238,17 +247,17 @@ def _recorded_problems(name: str, entry: GroupEntry) -> Iterator[Problem]:
         nodes = [failure.node for failure in entry.failures]
         last = entry.failures[-1]
         count = sum(failure.count for failure in entry.failures)
-        times = msg(" {count} times", count=count) if count > len(nodes) else ""
+        template = (
+            msg("group {group} failed on {nodes} {count} times: {reason}")
+            if count > len(nodes)
+            else msg("group {group} failed on {nodes}: {reason}")
+        )
         yield Problem(
             "failure-recorded",
             name,
             last.node if len(nodes) == 1 else None,
-            msg(
-                "group {name} failed on {join_names}{times}: {reason}",
-                name=name,
-                join_names=join_names(nodes),
-                times=times,
-                reason=last.reason or msg("no reason given"),
+            template.format(
+                group=name, nodes=join_names(nodes), count=count, reason=last.reason or msg("no reason given")
             ),
             msg("to clear the failure, run 'sundog group clear {name}'", name=name),
             name,
@@ -258,7 +267,7 @@ def _recorded_problems(name: str, entry: GroupEntry) -> Iterator[Problem]:
             "stray-resource",
             name,
             stray.node,
-            msg("group {name} is {stray}", name=name, stray=stray),
+            msg("group {group} is {stray}", group=name, stray=stray),
             msg("stop the resource on {node}; until then the group starts on no other node", node=stray.node),
             name,
         )
@@ -267,20 +276,20 @@ def _recorded_problems(name: str, entry: GroupEntry) -> Iterator[Problem]:
             pool = identity.partition(" ")[2]
             remedy = msg("reconnect or replace the device; see 'zpool status {pool}'", pool=pool)
             if devices.accepted:
-                remedy += msg("; an operator has accepted the loss for the next start")
+                remedy += "; " + msg("an operator has accepted the loss for the next start")
             elif entry.state == OFFLINE:
-                remedy += msg(
-                    "; to start on the stale device, run 'sundog group online {name} --accept-loss'", name=name
+                remedy += "; " + msg(
+                    "to start on the stale device, run 'sundog group online {group} --accept-loss'", group=name
                 )
             yield Problem(
                 "stale-mirror",
                 pool,
                 None,
                 msg(
-                    "pool {pool} of group {name} has a stale device: the group can start only on a node that "
+                    "pool {pool} of group {group} has a stale device: the group can start only on a node that "
                     "sees an up-to-date device",
                     pool=pool,
-                    name=name,
+                    group=name,
                 ),
                 remedy,
                 name,

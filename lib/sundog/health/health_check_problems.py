@@ -69,7 +69,7 @@ def find_group_check_problems(
                 "group {group} is unhealthy on {node}: {failures}",
                 group=group.name,
                 node=node,
-                failures=", ".join(failures) or outage,
+                failures=join(", ", failures) or outage,
             ),
             msg("see 'sundog explain {group}'", group=group.name),
             group.name,
@@ -105,7 +105,7 @@ def find_host_monitor_problems(
                 "host-monitor-failed",
                 name,
                 node,
-                msg("host monitor '{name}' failed on {node}: {said}", name=name, node=node, said=row["said"]),
+                msg("host monitor '{name}' failed on {node}: {reason}", name=name, node=node, reason=row["said"]),
                 remedy,
             )
             continue
@@ -141,7 +141,7 @@ def _problem_of_result(
     state = row["state"]
     if state == "bad":
         return Problem(
-            "check-failed", name, node, msg("{subject} fails: {said}", subject=subject, said=row["said"]), remedy
+            "check-failed", name, node, msg("{subject} fails: {reason}", subject=subject, reason=row["said"]), remedy
         )
     if state == "unknown":
         return Problem(

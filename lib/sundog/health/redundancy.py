@@ -24,14 +24,14 @@ Reports = Mapping[str, NodeReport]
 
 _DISK = "disk:"  # the prefix of a shared partition in the names of links
 _VOTE_REASONS = {
-    SILENT: msg("does not answer"),
-    DISTRUSTED: msg("has lost part of its stored cluster state"),
-    REINITIALISED: msg("was re-initialised and is not admitted again yet"),
-    NOT_ADMITTED: msg("is not admitted as a voter yet"),
+    SILENT: msg("it does not answer"),
+    DISTRUSTED: msg("it has lost part of its stored cluster state"),
+    REINITIALISED: msg("it was re-initialised and is not admitted again yet"),
+    NOT_ADMITTED: msg("it is not admitted as a voter yet"),
 }
 #: These keep every group off a node.
 _HOST_PROBLEMS = ("host-unhealthy", "state-disk-full")
-_KINDS = {"disk": msg("quorum disk"), "witness": "witness", "zookeeper": msg("ZooKeeper ensemble")}
+_KINDS = {"disk": msg("quorum disk"), "witness": msg("witness"), "zookeeper": msg("ZooKeeper ensemble")}
 
 
 def find_redundancy_problems(evidence: Evidence) -> Iterator[Problem]:
@@ -98,9 +98,9 @@ def _vote_lost(evidence: Evidence, name: str, reason: str) -> Problem:
         name,
         node,
         msg(
-            "{voter} has no vote: it {vote_reasons}",
+            "{voter} has no vote: {reason}",
             voter=_describe_voter(evidence, name),
-            vote_reasons=_VOTE_REASONS.get(reason, reason),
+            reason=_VOTE_REASONS.get(reason) or "it " + reason,
         ),
         msg("see 'sundog quorum status'; the next failure may stop every group"),
     )
@@ -110,7 +110,7 @@ def _describe_voter(evidence: Evidence, name: str) -> str:
     if name == voters.ARBITER:
         return msg("the ping tie-breaker")
     if name in evidence.cluster.holders:
-        return f"{_KINDS[evidence.cluster.holders[name].kind]} {name}"
+        return msg("{kind} {name}", kind=_KINDS[evidence.cluster.holders[name].kind], name=name)
     return msg("node {name}", name=name) if name in evidence.cluster.nodes else msg("voter {name}", name=name)
 
 
@@ -131,12 +131,16 @@ def _link_problems(evidence: Evidence, reports: Reports) -> Iterator[Problem]:
         common = frozenset.intersection(*broken)
         culprit = min(common) if len(common) == 1 else None
         nodes = join_names(sorted(frozenset.union(*broken)))
-        where = msg("on {culprit}", culprit=culprit) if culprit else msg("between {nodes}", nodes=nodes)
+        message = (
+            msg("heartbeat link {link} is lost on {node}", link=link, node=culprit)
+            if culprit
+            else msg("heartbeat link {link} is lost between {nodes}", link=link, nodes=nodes)
+        )
         yield Problem(
             "link-lost",
             link,
             culprit,
-            msg("heartbeat link {link} is lost {where}", link=link, where=where),
+            message,
             msg("check its cables, switch ports and addresses; see 'sundog link list'"),
         )
 
@@ -173,9 +177,9 @@ def _fence_device_problems(reports: Reports) -> Iterator[Problem]:
                     error=tests[failing[0]].error,
                 ),
                 msg(
-                    "repair it, then run 'sundog fence test {target}' on {join_names}",
+                    "repair it, then run 'sundog fence test {target}' on {nodes}",
                     target=target,
-                    join_names=join_names(failing),
+                    nodes=join_names(failing),
                 ),
             )
         elif not any(test.is_done for test in tests.values()):
@@ -199,8 +203,8 @@ def _standby_problems(evidence: Evidence, view: ClusterView) -> Iterator[Problem
             "no-standby",
             name,
             None,
-            msg("group {name} has no ready standby: {reasons}", name=name, reasons=reasons),
-            msg("see 'sundog explain {name}'", name=name),
+            msg("group {group} has no ready standby: {reasons}", group=name, reasons=reasons),
+            msg("see 'sundog explain {group}'", group=name),
             name,
             planned=_are_in_maintenance(evidence, standbys) or replica_problems.is_paused(evidence.ledger, name),
         )
@@ -220,8 +224,10 @@ def _unready_standby_problems(evidence: Evidence, view: ClusterView, reports: Re
                     "standby-not-ready",
                     name,
                     node,
-                    msg("standby {node} is not ready for group {name}: {reason}", node=node, name=name, reason=reason),
-                    msg("see 'sundog explain {name}'", name=name),
+                    msg(
+                        "standby {node} is not ready for group {group}: {reason}", node=node, group=name, reason=reason
+                    ),
+                    msg("see 'sundog explain {group}'", group=name),
                     name,
                 )
 

@@ -8,6 +8,7 @@ from typing import Any, Iterable, Iterator, Mapping, Optional
 
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, Ledger
+from sundog.durations import format_duration
 from sundog.health.evidence import Evidence
 from sundog.health.problem import Problem, join_names
 from sundog.messages import msg
@@ -37,7 +38,7 @@ def find_pauses(evidence: Evidence) -> Iterator[Problem]:
                 "replica-paused",
                 name,
                 None,
-                msg("replication of group {name} is paused", name=name),
+                msg("replication of group {group} is paused", group=name),
                 msg("to end it, run 'sundog replica resume {name}'", name=name),
                 name,
                 planned=True,
@@ -93,15 +94,15 @@ def _own_problems(replica: Replica, node: str) -> Iterator[Problem]:
             group,
             node,
             msg(
-                "{node} keeps data of group {group} that the source does not have: {join_names}",
+                "{node} keeps data of group {group} that the source does not have: {datasets}",
                 node=node,
                 group=group,
-                join_names=join_names(names),
+                datasets=join_names(names),
             ),
             msg(
-                "copy what you need, then run 'sundog replica discard {group} {names} --node {node}'",
+                "copy what you need, then run 'sundog replica discard {group} {dataset} --node {node}'",
                 group=group,
-                names=names[0],
+                dataset=names[0],
                 node=node,
             ),
             group,
@@ -189,15 +190,12 @@ def _describe_lag(copy: Mapping[str, Any]) -> str:
     if copy["lag_s"] is None:
         return msg("its lag is unknown")
     unsent: Optional[int] = copy["lag_bytes"]
-    text = msg("it lacks at least {round_duration} of writes", round_duration=_round_duration(copy["lag_s"]))
-    return msg("{text} ({round_size})", text=text, round_size=_round_size(unsent)) if unsent else text
+    text = msg("it lacks at least {duration} of writes", duration=_round_duration(copy["lag_s"]))
+    return msg("{text} ({size})", text=text, size=_round_size(unsent)) if unsent else text
 
 
 def _round_duration(seconds: float) -> str:
-    for unit, length in (("d", 86400), ("h", 3600), ("min", 60)):
-        if seconds >= length:
-            return f"{_first_digit(seconds / length)} {unit}"
-    return f"{_first_digit(seconds)} s"
+    return format_duration(seconds, smallest_count=1, rounding=_first_digit)
 
 
 def _round_size(count: int) -> str:

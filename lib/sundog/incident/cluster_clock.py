@@ -7,10 +7,10 @@ clock.
 
 import contextlib
 import json
-import os
 from typing import Callable, Optional
 
 from sundog import runtime
+from sundog.atomic_files import write_atomically
 from sundog.incident.timestamps import ClusterClockReading
 
 #: The file is in a directory that is emptied at boot, when the monotonic clock restarts too.
@@ -67,10 +67,7 @@ class ClusterClock:
         if not self._path:
             return
         with contextlib.suppress(OSError):  # Without the file, readers use the wall clock.
-            descriptor = os.open(f"{self._path}.new", os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
-            with open(descriptor, "w", encoding="ascii") as file:
-                json.dump(self._offset, file)
-            os.replace(f"{self._path}.new", self._path)
+            write_atomically(self._path, json.dumps(self._offset).encode(), sync=False)
 
 
 def read_cluster_clock(path: str) -> Optional[ClusterClockReading]:

@@ -282,7 +282,7 @@ class _Correlator:
         logged_at, final_line = self._final_lines.pop(node, (_NEVER, entry))
         if abs(at - logged_at) < CORRELATION_WINDOW_S:
             planned = False
-            cause = msg("{text}; its last log line: {text2}", text=entry["text"], text2=final_line["text"])
+            cause = msg("{text}; its last log line: {line}", text=entry["text"], line=final_line["text"])
         incident = self._incident_for(node, at, entry, planned, cause)
         incident.node_causes[node] = str(entry["text"]), cause
         incident.add_origin(find_origin(entry, at))

@@ -12,13 +12,13 @@ Entry = Mapping[str, Any]
 #: monitor.
 WARNING_SOURCES = {
     "RESOURCE-WARNING": "",
-    "STANDBY-UNFIT": "standby",
-    "PREFLIGHT-FAILED": "preflight",
+    "STANDBY-UNFIT": msg("standby"),
+    "PREFLIGHT-FAILED": msg("preflight"),
     "RESOURCE-NOT-ADDED": "apply",
     "EVENT-FAILED": msg("cluster link"),
     "STARTED-AGAIN": "",
-    "STRAY-ACTIVE": "standby",
-    "STRAY-EXPIRED": "standby",
+    "STRAY-ACTIVE": msg("standby"),
+    "STRAY-EXPIRED": msg("standby"),
 }
 #: The evidence for outages, which is only in the history: a group has failed, begins to stop, has started but
 #: fails a check, or serves again.

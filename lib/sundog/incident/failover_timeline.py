@@ -12,9 +12,9 @@ from sundog.messages import msg
 
 NOTICED = "noticed"
 STOPPED = "stopped"
-PASSED_ON = msg("passed on")
+PASSED_ON = "passed on"
 STARTED = "started"
-ANSWERED = msg("first answer")
+ANSWERED = "first answer"
 PHASE_KINDS = (NOTICED, STOPPED, PASSED_ON, STARTED, ANSWERED)
 #: A node's failure explains a group's start on another node for at most this many seconds.
 _RECENT_S = 600.0
@@ -163,7 +163,10 @@ def with_handover(move: GroupMove, node_entries: Sequence[Entry]) -> GroupMove:
             else []
         )
         if stopped:
-            phases += [phase._replace(end=stopped[-1]), TimelinePhase(PASSED_ON, "handover", stopped[-1], phase.end)]
+            phases += [
+                phase._replace(end=stopped[-1]),
+                TimelinePhase(PASSED_ON, msg("handover"), stopped[-1], phase.end),
+            ]
         else:
             phases.append(phase)
     return move._replace(phases=tuple(phases))
@@ -188,7 +191,9 @@ def with_first_checks(group_moves: Sequence[GroupMove], entries: Iterable[Entry]
         )
         if off_s < _SKEW_S:
             begin = group_moves[at].phases[-1].end
-            phase = TimelinePhase(ANSWERED, ANSWERED, begin, begin + took_s, parse_steps(begin + took_s, entry))
+            phase = TimelinePhase(
+                ANSWERED, msg("first answer"), begin, begin + took_s, parse_steps(begin + took_s, entry)
+            )
             answered[at] = group_moves[at]._replace(phases=(*group_moves[at].phases, phase))
     return answered
 
@@ -341,7 +346,7 @@ class _MoveBuilder:
     def on_stopped(self, at: float, node: str, entry: Entry) -> None:
         if self._is_in_phase(STOPPED):
             self._close(at, entry)
-            self._phases.append(TimelinePhase(PASSED_ON, "handover", at, at))
+            self._phases.append(TimelinePhase(PASSED_ON, msg("handover"), at, at))
 
     def on_assigned(self, at: float, node: str, entry: Entry) -> None:
         """Handle the leader's assignment of the group to a node."""
@@ -359,8 +364,8 @@ class _MoveBuilder:
         if gone in self._silent and not self._phases and at - self._silent[gone][1] < _RECENT_S:
             heard_at, given_up_at = self._silent[gone]
             self._owner = gone
-            self._open(NOTICED, msg("no heartbeat from {gone}", gone=gone), heard_at, entry_fields.entry_reason(entry))
-            self._open(PASSED_ON, msg("failover from {gone}", gone=gone), given_up_at)
+            self._open(NOTICED, msg("no heartbeat from {node}", node=gone), heard_at, entry_fields.entry_reason(entry))
+            self._open(PASSED_ON, msg("failover from {node}", node=gone), given_up_at)
         self.on_starting(at, node, entry)
 
     def on_starting(self, at: float, node: str, entry: Entry) -> None:

@@ -8,7 +8,7 @@ from sundog.errors import ConfigProblem
 from sundog.incident import cluster_clock, entry_parser, history_merge
 from sundog.incident.entry_fields import WARNING_SOURCES as WARNING_SOURCES
 from sundog.incident.timestamps import ClusterClockReading
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 
 #: The changes that this node saw itself. The file's modification time also changes when HISTORY gets a record from
 #: another node.
@@ -69,7 +69,7 @@ def read_history_file(path: str, skipped: list[str]) -> Iterator[dict[str, Any]]
     except PermissionError as error:
         raise ConfigProblem(msg("{path}: permission denied", path=path), msg("run it as root")) from error
     except OSError as error:
-        skipped.append(msg("{path} is skipped: {error}", path=path, error=error.strerror))
+        skipped.append(msg("{path} is skipped: {error}", path=path, error=strerror(error)))
 
 
 def iter_valid_entries(path: str, skipped: list[str]) -> Iterator[dict[str, Any]]:
@@ -82,6 +82,6 @@ def iter_valid_entries(path: str, skipped: list[str]) -> Iterator[dict[str, Any]
         else:
             invalid += 1
     if damage:
-        skipped.append(f"{path}: {damage}")
+        skipped.append(msg("{path}: {damage}", path=path, damage=damage))
     if invalid:
         skipped.append(msg("{path}: entries with an invalid field are skipped: {invalid}", path=path, invalid=invalid))

@@ -13,7 +13,7 @@ from sundog.incident import journal_order
 from sundog.incident.audit_files import merge_audit_files
 from sundog.incident.entry_parser import NoJournal as NoJournal
 from sundog.incident.entry_parser import SkippedData, stream_entries
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.records import dataclass
 from sundog.text import shorten_message
 
@@ -163,7 +163,7 @@ def iter_journal_file(path: str, damage: Optional[SkippedData] = None) -> Iterat
             is_journal = True
             yield entry
     except OSError as error:
-        raise NoJournal(msg("{path}: {error}", path=path, error=error.strerror)) from error
+        raise NoJournal(msg("{path}: {error}", path=path, error=strerror(error))) from error
     if damage and not is_journal:
         raise NoJournal(
             msg("{path} contains no journal entries ({damage})", path=path, damage=damage),
@@ -270,7 +270,7 @@ def iter_local_journal(path: str = "") -> Iterator[Entry]:
     try:
         yield from stream_entries(path)
     except OSError as error:
-        raise NoJournal(msg("{path}: {error}", path=path, error=error.strerror)) from error
+        raise NoJournal(msg("{path}: {error}", path=path, error=strerror(error))) from error
 
 
 def iter_journal_with_audit(path: str = "") -> Iterator[Entry]:

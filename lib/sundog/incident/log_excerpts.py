@@ -2,7 +2,7 @@
 
 from typing import Any, Callable, Mapping
 
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.text import printable
 
 _TITLES = {
@@ -18,4 +18,4 @@ def format_excerpt(log: Mapping[str, Any], translate: Callable[[str], str]) -> s
     title = translate(_TITLES.get(log["method"], _TITLES["process"]).format(**log))
     source = ", ".join(filter(None, (log["logged"], log["file"])))
     quoted = [f"  | {line}" for line in (*log["lines"], log["result"]) if line]
-    return "\n".join(map(printable, (title, f"  {source}", *quoted)))
+    return join("\n", map(printable, (title, f"  {source}", *quoted)))

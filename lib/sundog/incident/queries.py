@@ -18,7 +18,7 @@ from sundog.incident.journal_entries import Entry, EntryFilter
 from sundog.incident.model import Incident
 from sundog.incident.outage_record import find_outages
 from sundog.json_types import Answer
-from sundog.messages import msg
+from sundog.messages import join, msg, strerror
 
 #: A timeline uses at most this many of the latest entries about its group from each journal file.
 _MAX_ENTRIES = 100_000
@@ -52,7 +52,7 @@ def incidents(
     ]
     if wanted and not found:
         raise ConfigProblem(
-            msg("incident {quoted} is not about group {group}", quoted=quoted(wanted), group=group),
+            msg("incident {id} is not about group {group}", id=quoted(wanted), group=group),
             msg("'sundog incident list' shows all incidents"),
         )
     return {
@@ -93,9 +93,9 @@ def _find_by_id(
     )
     if found is None:
         latest = msg("the latest is {id}; ", id=listed[-1].id) if listed else ""
-        damage = "".join(f"; {one}" for one in history.skipped)
+        damage = join("", ("; " + one for one in history.skipped))
         raise ConfigProblem(
-            msg("there is no incident {quoted}", quoted=quoted(wanted)),
+            msg("there is no incident {id}", id=quoted(wanted)),
             msg("{latest}'sundog incident list' shows all incidents{damage}", latest=latest, damage=damage),
         )
     return found
@@ -165,4 +165,4 @@ def _read_journal_copy(group: str, path: str, skipped: list[str]) -> Sequence[En
     try:
         return _entries_about(group, history_files.iter_valid_entries(path, skipped))
     except OSError as error:
-        raise NoJournal(msg("{path}: {error}", path=path, error=error.strerror)) from error
+        raise NoJournal(msg("{path}: {error}", path=path, error=strerror(error))) from error

@@ -7,6 +7,7 @@ from sundog import platforms
 from sundog.codes.remedies import find_remedy
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
+from sundog.durations import format_downtime
 from sundog.incident import entry_fields
 from sundog.incident.log_excerpts import format_excerpt
 from sundog.incident.model import (
@@ -24,23 +25,19 @@ from sundog.incident.model import (
     Incident,
     LostNode,
 )
+from sundog.incident.outcome_sentences import (
+    classify_outcome,
+    describe_groups,
+    describe_nodes,
+    has_stayed_online,
+    join_names,
+)
 from sundog.incident.timestamps import parse_timestamp
 from sundog.messages import join, msg
 
 #: The kinds of message that an alert can select with `when`.
 MOVED, AWAY, WELL, HOST_LOST, NO_HOST, WARNING = KINDS = ("moved", "down", "well", "host-lost", "no-host", "warning")
-_MAX_NAMES = 4
 _MAX_ENTRIES = 40
-_STATE_PHRASES = {
-    STARTING: msg("is starting on {node}"),
-    STOPPING: msg("is stopping on {node}"),
-    DOWN: msg("is down"),
-    NOWHERE: msg("is down: no node can run it"),
-    WAITS: msg("is down: failover waits for fencing of {node}"),
-    BLOCKED: msg("failed to stop on {node}"),
-    ILL: msg("is unhealthy on {node}"),
-    OFF: msg("is offline as requested"),
-}
 #: Causes which mean that a group has left a node, or is leaving it, because it failed there.
 _FAILURES = (codes.FAILED, codes.FAILOVER, codes.FINAL_STOP, codes.FINAL_RESET)
 _WORST_FIRST = (NOWHERE, DOWN, WAITS, BLOCKED, ILL, STARTING, STOPPING, SERVES, OFF)
@@ -106,52 +103,34 @@ def render_headline(incident: Incident) -> str:
         )
     if incident.finding:
         node, group, name, warning = incident.finding
+        subject = msg("{name} of {group}", name=name, group=group) if group else name
         if warning:
-            outcome = "warns"
+            template = msg("{subject} on {node} warns: {cause}")
         elif incident.ended:
-            outcome = msg("recovered from")
+            template = msg("{subject} on {node} recovered from: {cause}")
         else:
-            outcome = "failed"
-        return msg(
-            "{name}{value}{group} on {node} {outcome}: {cause}",
-            name=name,
-            value=msg(" of ") if group else "",
-            group=group,
-            node=node,
-            outcome=outcome,
-            cause=incident.cause,
-        )
+            template = msg("{subject} on {node} failed: {cause}")
+        return template.format(subject=subject, node=node, cause=incident.cause)
     if incident.by and not incident.groups:
         return (
-            msg("{by} has no quorum", by=incident.by)
+            msg("{node} has no quorum", node=incident.by)
             if incident.leaderless
-            else msg("{by} had lost quorum", by=incident.by)
+            else msg("{node} had lost quorum", node=incident.by)
         )
-    parts = (
-        [msg("{leaderless} has no quorum", leaderless=incident.leaderless)]
-        if incident.leaderless
-        else _first_failure(incident)
-    )
+    parts = [msg("{node} has no quorum", node=incident.leaderless)] if incident.leaderless else _first_failure(incident)
     for state in () if incident.leaderless else _WORST_FIRST:
-        names_by_phrase: dict[str, list[str]] = {}
+        names_by_outcome: dict[tuple[str, str], list[str]] = {}
         for item in incident.groups:
             if item.state == state:
-                names_by_phrase.setdefault(_describe_outcome(item, incident.asked), []).append(item.group)
-        parts += [
-            msg(
-                "{join_names} {phrase}",
-                join_names=_join_names(names),
-                phrase=phrase if len(names) == 1 else _pluralize(phrase),
-            )
-            for phrase, names in names_by_phrase.items()
-        ]
+                names_by_outcome.setdefault(classify_outcome(item, incident.asked), []).append(item.group)
+        parts += [describe_groups(kind, node, names) for (kind, node), names in names_by_outcome.items()]
     nodes: dict[str, list[str]] = {}
     for lost in sorted(incident.nodes, key=lambda item: bool(item.back)):
         nodes.setdefault(_node_state(lost, incident.asked), []).append(lost.node)
-    parts += [f"{_join_names(names)} {'is' if len(names) == 1 else 'are'} {state}" for state, names in nodes.items()]
+    parts += [describe_nodes(state, names) for state, names in nodes.items()]
     with_loss = [item.group for item in incident.groups if item.lost_writes]
     if with_loss:
-        parts.append(msg("{join_names} may have lost writes", join_names=_join_names(with_loss)))
+        parts.append(msg("{groups} may have lost writes", groups=join_names(with_loss)))
     return join("; ", parts)
 
 
@@ -199,7 +178,7 @@ def _failure_of_entry(entry: Entry) -> Optional[Cause]:
 def _node_state(lost: LostNode, planned: bool) -> str:
     if lost.back:
         return "removed" if lost.removed else "back"
-    return msg("shut down") if planned else "lost"
+    return "shut down" if planned else "lost"
 
 
 def render_text(incident: Incident) -> str:
@@ -212,60 +191,38 @@ def render_report(
     translate: Callable[[str], str],
     entry_text: Callable[[Mapping[str, Any]], str] = lambda entry: str(entry["text"]),
 ) -> str:
-    """Return the full report from the result of `as_json`.
-
-    `translate` is called with each phrase separately, because the catalogues have separate phrases.
-    """
+    """Return the full report from the result of `as_json`. `translate` is called with each message."""
     planned = incident_json["asked"]
     lines = []
     if incident_json["leaderless"]:
-        heading = msg(". Last known state:") if incident_json["groups"] or incident_json["nodes"] else ""
-        lines.append(
-            translate(
-                msg(
-                    "{leaderless} has no quorum, and its groups have stopped{heading}",
-                    leaderless=incident_json["leaderless"],
-                    heading=heading,
-                )
-            )
+        heading = (
+            msg("{node} has no quorum, and its groups have stopped. Last known state:")
+            if incident_json["groups"] or incident_json["nodes"]
+            else msg("{node} has no quorum, and its groups have stopped")
         )
-    lines += [
-        msg(
-            "{translate}, {translate2}",
-            translate=translate(
-                msg(
-                    "{group} {outcome_before_reason}",
-                    group=item.group,
-                    outcome_before_reason=_describe_outcome_before_reason(item, planned),
-                )
-            ),
-            translate2=translate(_describe_downtime(item)),
-        )
-        + (msg(": {translate}", translate=translate(item.why)) if item.why and item.state != SERVES else "")
-        for item in (GroupOutcome(**group) for group in incident_json["groups"])
-    ]
+        lines.append(translate(heading.format(node=incident_json["leaderless"])))
+    for group in incident_json["groups"]:
+        outcome = GroupOutcome(**group)
+        phrases = (_describe_outcome_before_reason(outcome, planned), _describe_downtime(outcome))
+        reason = ": " + translate(outcome.why) if outcome.why and outcome.state != SERVES else ""
+        lines.append(join(", ", map(translate, phrases)) + reason)
     lines += [translate(_describe_node_loss(LostNode(**item), planned)) for item in incident_json["nodes"]]
     lines += map(translate, incident_json.get("data_risks", ()))
-    lines += ["", f"{translate('Cause')}: {translate(incident_json['cause'])}"]
+    lines += ["", translate(msg("Cause")) + ": " + translate(incident_json["cause"])]
     lines += [
-        f"{translate('Cause')} ({group['group']}): {translate(group['cause'])}"
+        translate(msg("Cause")) + f" ({group['group']}): " + translate(group["cause"])
         for group in incident_json["groups"]
         if group.get("cause", "") not in incident_json["cause"]
     ]
-    lines += [f"{translate('To do')}: {translate(item)}" for item in incident_json["todo"]]
+    lines += [translate(msg("To do")) + ": " + translate(item) for item in incident_json["todo"]]
     for group in incident_json["groups"]:
         for log in group.get("output", ()):
             lines += ["", format_excerpt({**log, "resource": f"{group['group']}.{log['resource']}"}, translate)]
     entries = [
-        msg(
-            "{local_time}  {code:<16}  {entry_text}",
-            local_time=format_local_time(str(item["time"])),
-            code=item["code"],
-            entry_text=entry_text(item),
-        )
+        f"{format_local_time(str(item['time']))}  {item['code']:<16}  " + entry_text(item)
         for item in incident_json["entries"][-_MAX_ENTRIES:]
     ]
-    return "\n".join([*lines, "", *entries]).lstrip()
+    return join("\n", [*(lines if lines[0] else lines[1:]), "", *entries])
 
 
 def _iter_data_risks(incident: Incident) -> Iterator[str]:
@@ -301,19 +258,18 @@ def _iter_data_risks(incident: Incident) -> Iterator[str]:
 
 
 def _describe_node_loss(lost: LostNode, planned: bool) -> str:
-    gone = msg(
-        "{node} was {value} at {local_time}",
-        node=lost.node,
-        value=msg("shut down") if planned else "lost",
-        local_time=format_local_time(lost.since),
-    )
-    if lost.removed:
-        return msg("{gone}; {node} is removed", gone=gone, node=lost.node)
-    return (
-        msg("{gone} and rejoined at {local_time}", gone=gone, local_time=format_local_time(lost.back))
-        if lost.back
-        else gone
-    )
+    if lost.back and not lost.removed:
+        template = (
+            msg("{node} was shut down at {time} and rejoined at {return_time}")
+            if planned
+            else msg("{node} was lost at {time} and rejoined at {return_time}")
+        )
+        return template.format(
+            node=lost.node, time=format_local_time(lost.since), return_time=format_local_time(lost.back)
+        )
+    template = msg("{node} was shut down at {time}") if planned else msg("{node} was lost at {time}")
+    gone = template.format(node=lost.node, time=format_local_time(lost.since))
+    return join("; ", [gone, describe_nodes("removed", [lost.node])]) if lost.removed else gone
 
 
 def next_steps(incident: Incident) -> list[str]:
@@ -331,8 +287,8 @@ def _iter_next_steps(incident: Incident) -> Iterator[str]:
         yield from () if incident.asked else (msg("see 'sundog health'"),)
         return
     if incident.finding and (incident.finding.warning or not incident.ended):
-        name = incident.finding.name.rpartition(" ")[2]
-        yield _remedy(str(incident.entries[0]["code"]), monitor=name)
+        check = entry_fields.entry_check_result(incident.entries[0])
+        yield _remedy(str(incident.entries[0]["code"]), monitor=check.resource or check.monitor)
     if incident.leaderless:
         yield _remedy("NO-LEADER")
     failures = [
@@ -416,47 +372,22 @@ def format_local_time(instant: str) -> str:
     return f"{datetime.fromtimestamp(parse_timestamp(instant)):%Y-%m-%d %H:%M:%S}"
 
 
-def _has_stayed_online(outcome: GroupOutcome) -> bool:
-    """Return whether the group's stop was refused before it began."""
-    return outcome.state == SERVES and outcome.code == "STAYS" and outcome.away_s == 0
-
-
-def _describe_outcome(outcome: GroupOutcome, planned: bool) -> str:
-    if outcome.state != SERVES:
-        return _STATE_PHRASES[outcome.state].format(node=outcome.node)
-    if _has_stayed_online(outcome):
-        return msg("stayed online on {node}", node=outcome.node)
-    if not outcome.was:
-        return msg("is online on {node}", node=outcome.node)
-    if outcome.node != outcome.was:
-        return (
-            msg("switched over to {node}", node=outcome.node)
-            if planned
-            else msg("failed over to {node}", node=outcome.node)
-        )
-    return (
-        msg("is online again on {node}", node=outcome.node)
-        if planned
-        else msg("recovered on {node}", node=outcome.node)
-    )
-
-
 def _describe_outcome_before_reason(outcome: GroupOutcome, planned: bool) -> str:
     """Describe the outcome without the words that its reason repeats later in the same line."""
     if outcome.why and outcome.state in (NOWHERE, WAITS):
-        return _STATE_PHRASES[DOWN]
-    return _describe_outcome(outcome, planned)
+        return describe_groups(DOWN, "", [outcome.group])
+    return describe_groups(*classify_outcome(outcome, planned), [outcome.group])
 
 
 def _describe_downtime(outcome: GroupOutcome) -> str:
     if outcome.state == OFF:
-        return msg("since {local_time}", local_time=format_local_time(outcome.since))
-    if _has_stayed_online(outcome):
+        return msg("since {time}", time=format_local_time(outcome.since))
+    if has_stayed_online(outcome):
         return msg("no downtime")
     if outcome.away_s is None:
         return msg(
-            "downtime unknown (the reporting node was out of the cluster until {local_time})",
-            local_time=format_local_time(outcome.since),
+            "downtime unknown (the reporting node was out of the cluster until {time})",
+            time=format_local_time(outcome.since),
         )
     since = format_local_time(outcome.since)
     age = format_duration(outcome.away_s)
@@ -478,30 +409,8 @@ def describe_duration(incident: Incident) -> str:
     """
     if incident.late or (incident.ended and incident.nodes and not incident.groups):
         return "-"
-    return format_duration(incident.lasted_s or 0.0) if incident.ended else "ongoing"
+    return format_duration(incident.lasted_s or 0.0) if incident.ended else msg("ongoing")
 
 
 def format_duration(duration_s: float) -> str:
-    whole = int(duration_s)
-    if whole < 120:
-        return f"{duration_s:.1f} s" if duration_s < 10 else f"{whole} s"
-    return (
-        msg("{whole} min", whole=whole // 60)
-        if whole < 7200
-        else msg("{whole} h {whole2} min", whole=whole // 3600, whole2=whole % 3600 // 60)
-    )
-
-
-def _join_names(names: list[str]) -> str:
-    more = len(names) - _MAX_NAMES
-    return (
-        ", ".join(names)
-        if more <= 1
-        else msg("{names} and {more} more", names=", ".join(names[:_MAX_NAMES]), more=more)
-    )
-
-
-def _pluralize(phrase: str) -> str:
-    if not phrase.startswith("is "):
-        return phrase  # The other phrases are in the past tense.
-    return msg("are ") + phrase.removeprefix("is ").replace("run it", "run them")
+    return format_downtime(duration_s)

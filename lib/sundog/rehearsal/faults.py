@@ -30,7 +30,7 @@ def single_faults(cluster: Cluster) -> list[Fault]:
     shared = {
         **{name: msg("network {name}", name=name) for name in networks_of(cluster)},
         **{name: msg("link {name}", name=name) for name in (*cluster.links, *cluster.heartbeat_disks)},
-        **{name: f"{holder.kind} {name}" for name, holder in cluster.holders.items()},
+        **{name: msg("{kind} {name}", kind=holder.kind, name=name) for name, holder in cluster.holders.items()},
     }
     # An ensemble of three or more servers tolerates the loss of one.
     redundant = [
@@ -46,7 +46,7 @@ def single_faults(cluster: Cluster) -> list[Fault]:
             if any(level.type in BUILT_IN for level in levels)
         ),
         *(
-            Fault(msg("{text} fails", text=text), PART, ALL, name)
+            Fault(msg("{component} fails", component=text), PART, ALL, name)
             for name, text in shared.items()
             if name not in redundant
         ),
@@ -55,7 +55,7 @@ def single_faults(cluster: Cluster) -> list[Fault]:
             for target in (cluster.arbiter.targets if cluster.arbiter else ())
         ),
         *(
-            Fault(msg("{node} loses {shared}", node=node, shared=shared[name]), PART, node, name)
+            Fault(msg("{node} loses {component}", node=node, component=shared[name]), PART, node, name)
             for node in cluster.nodes
             for name in (*frame_links_of(cluster, node), *cluster.networks, *cluster.holders, *cluster.heartbeat_disks)
         ),

@@ -8,6 +8,7 @@ from sundog.config.load import parse
 from sundog.config.model import Cluster
 from sundog.incident.start_stop_durations import GroupDurations
 from sundog.json_types import Plain
+from sundog.messages import join
 from sundog.rehearsal.environment import ASSUMED_S
 from sundog.rehearsal.faults import Fault, fault_schedule, single_faults
 from sundog.rehearsal.simulation_run import SimulationRun
@@ -59,7 +60,7 @@ class RehearsalTally:
             "measured": bool(times.starts),
             "expected_s": round(sum(alone) / len(alone), 2) if alone else None,
             "worst_s": worst and round(worst[0], 2),
-            "worst_fault": worst and " + ".join(worst[1]),
+            "worst_fault": worst and join(" + ", worst[1]),
         }
 
 
@@ -74,7 +75,7 @@ def _responsible_faults(affected: Mapping[Texts, set[str]], size: int) -> list[P
         if len(texts) == size
     }
     return [
-        {"fault": " + ".join(texts), "groups": sorted(groups)} for texts, groups in sorted(caused.items()) if groups
+        {"fault": join(" + ", texts), "groups": sorted(groups)} for texts, groups in sorted(caused.items()) if groups
     ]
 
 

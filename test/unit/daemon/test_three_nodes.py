@@ -4,6 +4,8 @@ import asyncio
 import os
 import time
 
+from sundog.message_codec import restore
+from sundog.messages import msg
 from virtual.three_nodes import ThreeNodes, run_on_three_nodes
 
 
@@ -222,5 +224,18 @@ def test_accept_failures_are_logged_once_and_do_not_end_the_daemon(tmp_path):
             loop, {"message": "a task of the daemon", "exception": OSError(24, "Too many open files")}
         )
         await cluster.until(lambda: one.task.done())
+
+    run_on_three_nodes(tmp_path, scene)
+
+
+def test_reason_of_a_standby_reaches_every_node_with_its_id(tmp_path):
+    async def scene(cluster: ThreeNodes) -> None:
+        await cluster.until(lambda: cluster.owner() == "n1")
+        cluster["n2"].smf.network = {"web": msg("no link")}
+        await cluster["n2"].ask(op="network")
+        await asyncio.sleep(2.0)
+        for machine in cluster.machines:
+            explanation = restore(await machine.ask(op="explain", group="web", message_ids=[]))["explain"]
+            assert explanation["candidates"][1]["verdict"].template == "no link"
 
     run_on_three_nodes(tmp_path, scene)

@@ -8,10 +8,10 @@ from sundog.messages import join, msg
 
 #: Code -> template. {finding} is "RESOURCE: monitor MONITOR: DETAIL" without the empty parts, and {note} is ": DETAIL"
 #: or nothing. {check} is "monitor MONITOR of resource RESOURCE: DETAIL" if the cause has both names, else {finding}.
-#: A ledger of format 1 or 2 stores the wording of legacy.py instead, so the catalogues translate both.
+#: A ledger of format 1 or 2 stores the wording of legacy.py instead.
 TEMPLATES: Mapping[str, str] = {
     codes.NONE: "",
-    codes.OTHER: "{detail}",
+    codes.OTHER: msg("{detail}"),
     # Placement.
     codes.FIRST_START: msg("first start"),
     codes.NODE_AVAILABLE: msg("{node} can run it now"),
@@ -37,7 +37,6 @@ TEMPLATES: Mapping[str, str] = {
     codes.STOP_RETRIED: msg("an operator retried the stop"),
     codes.CLUSTER_STOPPED: msg("the cluster was stopped; 'sundog cluster start' starts it"),
     codes.CLUSTER_STARTED: msg("an operator started the cluster"),
-    # Support bundles find the operator's text by this wording (support/anonymous/name_finder.py).
     codes.DRAINED: msg("an operator drained {node}: {detail}"),
     codes.SHUTDOWN: msg("coordinator shutdown on {node}"),
     codes.SHUTDOWN_NO_NODE: msg("coordinator shutdown on {node}, and no other node can run it"),
@@ -66,7 +65,7 @@ TEMPLATES: Mapping[str, str] = {
         "split brain: it was active on two nodes; check its data, then run 'sundog group online {group}'"
     ),
     # Reports of an owner.
-    codes.RESOURCE_FAILED: "{finding}",
+    codes.RESOURCE_FAILED: msg("{finding}"),
     codes.ADOPTED: msg("found in this state when the coordinator started"),
 }
 #: These replace the template if the cause names a node.
@@ -75,24 +74,32 @@ _WITH_NODE: Mapping[str, str] = {codes.RESTART_REQUESTED: msg("an operator chang
 
 def render_cause(cause: Cause) -> str:
     """Render one cause. An unknown code, which a later version may send, is shown as it is, with its detail."""
-    note = msg(": {detail}", detail=cause.detail) if cause.detail else ""
     template = (_WITH_NODE.get(cause.code) if cause.node else None) or TEMPLATES.get(cause.code)
     if template is None:
-        return f"{cause.code}{note}"
-    finding = f"{cause.resource}: {render_check_result(cause)}" if cause.resource else render_check_result(cause)
-    check = (
-        msg(
-            "monitor '{monitor}' of resource {resource}{note}",
-            monitor=cause.monitor,
-            resource=cause.resource,
-            note=note,
-        )
-        if cause.monitor and cause.resource
-        else finding
-    )
-    return template.format(
-        node=cause.node, group=cause.group, detail=cause.detail, note=note, finding=finding, check=check
-    )
+        return cause.code + _render_note(cause)
+    if "{" not in template:
+        return template
+    phrases = {name: render(cause) for name, render in _PHRASES.items() if f"{{{name}}}" in template}
+    return template.format(node=cause.node, group=cause.group, detail=cause.detail, **phrases)
+
+
+def _render_note(cause: Cause) -> str:
+    return ": " + cause.detail if cause.detail else ""
+
+
+def _render_finding(cause: Cause) -> str:
+    result = render_check_result(cause)
+    return f"{cause.resource}: " + result if cause.resource else result
+
+
+def _render_check(cause: Cause) -> str:
+    if not (cause.monitor and cause.resource):
+        return _render_finding(cause)
+    check = msg("monitor '{monitor}' of resource {resource}", monitor=cause.monitor, resource=cause.resource)
+    return check + _render_note(cause)
+
+
+_PHRASES = {"note": _render_note, "finding": _render_finding, "check": _render_check}
 
 
 def render_reason(causes: Causes) -> str:

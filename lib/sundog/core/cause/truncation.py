@@ -8,11 +8,14 @@ from dataclasses import replace
 from typing import Sequence
 
 from sundog.core.cause.codes import Causes
-from sundog.text import shorten_message
+from sundog.core.cause.message_splicing import splice, split_at
+from sundog.messages import Message, join, plain
+from sundog.text import ELLIPSIS, shorten_message
 
 MAX_REASON_LENGTH = 300
 _MIN_PART_LENGTH = 40
 _SEPARATOR = "; "
+_GAP = f" {ELLIPSIS} "
 
 
 def truncate_reason(text: str, longest: int = MAX_REASON_LENGTH) -> str:
@@ -20,20 +23,33 @@ def truncate_reason(text: str, longest: int = MAX_REASON_LENGTH) -> str:
 
     The middle is removed, because a message ends with the problem and the remedy.
     """
-    return shorten_message(text, longest)
+    if len(text) <= longest:
+        return text
+    short = shorten_message(plain(text), longest)
+    if not isinstance(text, Message):
+        return short
+    # The text may have a gap from an earlier truncation, before or after the new one.
+    for head, gap, tail in (short.partition(_GAP), short.rpartition(_GAP)):
+        if text.startswith(head) and text.endswith(tail):
+            return splice(text, len(head), len(text) - len(tail), gap)
+    return short
 
 
 def truncate_with_remedy(text: str, longest: int) -> str:
     """Truncate the problem and the remedy that follows it to `longest` characters each."""
-    problem, separator, remedy = text.partition(_SEPARATOR)
-    return truncate_reason(problem, longest) + separator + truncate_reason(remedy, longest)
+    if len(text) <= longest or _SEPARATOR not in text:
+        return truncate_reason(text, longest)
+    clauses = split_at(text, text.index(_SEPARATOR), len(_SEPARATOR))
+    if all(len(clause) <= longest for clause in clauses):
+        return text
+    return join(_SEPARATOR, (truncate_reason(clause, longest) for clause in clauses))
 
 
 def join_reasons(texts: Sequence[str]) -> str:
     """Join several reasons. Each is truncated separately, so that the end of one cannot be read as the end
     of another.
     """
-    return truncate_reason(_SEPARATOR.join(_share_length(texts)))
+    return truncate_reason(join(_SEPARATOR, _share_length(texts)))
 
 
 def truncate_details(causes: Causes) -> Causes:

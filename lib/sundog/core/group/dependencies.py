@@ -39,16 +39,18 @@ class AwaitedGroup(NamedTuple):
     def describe(self) -> str:
         if self.suspended:
             return msg(
-                "it waits for group {name}, because {suspended} is suspended", name=self.name, suspended=self.suspended
+                "it waits for group {group}, because {suspended} is suspended",
+                group=self.name,
+                suspended=self.suspended,
             )
         if self.state is DependencyState.IN_MAINTENANCE:
-            return msg("it waits for group {name}, whose new configuration is being verified", name=self.name)
+            return msg("it waits for group {group}, whose new configuration is being verified", group=self.name)
         if self.state is DependencyState.INTERRUPTED:
             return msg(
-                "it waits for group {name}, whose resources are stopping, starting or being checked again",
-                name=self.name,
+                "it waits for group {group}, whose resources are stopping, starting or being checked again",
+                group=self.name,
             )
-        return msg("it depends on group {name}, which is not serving", name=self.name)
+        return msg("it depends on group {group}, which is not serving", group=self.name)
 
 
 def find_awaited(

@@ -113,7 +113,7 @@ def _configured_resources(cluster: Cluster) -> set[str]:
 
 def _start_records(entry: GroupEntry) -> dict[str, str]:
     """Return what the start commands of 0.1.0 have left (resource/parts/exec_legacy.py). The next owner needs that."""
-    prefixes = (msg("program server "), msg("program oneshot "))
+    prefixes = ("program server ", "program oneshot ")
     return {key: value for key, value in entry.identities.items() if key.startswith(prefixes)}
 
 

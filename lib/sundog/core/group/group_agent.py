@@ -250,7 +250,7 @@ class GroupAgent:
             return []
         if event.ok:
             self._set_record(event.group, replace(record, state="online"))
-            text = msg("group {group} is online on {name}", group=event.group, name=self.name)
+            text = msg("group {group} is online on {node}", group=event.group, node=self.name)
             return [JournalMessage("GROUP-ONLINE", "notice", text, event.group, self.name)]
         return self._fail_group(event.group, record, legacy.start_failure_of(event.resource, event.reason))
 
@@ -288,12 +288,12 @@ class GroupAgent:
                 "POOL-REGUID",
                 "notice",
                 msg(
-                    "{key} of group {group} has a new GUID, {guid} instead of {identities} (zpool reguid); the "
+                    "{pool} of group {group} has a new GUID, {guid} instead of {old_guid} (zpool reguid); the "
                     "new GUID now identifies it",
-                    key=key,
+                    pool=key,
                     group=event.group,
                     guid=guid,
-                    identities=record.identities[key],
+                    old_guid=record.identities[key],
                 ),
                 event.group,
                 self.name,
@@ -317,10 +317,10 @@ class GroupAgent:
 
     def _log_unhealthy(self, group: str, finding: Cause) -> JournalMessage:
         text = msg(
-            "{resource} of group {group} is unhealthy on {name}: {check_result}",
+            "{resource} of group {group} is unhealthy on {node}: {check_result}",
             resource=finding.resource,
             group=group,
-            name=self.name,
+            node=self.name,
             check_result=sentences.render_check_result(finding),
         )
         return JournalMessage("RESOURCE-ILL", "warning", text, group, self.name, finding)
@@ -338,10 +338,10 @@ class GroupAgent:
         if not self._recovery.record_healthy(event):
             return []
         text = msg(
-            "{resource} of group {group} is healthy again on {name}",
+            "{resource} of group {group} is healthy again on {node}",
             resource=event.resource,
             group=event.group,
-            name=self.name,
+            node=self.name,
         )
         cause = Cause(codes.RECOVERED, resource=event.resource)
         return [JournalMessage("RESOURCE-WELL", "notice", text, event.group, self.name, cause)]
@@ -356,10 +356,10 @@ class GroupAgent:
                 "RESTART-FAILED",
                 "error",
                 msg(
-                    "{resource} of group {group} could not be restarted on {name}: {reason}",
+                    "{resource} of group {group} could not be restarted on {node}: {reason}",
                     resource=event.resource,
                     group=event.group,
-                    name=self.name,
+                    node=self.name,
                     reason=event.reason,
                 ),
                 event.group,
@@ -454,14 +454,14 @@ class GroupAgent:
             return []
         reason = sentences.render_check_result(decision.restart_cause)
         text = msg(
-            "{restart} of group {group} is restarted on {name}: {reason}",
-            restart=decision.restart,
+            "{resource} of group {group} is restarted on {node}: {reason}",
+            resource=decision.restart,
             group=group,
-            name=self.name,
+            node=self.name,
             reason=reason,
         )
         if decision.group_resources:
-            text = msg("group {group} is restarted on {name}: {reason}", group=group, name=self.name, reason=reason)
+            text = msg("group {group} is restarted on {node}: {reason}", group=group, node=self.name, reason=reason)
         return [
             JournalMessage("RESTARTING", "notice", text, group, self.name, decision.restart_cause),
             Restart(
@@ -499,7 +499,7 @@ class GroupAgent:
             JournalMessage(
                 "GROUP-FAILED",
                 "error",
-                msg("group {group} failed on {name}: {reason}", group=group, name=self.name, reason=reason),
+                msg("group {group} failed on {node}: {reason}", group=group, node=self.name, reason=reason),
                 group,
                 self.name,
                 finding.with_code(codes.FAILED, self.name),
@@ -522,9 +522,9 @@ class GroupAgent:
                     "GROUP-KEPT",
                     "warning",
                     msg(
-                        "stop of group {group} aborted on {name}: {reason}",
+                        "stop of group {group} aborted on {node}: {reason}",
                         group=event.group,
-                        name=self.name,
+                        node=self.name,
                         reason=event.reason,
                     ),
                     event.group,
@@ -538,7 +538,7 @@ class GroupAgent:
                 JournalMessage(
                     "GROUP-STOPPED",
                     "notice",
-                    msg("group {group} has stopped on {name}", group=event.group, name=self.name),
+                    msg("group {group} has stopped on {node}", group=event.group, node=self.name),
                     event.group,
                     self.name,
                 )
@@ -549,9 +549,9 @@ class GroupAgent:
                 "STOP-FAILED",
                 "error",
                 msg(
-                    "group {group} failed to stop on {name}: {reason}",
+                    "group {group} failed to stop on {node}: {reason}",
                     group=event.group,
-                    name=self.name,
+                    node=self.name,
                     reason=event.reason,
                 ),
                 event.group,
@@ -572,7 +572,7 @@ class GroupAgent:
         """Abort a graceful stop that has not begun. The leader learns of it as of a stop that was blocked."""
         finding = Cause(codes.OTHER, target, detail=reason)
         self._set_record(group, replace(self.local[group], state=STOP_ABORTED, finding=finding))
-        text = msg("stop of group {group} aborted on {name}: {reason}", group=group, name=self.name, reason=reason)
+        text = msg("stop of group {group} aborted on {node}: {reason}", group=group, node=self.name, reason=reason)
         return [
             JournalMessage(
                 "GROUP-KEPT", "warning", text, group, self.name, finding.with_code(codes.STOP_ABORTED, target)
@@ -591,7 +591,7 @@ class GroupAgent:
             JournalMessage(
                 "SELF-FENCING",
                 "error",
-                msg("{name} resets itself: {reason}", name=self.name, reason=reason),
+                msg("{node} resets itself: {reason}", node=self.name, reason=reason),
                 "",
                 self.name,
             )
@@ -683,7 +683,7 @@ class GroupAgent:
             record.state in _RUNNING_STATES or (record.state == "stop-failed" and record.finding == _FOUND_AT_STARTUP)
         ):
             return self._stop_group(
-                group, record.epoch, msg("the cluster has not assigned it to {name}", name=self.name)
+                group, record.epoch, msg("the cluster has not assigned it to {node}", node=self.name)
             )
         elif record.state == "stop-failed" and record.finding != _FOUND_AT_STARTUP and not self.fenced:
             return self._fence_after_failed_stop(group)
@@ -710,18 +710,18 @@ class GroupAgent:
                 else []
             )
         self._set_record(group, LocalGroup(entry.epoch, "starting", identities=entry.identities))
-        force = msg(" by force") if entry.force else ""
         return [
             JournalMessage(
                 "GROUP-STARTING",
                 "notice",
                 msg(
-                    "group {group} starts{force} on {name}: {reason}",
+                    "group {group} starts by force on {node}: {reason}",
                     group=group,
-                    force=force,
-                    name=self.name,
+                    node=self.name,
                     reason=entry.reason,
-                ),
+                )
+                if entry.force
+                else msg("group {group} starts on {node}: {reason}", group=group, node=self.name, reason=entry.reason),
                 group,
                 self.name,
                 entry.cause,
@@ -734,7 +734,7 @@ class GroupAgent:
     ) -> list[Effect]:
         identities = self.local[group].identities if gentle else {}
         self._set_record(group, LocalGroup(epoch, "stopping", graceful=gentle, identities=identities))
-        text = msg("group {group} stops on {name}: {reason}", group=group, name=self.name, reason=reason)
+        text = msg("group {group} stops on {node}: {reason}", group=group, node=self.name, reason=reason)
         return [
             JournalMessage("GROUP-STOPPING", "notice", text, group, self.name, cause),
             Deactivate(group, epoch, reason, gentle, cause),
@@ -756,7 +756,7 @@ class GroupAgent:
             JournalMessage(
                 "SELF-FENCING",
                 "error",
-                msg("group {group} failed to stop: {name} resets itself", group=group, name=self.name),
+                msg("group {group} failed to stop: {node} resets itself", group=group, node=self.name),
                 group,
                 self.name,
             )

@@ -2,6 +2,7 @@
 
 from typing import Callable, Optional
 
+from sundog.core.cause.state_words import describe_group_state
 from sundog.core.group import pool_device_records
 from sundog.core.ledger import replicas
 from sundog.core.ledger.ledger import ONLINE, STARTING, STOPPING, GroupEntry, Ledger
@@ -21,10 +22,12 @@ def permit_refusal(
         or entry.state not in (STARTING, ONLINE)
         and not (entry.state == STOPPING and entry.graceful)
     ):
-        where = msg("it is {state}", state=entry.state) + (
-            msg(" on {owner}", owner=entry.owner) if entry.owner and entry.state != "offline" else ""
-        )
-        return msg("the cluster has not assigned it to {node}: {where}", node=node, where=where)
+        state = describe_group_state(entry.state)
+        if entry.owner and entry.state != "offline":
+            reason = msg("it is {state} on {owner}", state=state, owner=entry.owner)
+        else:
+            reason = msg("it is {state}", state=state)
+        return msg("the cluster has not assigned it to {node}: {reason}", node=node, reason=reason)
     if entry.boot_id != boot_id:
         return msg("it was assigned to an earlier boot of {node}", node=node)
     if stopping:

@@ -63,7 +63,7 @@ def _stop(cluster: Cluster, ledger: Ledger, gentle: bool) -> RequestOutcome:
             ledger = ledger.with_group(name, _mark_stopped(entry, gentle))
             stopping += [] if entry.state == OFFLINE else [msg("{name} on {owner}", name=name, owner=entry.owner)]
     return RequestOutcome(
-        ledger, True, msg("stops {stopping}", stopping=", ".join(stopping)) if stopping else msg("no group runs")
+        ledger, True, msg("stops {groups}", groups=", ".join(stopping)) if stopping else msg("no group runs")
     )
 
 

@@ -33,7 +33,7 @@ def detach_or_attach(request: Union[DetachNode, AttachNode], ledger: Ledger) -> 
         return RequestOutcome(
             ledger,
             False,
-            msg("only the coordinator of a member can {name_of} its host", name_of=request_codec.name_of(request)),
+            msg("only the coordinator of a member can {request} its host", request=request_codec.name_of(request)),
         )
     if ledger.is_detached(request.node, request.boot_id) and incarnation <= ledger.detached[request.node].incarnation:
         return RequestOutcome(

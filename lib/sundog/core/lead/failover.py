@@ -120,7 +120,13 @@ def _decide_recovery(
         draft.failed_over.add(backoff_key(group.name, host_fault))
         return _begin_failover(entry, report, target)
     if entry.replica is not None and _lacks_only_consent(view, draft, group, nodes, action):
-        reason = msg("no replica is within max_loss; run 'sundog group online {group} --accept-loss'", group=group.name)
+        reason = join(
+            "; ",
+            [
+                msg("no replica is within max_loss"),
+                msg("run 'sundog group online {group} --accept-loss'", group=group.name),
+            ],
+        )
     final = steps.final if action == MOVE and not host_fault else "nothing"
     if final == "stop-group":
         return replace(
@@ -184,9 +190,9 @@ def _choose_failover_target(
     also_failed = [failure.node for failure in similar if failure.node in others and failure.resource == resource]
     if resource and also_failed:
         return None, msg(
-            "{resource} has failed on {also_failed} as well, so a failover would not help",
+            "{resource} has failed on {node} as well, so a failover would not help",
             resource=resource,
-            also_failed=also_failed[-1],
+            node=also_failed[-1],
         )
     moved = 0 if host_fault else sum(failure.failovers for failure in failure_records.counted_failures(entry))
     if moved >= steps.moves:
@@ -227,8 +233,8 @@ def _check_host_reset(
             for node in configured.nodes
         ):
             return msg(
-                "only a reset of {owner} would help, and group {name} there has no other node to go to",
+                "only a reset of {owner} would help, and group {group} there has no other node to go to",
                 owner=entry.owner,
-                name=name,
+                group=name,
             )
     return ""

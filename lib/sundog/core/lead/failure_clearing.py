@@ -74,7 +74,7 @@ def find_evidence(
         return msg("the node has booted since, and its preflight passes")
     good = [name for name in failure.bad_monitors if name not in recheck.bad_monitors]
     return (
-        msg("host monitor {good} is healthy again", good=good[0])
+        msg("host monitor {monitor} is healthy again", monitor=good[0])
         if failure.cause == failure_causes.HOST_MONITOR and good
         else None
     )

@@ -45,7 +45,7 @@ def _confirm(request: ConfirmFence, view: LeaderView, draft: PlanDraft) -> Reque
     return RequestOutcome(
         draft.ledger,
         True,
-        msg("{node} is confirmed off; released groups: {waiting}", node=node, waiting=", ".join(waiting)),
+        msg("{node} is confirmed off; released groups: {groups}", node=node, groups=", ".join(waiting)),
     )
 
 

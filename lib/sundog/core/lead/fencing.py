@@ -39,17 +39,19 @@ _FORCED_QUORUM_PROOF = msg("an operator confirmed it by forcing quorum")
 def journal_entry(event: FenceDone) -> JournalMessage:
     """Return the journal entry for the result of a fence operation."""
     outcome = (
-        msg("{outcome}: {reason}", outcome=_describe_outcome(event.barred), reason=event.reason)
+        _describe_outcome(event.node, event.barred, event.reason)
         if event.ok
-        else msg("could not be fenced: {reason}", reason=event.reason)
+        else msg("{node} could not be fenced: {reason}", node=event.node, reason=event.reason)
     )
-    return JournalMessage(
-        "FENCED" if event.ok else "FENCE-FAILED", "warning", f"{event.node} {outcome}", "", event.node
-    )
+    return JournalMessage("FENCED" if event.ok else "FENCE-FAILED", "warning", outcome, "", event.node)
 
 
-def _describe_outcome(barred: bool) -> str:
-    return msg("is fenced from its disks") if barred else msg("is off")
+def _describe_outcome(node: str, barred: bool, reason: str) -> str:
+    return (
+        msg("{node} is fenced from its disks: {reason}", node=node, reason=reason)
+        if barred
+        else msg("{node} is off: {reason}", node=node, reason=reason)
+    )
 
 
 def is_fence_wanted(proofs: FenceTracker, node: str, boot_id: str, ledger: Ledger, cluster: Cluster) -> bool:
@@ -265,7 +267,7 @@ def _loss_cause(view: LeaderView, ledger: Ledger, node: str) -> Cause:
     """Return why a node that no device has confirmed as off counts as lost."""
     if view.proofs.end_of(node, ledger.members[node].boot_id) is not None:
         return Cause(codes.NODE_RESET, node)
-    return Cause(codes.NODE_SILENT, node, detail=f"{ledger.wait_s(view.cluster.timing):g} s")
+    return Cause(codes.NODE_SILENT, node, detail=msg("{seconds:g} s", seconds=ledger.wait_s(view.cluster.timing)))
 
 
 def _request_fence(view: LeaderView, draft: PlanDraft, node: str, member: Member, reason: str) -> None:

@@ -22,13 +22,13 @@ from sundog.core.ledger.ledger import (
 )
 from sundog.core.ledger.maintenance import describe_state, describe_subject, find_failover_block
 from sundog.core.messages.effects import JournalMessage
-from sundog.messages import msg
+from sundog.messages import join, msg
 
 _STATE_ENTRIES: Mapping[str, tuple[str, str, str]] = {
-    STARTING: ("ASSIGNED", "notice", msg("goes to {owner}")),
-    STOPPING: ("STOPPING", "notice", msg("is stopping on {owner}")),
-    OFFLINE: ("OFFLINE", "notice", msg("is offline")),
-    STOP_FAILED: ("BLOCKED", "error", msg("is blocked on {owner}")),
+    STARTING: ("ASSIGNED", "notice", msg("group {group} goes to {owner}: {reason}")),
+    STOPPING: ("STOPPING", "notice", msg("group {group} is stopping on {owner}: {reason}")),
+    OFFLINE: ("OFFLINE", "notice", msg("group {group} is offline: {reason}")),
+    STOP_FAILED: ("BLOCKED", "error", msg("group {group} is blocked on {owner}: {reason}")),
 }
 
 
@@ -87,7 +87,7 @@ def _health_entries(name: str, before: GroupEntry, entry: GroupEntry) -> list[Jo
             _group_entry(
                 "STAYS",
                 "warning",
-                msg("group {name} stays on {owner}: {reason}", name=name, owner=entry.owner, reason=entry.reason),
+                msg("group {group} stays on {owner}: {reason}", group=name, owner=entry.owner, reason=entry.reason),
                 name,
                 entry,
             )
@@ -97,7 +97,7 @@ def _health_entries(name: str, before: GroupEntry, entry: GroupEntry) -> list[Jo
             _group_entry(
                 "GROUP-ILL",
                 "error",
-                msg("group {name} is unhealthy: {reason}", name=name, reason=entry.reason),
+                msg("group {group} is unhealthy: {reason}", group=name, reason=entry.reason),
                 name,
                 entry,
             )
@@ -112,7 +112,7 @@ def _health_entries(name: str, before: GroupEntry, entry: GroupEntry) -> list[Jo
             _group_entry(
                 "GROUP-WELL",
                 "notice",
-                msg("group {name} is healthy again on {owner}", name=name, owner=entry.owner),
+                msg("group {group} is healthy again on {owner}", group=name, owner=entry.owner),
                 name,
                 entry,
             )
@@ -124,18 +124,16 @@ def _displacement_and_wait_entries(name: str, before: GroupEntry, entry: GroupEn
     entries = []
     if entry.state == STOPPING != before.state and entry.cause.code == codes.DISPLACED:
         text = msg(
-            "group {name} is displaced from {owner}: {reason}", name=name, owner=entry.owner, reason=entry.reason
+            "group {group} is displaced from {owner}: {reason}", group=name, owner=entry.owner, reason=entry.reason
         )
         entries.append(_group_entry("DISPLACED", "warning", text, name, entry))
     if entry.waits_for and (entry.state != before.state or not before.waits_for):
-        step = "start" if entry.state == OFFLINE else "stop"
-        text = msg(
-            "the {step} of group {name} waits for {waits_for}: {reason}",
-            step=step,
-            name=name,
-            waits_for=", ".join(entry.waits_for),
-            reason=entry.reason,
+        template = (
+            msg("the start of group {group} waits for {groups}: {reason}")
+            if entry.state == OFFLINE
+            else msg("the stop of group {group} waits for {groups}: {reason}")
         )
+        text = template.format(group=name, groups=", ".join(entry.waits_for), reason=entry.reason)
         entries.append(_group_entry("GROUP-WAITS", "notice", text, name, entry))
     return entries
 
@@ -149,21 +147,21 @@ def _replica_entries(name: str, before: GroupEntry, entry: GroupEntry) -> list[J
     if new.paused and not old.paused:
         entries.append(
             _group_entry(
-                "REPLICA-PAUSED", "warning", msg("replication of group {name} is paused", name=name), name, entry
+                "REPLICA-PAUSED", "warning", msg("replication of group {group} is paused", group=name), name, entry
             )
         )
     if old.paused and not new.paused:
         entries.append(
             _group_entry(
-                "REPLICA-RESUMED", "notice", msg("replication of group {name} goes on", name=name), name, entry
+                "REPLICA-RESUMED", "notice", msg("replication of group {group} goes on", group=name), name, entry
             )
         )
     if entry.epoch != before.epoch and new.basis in (replicas.ON_IN_STEP, replicas.ON_CONSENT):
-        loss = msg("at most its last {max_loss_of:g} s of writes are lost", max_loss_of=new.max_loss_of(new.source))
+        loss = msg("at most its last {seconds:g} s of writes are lost", seconds=new.max_loss_of(new.source))
         if new.basis == replicas.ON_CONSENT:
             loss = msg("an operator has accepted the loss of its newer writes")
         text = msg(
-            "group {name} starts on the replica on {source}, and {loss}", name=name, source=new.source, loss=loss
+            "group {group} starts on the replica on {source}, and {loss}", group=name, source=new.source, loss=loss
         )
         entries.append(_group_entry("REPLICA-TAKEOVER", "warning", text, name, entry))
     return entries
@@ -210,9 +208,9 @@ def _voter_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
                 "VOTERS-CHANGE",
                 "notice",
                 msg(
-                    "the voters change from {voters} to {voters2}",
-                    voters=_format_voters(old.voters),
-                    voters2=_format_voters(new.next_voters),
+                    "the voters change from {old_voters} to {new_voters}",
+                    old_voters=_format_voters(old.voters),
+                    new_voters=_format_voters(new.next_voters),
                 ),
             )
         )
@@ -257,11 +255,11 @@ def _timeout_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
             "STRETCHED",
             "warning",
             msg(
-                "{subject} is multiplied by {factor:g}: {reason} ({by})",
+                "{subject} is multiplied by {factor:g}: {comment} ({user})",
                 subject=timeouts.describe_subject(name),
                 factor=multiplier.factor,
-                reason=multiplier.reason,
-                by=multiplier.by,
+                comment=multiplier.reason,
+                user=multiplier.by,
             ),
             name,
         )
@@ -284,9 +282,9 @@ def _timeout_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
                 "TIMEOUT-CHANGED",
                 "notice",
                 msg(
-                    "the groups of a silent node now fail over after {wait_s:g} s; it was {wait_s2:g} s",
+                    "the groups of a silent node now fail over after {wait_s:g} s; it was {old_wait_s:g} s",
                     wait_s=new.timeouts.wait_s,
-                    wait_s2=old.timeouts.wait_s,
+                    old_wait_s=old.timeouts.wait_s,
                 ),
             )
         )
@@ -326,9 +324,9 @@ def _detach_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
                 "STILL-DETACHED",
                 "error",
                 msg(
-                    "group {name} is no longer suspended, but the coordinator of {node} is still stopped: the "
+                    "group {group} is no longer suspended, but the coordinator of {node} is still stopped: the "
                     "group has no health checks and no failover",
-                    name=name,
+                    group=name,
                     node=node,
                 ),
                 name,
@@ -341,9 +339,12 @@ def _detach_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
 
 
 def _format_voters(voters: Mapping[str, str]) -> str:
-    return ", ".join(
-        f"{name} ({store_id})" if store_id else msg("{name} (no contact yet)", name=name)
-        for name, store_id in sorted(voters.items())
+    return join(
+        ", ",
+        (
+            f"{name} ({store_id})" if store_id else msg("{name} (no contact yet)", name=name)
+            for name, store_id in sorted(voters.items())
+        ),
     )
 
 
@@ -363,7 +364,7 @@ def _state_entry(name: str, entry: GroupEntry) -> JournalMessage:
         return _group_entry(
             "WAITS-FOR-FENCE",
             "warning",
-            msg("group {name} cannot fail over yet: {reason}", name=name, reason=entry.reason),
+            msg("group {group} cannot fail over yet: {reason}", group=name, reason=entry.reason),
             name,
             entry,
         )
@@ -371,7 +372,7 @@ def _state_entry(name: str, entry: GroupEntry) -> JournalMessage:
         return _group_entry(
             "SUSPENDED-DOWN",
             "error",
-            msg("group {name} is down and stays down: {reason}", name=name, reason=entry.reason),
+            msg("group {group} is down and stays down: {reason}", group=name, reason=entry.reason),
             name,
             entry,
         )
@@ -381,8 +382,11 @@ def _state_entry(name: str, entry: GroupEntry) -> JournalMessage:
         severity = "warning"
     if entry.state == STOPPING and entry.target:
         code = "MOVE"
-        text = msg("moves from {owner} to {target}")
-    said = text.format(owner=entry.owner, target=entry.target)
+        text = msg("group {group} moves from {owner} to {target}: {reason}")
     return _group_entry(
-        code, severity, msg("group {name} {said}: {reason}", name=name, said=said, reason=entry.reason), name, entry
+        code,
+        severity,
+        text.format(group=name, owner=entry.owner, target=entry.target, reason=entry.reason),
+        name,
+        entry,
     )

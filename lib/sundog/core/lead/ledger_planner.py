@@ -12,6 +12,7 @@ from typing import Mapping
 from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
+from sundog.core.cause.state_words import describe_group_state
 from sundog.core.group import exclusive_resources, pool_device_records
 from sundog.core.lead import (
     cluster_stop,
@@ -295,7 +296,7 @@ def _groups_active_elsewhere(view: LeaderView, ledger: Ledger) -> dict[str, str]
         ):
             waits.update(
                 {
-                    name: msg("{node} reports it as {state}", node=node, state=report.state)
+                    name: msg("{node} reports it as {state}", node=node, state=describe_group_state(report.state))
                     for name, report in beat.groups.items()
                     if report.state != "stopped" and ledger.groups.get(name, NEW_ENTRY).state == OFFLINE
                 }
@@ -411,10 +412,15 @@ def _evict_silent_nodes(view: LeaderView, draft: PlanDraft) -> None:
             heard_at = min(heard_at, deaf_at, float("inf") if barred_at is None else barred_at)
         end = view.proofs.end_of(node, member.boot_id)
         if end is not None and view.now >= end.at:
-            proof = (
-                msg("is off ({reason})", reason=end.reason) if end.is_off else msg("announced that it resets itself")
+            reason = (
+                msg(
+                    "{node} is off ({reason}), so the cluster does not wait for its lease", node=node, reason=end.reason
+                )
+                if end.is_off
+                else msg(
+                    "{node} announced that it resets itself, so the cluster does not wait for its lease", node=node
+                )
             )
-            reason = msg("{node} {proof}, so the cluster does not wait for its lease", node=node, proof=proof)
         elif lease_expiry.check_leases_expired(view.now, heard_at, view.led_at, timeout_s) is not None:
             expires_at = lease_expiry.leases_expire_at(heard_at, view.led_at, timeout_s)
             draft.wake_at = min(draft.wake_at, expires_at, expires_at if end is None else end.at)
@@ -433,7 +439,7 @@ def _evict_silent_nodes(view: LeaderView, draft: PlanDraft) -> None:
             )
         # Incident reports of all versions parse "last heard N s ago" (core/cause/legacy.py).
         since = (
-            msg("last heard {now:.3f} s ago", now=view.now - heard_at)
+            msg("last heard {seconds:.3f} s ago", seconds=view.now - heard_at)
             if heard_at > view.elected_at - timeout_s
             else msg("no heartbeat received since this leader was elected")
         )
@@ -516,7 +522,7 @@ def _vacate_group(draft: PlanDraft, group: Group, nodes: group_placement.NodeCon
     entry = draft.entry(group.name)
     if entry.state == ONLINE and entry.owner in draft.vacated:
         staying = replace(
-            nodes, down={**nodes.down, **dict.fromkeys(draft.vacated, "it is being removed from the cluster")}
+            nodes, down={**nodes.down, **dict.fromkeys(draft.vacated, msg("it is being removed from the cluster"))}
         )
         target = group_placement.place_group(group, staying, draft.ledger).node
         if target is not None:

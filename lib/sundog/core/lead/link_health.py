@@ -105,19 +105,24 @@ class LinkMonitor:
                 yield JournalMessage(
                     "LINK-BACK",
                     "notice",
-                    msg("{me} receives heartbeats from {peer} on link {link} again", me=self.me, peer=peer, link=link),
+                    msg(
+                        "{node} receives heartbeats from {peer} on link {link} again",
+                        node=self.me,
+                        peer=peer,
+                        link=link,
+                    ),
                     "",
                     peer,
                 )
         elif alive and peer_link not in self.lost and now - (self._began_at or now) > self.patience_s:
             self.lost[peer_link] = at
-            since = msg("for {now:.1f} s", now=now - at) if at > NEVER else msg("since this daemon started")
+            since = msg("for {seconds:.1f} s", seconds=now - at) if at > NEVER else msg("since this daemon started")
             yield JournalMessage(
                 "LINK-LOST",
                 "warning",
                 msg(
-                    "{me} has received no heartbeat from {peer} on link {link} {since}; another link still works",
-                    me=self.me,
+                    "{node} has received no heartbeat from {peer} on link {link} {since}; another link still works",
+                    node=self.me,
                     peer=peer,
                     link=link,
                     since=since,

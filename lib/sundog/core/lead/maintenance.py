@@ -34,7 +34,7 @@ from sundog.core.ledger.maintenance import (
 )
 from sundog.core.messages.requests import BeginMaintenance, EndMaintenance
 from sundog.core.placement import group_placement, pool_ties, state_transitions
-from sundog.messages import msg
+from sundog.messages import join, msg
 
 VERSION_REFUSAL = (
     msg("not every node is known to run a version of Sundog that supports maintenance"),
@@ -68,7 +68,7 @@ def begin_or_end(
         return RequestOutcome(
             ledger,
             False,
-            msg("{busy}: starting or moving, and would stay down", busy=", ".join(busy)),
+            msg("{groups}: starting or moving, and would stay down", groups=", ".join(busy)),
             msg("try again when it is online, or run 'sundog group offline' first"),
         )
     new = request.record
@@ -116,7 +116,7 @@ def _resume(request: EndMaintenance, name: str, ledger: Ledger) -> RequestOutcom
     others = [
         describe_subject(subject_key) for subject_key in sorted(remaining) if name == CLUSTER or subject_key in around
     ]
-    still = truncate_reason(msg("; still in maintenance: {others}", others=", ".join(others))) if others else ""
+    still = truncate_reason(msg("; still in maintenance: {others}", others=join(", ", others))) if others else ""
     if old is None or request.expired_at not in (None, old.until):
         return RequestOutcome(
             ledger, True, msg("{subject} is not in maintenance{still}", subject=describe_subject(name), still=still)

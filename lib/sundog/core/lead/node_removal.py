@@ -12,6 +12,7 @@ from dataclasses import replace
 from typing import Optional, Sequence
 
 from sundog.core.cause import codes
+from sundog.core.cause.state_words import describe_group_state
 from sundog.core.lead import forgotten_copies, maintenance, operator_requests
 from sundog.core.lead.operator_requests import RequestOutcome
 from sundog.core.lead.planning_types import Departure, LeaderView, PlanDraft
@@ -110,16 +111,16 @@ def prepare_removal(
             ledger,
             True,
             msg(
-                "group {moving} is {state} on {owner}: {reason}",
-                moving=moving[0],
-                state=entry.state,
+                "group {group} is {state} on {owner}: {reason}",
+                group=moving[0],
+                state=describe_group_state(entry.state),
                 owner=entry.owner,
                 reason=entry.reason,
             ),
         )
     voting = [node for node in going if node in ledger.voters or node in ledger.next_voters]
-    waits = f": {present.waits}" if present.waits else ""
-    return RequestOutcome(ledger, True, f"{', '.join(voting)} votes{waits}" if voting else "")
+    waits = ": " + present.waits if present.waits else ""
+    return RequestOutcome(ledger, True, msg("{node} votes", node=", ".join(voting)) + waits if voting else "")
 
 
 def refuse_if_unfenced(going: Sequence[str], ledger: Ledger) -> Optional[RequestOutcome]:
@@ -169,7 +170,7 @@ def _check_votes(
         return RequestOutcome(
             ledger,
             False,
-            msg("without {going} the cluster would have no quorum: {reason}", going=", ".join(going), reason=reason),
+            msg("without {nodes} the cluster would have no quorum: {reason}", nodes=", ".join(going), reason=reason),
             msg("see 'sundog quorum status'; bring the silent voters back, or add others first"),
         )
     emptied = replace(ledger, groups={}, voters=voter_changes.without_voters(ledger.voters, going), next_voters={})
@@ -186,7 +187,7 @@ def _check_replicas(going: Sequence[str], moving: Sequence[str], ledger: Ledger)
                 return RequestOutcome(
                     ledger,
                     False,
-                    msg("only {node} has the last writes of group {name}", node=node, name=name),
+                    msg("only {node} has the last writes of group {group}", node=node, group=name),
                     msg(
                         "let {node} replicate them; if it will not return, first start the group on another "
                         "node with 'sundog group online {name} --node NODE --accept-loss'",
@@ -208,14 +209,16 @@ def _check_groups(
             return RequestOutcome(
                 ledger,
                 False,
-                msg("group {name} is blocked on {owner}: {reason}", name=name, owner=entry.owner, reason=entry.reason),
+                msg(
+                    "group {group} is blocked on {owner}: {reason}", group=name, owner=entry.owner, reason=entry.reason
+                ),
                 msg("remove the cause, and run 'sundog group clear {name}'", name=name),
             )
         if find_suspension(ledger.maintenance, name) is not None:
             return RequestOutcome(
                 ledger,
                 False,
-                msg("group {name} is suspended on {owner}, and cannot move", name=name, owner=entry.owner),
+                msg("group {group} is suspended on {owner}, and cannot move", group=name, owner=entry.owner),
                 msg("resume it, or run 'sundog group offline {name}'", name=name),
             )
         if group is None or entry.wanted != ONLINE or entry.state != OFFLINE and entry.owner not in staying.down:
@@ -226,8 +229,8 @@ def _check_groups(
                 ledger,
                 False,
                 truncate_reason(
-                    msg("no other node can run group {name}: {reasons}", name=name, reasons=placed.reasons)
+                    msg("no other node can run group {group}: {reasons}", group=name, reasons=placed.reasons)
                 ),
-                msg("see 'sundog explain {name}', or run 'sundog group offline {name}'", name=name),
+                msg("see 'sundog explain {group}', or run 'sundog group offline {group}'", group=name),
             )
     return None

@@ -11,6 +11,7 @@ from typing import Any, Callable, Iterable, Mapping, Optional, Union
 from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
+from sundog.core.cause.state_words import describe_group_state
 from sundog.core.group import exclusive_resources
 from sundog.core.lead import forgotten_copies
 from sundog.core.ledger import formats, state_change_causes
@@ -220,14 +221,14 @@ def removal_obstacle(node: str, ledger: Ledger) -> str:
     owned = [name for name, entry in ledger.groups.items() if entry.owner == node and entry.state != OFFLINE]
     if owned:
         return msg(
-            "{node} has group {owned}: {reason}",
+            "{node} has group {groups}: {reason}",
             node=node,
-            owned=", ".join(owned),
+            groups=", ".join(owned),
             reason=ledger.groups[owned[0]].reason,
         )
     sole = forgotten_copies.sole_source_groups(node, ledger)
     if sole:
-        return msg("only {node} has the last writes of group {sole}", node=node, sole=", ".join(sole))
+        return msg("only {node} has the last writes of group {groups}", node=node, groups=", ".join(sole))
     return msg("{node} votes", node=node) if node in ledger.voters or node in ledger.next_voters else ""
 
 
@@ -256,11 +257,11 @@ def refuse_if_active(groups: Iterable[str], ledger: Ledger) -> Optional[RequestO
         RequestOutcome(
             ledger,
             False,
-            msg("group {active}: its resources cannot change while it is not offline", active=", ".join(active)),
+            msg("group {groups}: its resources cannot change while it is not offline", groups=", ".join(active)),
             msg(
-                "run 'sundog group offline {active}' first and bring it online afterwards; 'sundog apply "
+                "run 'sundog group offline {group}' first and bring it online afterwards; 'sundog apply "
                 "--yes' does both",
-                active=active[0],
+                group=active[0],
             ),
         )
         if active
@@ -291,11 +292,15 @@ def _take_offline(
     elif entry.restarter:
         causes = [requested if cause.code == codes.RESTART_REQUESTED else cause for cause in new.causes]
         new = replace(new, restarter="").with_causes(*causes)
-    where = msg("is offline") if entry.state == OFFLINE else msg("is stopping on {owner}", owner=entry.owner)
+    text = (
+        msg("group {group} is offline", group=request.group)
+        if entry.state == OFFLINE
+        else msg("group {group} is stopping on {owner}", group=request.group, owner=entry.owner)
+    )
     return RequestOutcome(
         _with_entry(ledger, request.group, entry, new),
         True,
-        msg("group {group} {where}", group=request.group, where=where),
+        text,
     )
 
 
@@ -308,13 +313,18 @@ def _restart(
             ledger,
             False,
             msg("not every node is known to run a version of Sundog that can restart a group"),
-            f"sundog group offline {name}, then online",
+            msg("sundog group offline {group}, then online", group=name),
         )
     if entry.state != ONLINE:
         return RequestOutcome(
             ledger,
             False,
-            msg("group {name} is {state}: {reason}", name=name, state=entry.state, reason=entry.reason),
+            msg(
+                "group {group} is {state}: {reason}",
+                group=name,
+                state=describe_group_state(entry.state),
+                reason=entry.reason,
+            ),
             f"sundog group online {name}",
             code=_maintenance_or(codes.WRONG_STATE, name, "", ledger),
         )
@@ -325,7 +335,7 @@ def _restart(
         return RequestOutcome(
             ledger,
             False,
-            msg("group {name} would not start again: {reasons}", name=name, reasons=later.reasons),
+            msg("group {group} would not start again: {reasons}", group=name, reasons=later.reasons),
             f"sundog explain {name}",
             code=_maintenance_or(codes.CANNOT_PLACE, name, "", ledger),
         )
@@ -334,8 +344,8 @@ def _restart(
             ledger,
             False,
             msg(
-                "group {name} would not start again on {owner}, and its partners would have to move",
-                name=name,
+                "group {group} would not start again on {owner}, and its partners would have to move",
+                group=name,
                 owner=entry.owner,
             ),
             f"sundog group move {name}",
@@ -343,7 +353,7 @@ def _restart(
     return RequestOutcome(
         ledger.with_group(name, pending_restart_marks.begin_restart(entry, pending_restart_marks.LEADER)),
         True,
-        msg("group {name} restarts on {node}", name=name, node=later.node),
+        msg("group {group} restarts on {node}", group=name, node=later.node),
     )
 
 
@@ -355,7 +365,12 @@ def _bring_online(
         return RequestOutcome(
             ledger,
             True,
-            msg("group {group} is {state}: {reason}", group=request.group, state=entry.state, reason=entry.reason),
+            msg(
+                "group {group} is {state}: {reason}",
+                group=request.group,
+                state=describe_group_state(entry.state),
+                reason=entry.reason,
+            ),
         )
     if request.node and entry.state in (STARTING, ONLINE) and request.node != entry.owner:
         return _switch_over(MoveGroup(request.group, request.node), ledger, group, entry, nodes)
@@ -386,19 +401,28 @@ def _bring_online(
     if entry.state in (STARTING, ONLINE):
         new = replace(new, target=None)
     if entry.state in (STARTING, ONLINE):
-        where = msg("is {state} on {owner}", state=entry.state, owner=entry.owner)
+        text = msg(
+            "group {group} is {state} on {owner}",
+            group=request.group,
+            state=describe_group_state(entry.state),
+            owner=entry.owner,
+        )
     elif request.node:
-        where = msg("starts on {node}", node=request.node)
+        text = msg("group {group} starts on {node}", group=request.group, node=request.node)
     else:
-        where = "starts"
+        text = msg("group {group} starts", group=request.group)
     if entry.cause.code == codes.WAITS_FOR_FENCE:
-        where = msg("starts when {owner} is fenced", owner=entry.owner)
+        text = msg("group {group} starts when {owner} is fenced", group=request.group, owner=entry.owner)
     if constraints.is_owner_lost(entry, ledger):
-        where = msg("is not serving: its owner {owner} is down, and the failover has to wait", owner=entry.owner)
+        text = msg(
+            "group {group} is not serving: its owner {owner} is down, and the failover has to wait",
+            group=request.group,
+            owner=entry.owner,
+        )
     return RequestOutcome(
         _with_entry(ledger, request.group, entry, new),
         True,
-        msg("group {group} {where}", group=request.group, where=where),
+        text,
     )
 
 
@@ -424,7 +448,12 @@ def _switch_over(
         return RequestOutcome(
             ledger,
             False,
-            msg("group {group} is {state}: {reason}", group=request.group, state=entry.state, reason=entry.reason),
+            msg(
+                "group {group} is {state}: {reason}",
+                group=request.group,
+                state=describe_group_state(entry.state),
+                reason=entry.reason,
+            ),
             f"sundog group online {request.group}",
             code=_maintenance_or(codes.WRONG_STATE, request.group, "", ledger),
         )

@@ -204,10 +204,10 @@ def _choose_source(view: LeaderView, draft: PlanDraft, name: str) -> None:
         copy = copies[source]
         put_record(draft, name, replace(record, source=source, base=copy.round, is_original=not copy.round))
         text = msg(
-            "{source} has the newest data of {dataset}, and is the source of group {name}",
+            "{source} has the newest data of {dataset}, and is the source of group {group}",
             source=source,
             dataset=record.dataset,
-            name=name,
+            group=name,
         )
         draft.effects.append(JournalMessage("REPLICA-SOURCE", "notice", text, name, source))
 
@@ -247,8 +247,8 @@ def _record_final_round(view: LeaderView, draft: PlanDraft, name: str) -> None:
         record = record.with_outdated_standby(node)
         if record.is_final_over:
             text = msg(
-                "group {name} cannot fail over to {node}: {dataset} has changed since the final round",
-                name=name,
+                "group {group} cannot fail over to {node}: {dataset} has changed since the final round",
+                group=name,
                 node=node,
                 dataset=record.dataset,
             )
@@ -274,11 +274,11 @@ def _end_final_round(view: LeaderView, draft: PlanDraft, name: str, record: Repl
     missed = [node for node in awaited if not record.has_every_write(node)]
     if missed and entry.epoch:
         text = msg(
-            "the final round of group {name} did not reach {missed} ({fault}); only {value} has every write",
-            name=name,
+            "the final round of group {group} did not reach {missed} ({fault}); only {nodes} has every write",
+            group=name,
             missed=", ".join(missed),
-            fault=fault or "unreachable",
-            value=", ".join([record.source, *record.final]),
+            fault=fault or msg("unreachable"),
+            nodes=", ".join([record.source, *record.final]),
         )
         draft.effects.append(JournalMessage("REPLICA-FINAL-FAILED", "warning", text, name, record.source))
     record = replace(record, is_final_over=True)

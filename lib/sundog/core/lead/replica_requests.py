@@ -29,7 +29,9 @@ def pause_or_resume(request: PauseReplica, ledger: Ledger, group: Optional[Group
     return RequestOutcome(
         ledger,
         True,
-        msg("replication of group {name} is {value}", name=name, value="paused" if request.paused else "resumed"),
+        msg("replication of group {group} is paused", group=name)
+        if request.paused
+        else msg("replication of group {group} is resumed", group=name),
     )
 
 
@@ -47,8 +49,8 @@ def accept_replica_loss(
         return RequestOutcome(
             ledger,
             False,
-            msg("group {name} has been started in the meantime, so no loss was accepted", name=name),
-            msg("see 'sundog explain {name}', and repeat the command if necessary", name=name),
+            msg("group {group} has been started in the meantime, so no loss was accepted", group=name),
+            msg("see 'sundog explain {group}', and repeat the command if necessary", group=name),
             code=codes.WRONG_STATE,
         )
     copy = nodes.copies.get(name, {}).get(node)
@@ -64,7 +66,9 @@ def accept_replica_loss(
         return _refuse_node(name, node, ledger, objection)
     is_lossless = record.has_every_write(node) and not data_placement.has_lost_data(record, copy)
     loss = msg("nothing is lost") if is_lossless else data_placement.describe_loss(copy)
-    return RequestOutcome(accepted, True, msg("group {name} starts on {node}: {loss}", name=name, node=node, loss=loss))
+    return RequestOutcome(
+        accepted, True, msg("group {group} starts on {node}: {loss}", group=name, node=node, loss=loss)
+    )
 
 
 def accept_loss_or_fail_over(
@@ -85,7 +89,7 @@ def accept_loss_or_fail_over(
     return RequestOutcome(
         ledger.with_group(name, stopping),
         True,
-        msg("group {name} starts on {node}: {loss}", name=name, node=node, loss=loss),
+        msg("group {group} starts on {node}: {loss}", group=name, node=node, loss=loss),
     )
 
 
@@ -94,8 +98,8 @@ def _refuse_node(name: str, node: str, ledger: Ledger, objection: str) -> Reques
         ledger,
         False,
         msg(
-            "group {name} cannot start on {node}, so no loss was accepted: {objection}",
-            name=name,
+            "group {group} cannot start on {node}, so no loss was accepted: {objection}",
+            group=name,
             node=node,
             objection=objection,
         ),
@@ -109,14 +113,14 @@ def _refuse_unreplicated(name: str, ledger: Ledger, group: Optional[Group]) -> R
         return RequestOutcome(
             ledger,
             False,
-            msg("there is no group {name}", name=name),
+            msg("there is no group {group}", group=name),
             msg("sundog status lists the groups"),
             code=codes.UNKNOWN_GROUP,
         )
     return RequestOutcome(
         ledger,
         False,
-        msg("group {name} has no replica", name=name),
+        msg("group {group} has no replica", group=name),
         msg("'sundog replica list' shows the replicas"),
         code=codes.WRONG_STATE,
     )

@@ -116,20 +116,20 @@ def _describe_changes(
     copies = replica_records.reported_copies(view, ledger, name)
     for node in sorted(set(old.in_step).intersection(group.nodes) - set(new.in_step)):
         if new.max_loss_of(node) < old.max_loss_of(node):
-            reason = msg("max_loss was lowered to {max_loss_of:g} s", max_loss_of=new.max_loss_of(node))
+            reason = msg("max_loss was lowered to {seconds:g} s", seconds=new.max_loss_of(node))
         elif ledger.is_detached(new.source, entry.boot_id):
             reason = msg("{source} is detached", source=new.source)
         elif data_placement.has_lost_data(new, copies.get(node)):
             reason = msg("it has no complete replica of {dataset}", dataset=new.dataset)
         else:
             reason = _describe_lag(new, node, lags.get(node))
-        text = msg("group {name} cannot fail over to {node}: {reason}", name=name, node=node, reason=reason)
+        text = msg("group {group} cannot fail over to {node}: {reason}", group=name, node=node, reason=reason)
         messages.append(JournalMessage("REPLICA-BEHIND", "warning", text, name, node))
     for node in sorted(set(new.in_step) - set(old.in_step)):
         bound_s = new.max_loss_of(node)
         text = msg(
-            "the replica of group {name} on {node} is in step: a failover loses at most {bound_s:g} s",
-            name=name,
+            "the replica of group {group} on {node} is in step: a failover loses at most {bound_s:g} s",
+            group=name,
             node=node,
             bound_s=bound_s,
         )

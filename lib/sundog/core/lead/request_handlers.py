@@ -191,7 +191,7 @@ def _check_node_versions(view: LeaderView, ledger: Ledger, nodes: tuple[str, ...
     return RequestOutcome(
         ledger,
         False,
-        msg("{old}: no heartbeat received yet, or running an earlier version", old=", ".join(old)),
+        msg("{nodes}: no heartbeat received yet, or running an earlier version", nodes=", ".join(old)),
         msg("wait for the entry FORMAT in 'sundog log'; remove a node that will not return first"),
     )
 
@@ -213,7 +213,7 @@ def _check_removed_nodes_clean(view: LeaderView, ledger: Ledger, nodes: tuple[st
         unassigned = [] if beat is None or silent else join.unassigned_groups(node, beat, ledger)
         if unassigned or join.is_report_pending(view.now, node, ledger, view.peers, timing):
             reason = (
-                msg("it has active groups that are not assigned to it: {unassigned}", unassigned=", ".join(unassigned))
+                msg("it has active groups that are not assigned to it: {groups}", groups=", ".join(unassigned))
                 if unassigned
                 else msg("it has not reported its active groups yet")
             )

@@ -10,6 +10,7 @@ from typing import Collection, Iterable, Mapping, Optional
 from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
+from sundog.core.cause.state_words import describe_group_state
 from sundog.core.lead import forgotten_copies, operator_requests, replica_requests
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger
 from sundog.core.messages.replicas import COMPLETE, LocalCopy
@@ -123,7 +124,12 @@ class _SitePlanner:
             return SiteStep(
                 name,
                 BLOCKED,
-                reason=msg("group {name} is {state}: {reason}", name=name, state=entry.state, reason=entry.reason),
+                reason=msg(
+                    "group {group} is {state}: {reason}",
+                    group=name,
+                    state=describe_group_state(entry.state),
+                    reason=entry.reason,
+                ),
             )
         refusals = []
         for node in self._candidates(group):
@@ -159,7 +165,12 @@ class _SitePlanner:
             return SiteStep(
                 name,
                 BLOCKED,
-                reason=msg("group {name} is {state}: {reason}", name=name, state=entry.state, reason=entry.reason),
+                reason=msg(
+                    "group {group} is {state}: {reason}",
+                    group=name,
+                    state=describe_group_state(entry.state),
+                    reason=entry.reason,
+                ),
             )
         refusals = []
         for node in sorted(self._candidates(group), key=lambda node: self._takeover_cost(group, node)):

@@ -114,10 +114,10 @@ class SplitBrainResolver:
                     "DOUBLE-OWNER",
                     "error",
                     msg(
-                        "group {group} is active on {me} and on {other}: both nodes stop it; check its data, "
-                        "then run: sundog group online {group}",
+                        "group {group} is active on {node} and on {other}: both nodes stop it; check its data, then "
+                        "run: sundog group online {group}",
                         group=group,
-                        me=self._me,
+                        node=self._me,
                         other=other,
                     ),
                     group,
@@ -128,15 +128,17 @@ class SplitBrainResolver:
         self.found = tuple(sorted({*self.found, *both, *beat.split_brain_groups}))
         if must_yield(self._me, self._order, led, beat.vote):
             self.yield_reason = msg(
-                "split brain: {other} and {me} have each continued alone, and {other} wins", other=other, me=self._me
+                "split brain: {other} and {node} have each continued alone, and {other} wins",
+                other=other,
+                node=self._me,
             )
         if not self._told:
             self._told = True
             for group in sorted(doubly_owned_groups(STOP_BOTH, here, beat.groups) - self.doubled):
                 text = msg(
-                    "group {group} is active on {me} and on {other}: the node that yields stops it",
+                    "group {group} is active on {node} and on {other}: the node that yields stops it",
                     group=group,
-                    me=self._me,
+                    node=self._me,
                     other=other,
                 )
                 entries.append(JournalMessage("DOUBLE-OWNER", "error", text, group, self._me))
@@ -146,9 +148,9 @@ class SplitBrainResolver:
                     "error",
                     self.yield_reason
                     or msg(
-                        "split brain: {other} and {me} have each continued alone, and {other} yields",
+                        "split brain: {other} and {node} have each continued alone, and {other} yields",
                         other=other,
-                        me=self._me,
+                        node=self._me,
                     ),
                     "",
                     self._me,
@@ -172,7 +174,9 @@ class SplitBrainResolver:
             JournalMessage(
                 "FORK",
                 "warning",
-                msg("split brain: {other} has given up its own ledger, so {me} continues", other=other, me=self._me),
+                msg(
+                    "split brain: {other} has given up its own ledger, so {node} continues", other=other, node=self._me
+                ),
                 "",
                 self._me,
             )

@@ -37,8 +37,8 @@ def change_multiplier(
             ledger,
             False,
             msg(
-                "{chosen_alone_by} is running alone, and the other node would not learn of the longer leases",
-                chosen_alone_by=ledger.chosen_alone_by,
+                "{node} is running alone, and the other node would not learn of the longer leases",
+                node=ledger.chosen_alone_by,
             ),
             msg("bring the other node back first, or extend the timeouts of a single group"),
         )

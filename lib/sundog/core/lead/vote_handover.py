@@ -129,7 +129,7 @@ def answer_shutdown_query(
     ]
     if unsent:
         return RequestOutcome(
-            ledger, True, msg("the final round of group {unsent} has not been sent yet", unsent=unsent[0])
+            ledger, True, msg("the final round of group {group} has not been sent yet", group=unsent[0])
         )
     if not others:
         return RequestOutcome(ledger, True, "")
@@ -137,17 +137,13 @@ def answer_shutdown_query(
         return RequestOutcome(
             ledger,
             True,
-            msg(
-                "{join_names} would lose quorum without {join_names2}",
-                join_names=_join_names(others),
-                join_names2=_join_names(going),
-            ),
+            msg("{nodes} would lose quorum without {leaving}", nodes=_join_names(others), leaving=_join_names(going)),
         )
     late = [node for node in others if not _has_newest_ledger(view, node, ledger)]
     return RequestOutcome(
         ledger,
         True,
-        msg("{join_names} has not received the new voter set yet", join_names=_join_names(late)) if late else "",
+        msg("{nodes} has not received the new voter set yet", nodes=_join_names(late)) if late else "",
     )
 
 
@@ -161,10 +157,10 @@ def journal_entries(before: Ledger, after: Ledger, parting: frozenset[str]) -> l
             "VOTES-PASSED-ON",
             "warning",
             msg(
-                "{join_names}: stopped, stopping or silent. Until they are back, the cluster needs a majority "
-                "of {join_names2} to run and to start",
-                join_names=_join_names(gone),
-                join_names2=_join_names(after.next_voters),
+                "{nodes}: stopped, stopping or silent. Until they are back, the cluster needs a majority of "
+                "{voters} to run and to start",
+                nodes=_join_names(gone),
+                voters=_join_names(after.next_voters),
             ),
         )
     ]

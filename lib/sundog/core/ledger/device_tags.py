@@ -6,8 +6,6 @@ into the slot of a quorum disk. The start method of a pool imports this module, 
 
 from typing import Iterable, Mapping
 
-from sundog.messages import msg
-
 TAG_DIGITS = 6
 
 #: For each top-level vdev, indexed by its ID, the joined tags of some of its devices. An empty string means no record.
@@ -30,12 +28,12 @@ def vdev_tags(tags: Tags, vdev: int) -> set[str]:
 
 def current_tags(identities: Mapping[str, str], pool: str) -> Tags:
     """Return the current devices of a pool from a permit's `identities`; none if the pool has no record."""
-    return _split_vdevs(identities.get(msg("current {pool}", pool=pool), ""))
+    return _split_vdevs(identities.get(f"current {pool}", ""))
 
 
 def accepted_tags(identities: Mapping[str, str], pool: str) -> Tags:
     """Return the stale devices that an operator has accepted, from a permit's `identities`."""
-    return _split_vdevs(identities.get(msg("accepted {pool}", pool=pool), ""))
+    return _split_vdevs(identities.get(f"accepted {pool}", ""))
 
 
 def _split_vdevs(joined_tags: str) -> Tags:

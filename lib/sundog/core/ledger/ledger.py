@@ -314,14 +314,7 @@ class Ledger:
         for name, entry in entries.items():
             old_state = groups[name].state if name in groups else OFFLINE
             if entry.state != old_state and entry.state not in LEGAL_TRANSITIONS[old_state]:
-                raise ValueError(
-                    msg(
-                        "group {name}: {old_state} -> {state} is not a legal change",
-                        name=name,
-                        old_state=old_state,
-                        state=entry.state,
-                    )
-                )
+                raise ValueError(f"group {name}: {old_state} -> {entry.state} is not a legal change")
             if entry.state != STOPPING and (entry.graceful or entry.stops_by_reset):
                 entry = replace(entry, graceful=False, stops_by_reset=False)
             if entry.waits_for and (entry.state != old_state or (old_state == OFFLINE and entry.wanted != ONLINE)):

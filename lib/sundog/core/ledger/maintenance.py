@@ -12,10 +12,10 @@ from sundog.records import dataclass
 
 #: The keys of `Ledger.maintenance` are CLUSTER, or one of the prefixes below followed by a name.
 CLUSTER = ""
-_GROUP = msg("group ")
-_NODE = msg("node ")
+_GROUP = "group "
+_NODE = "node "
 #: The prefix for one resource or monitor. Requests name it in place of a group, as in Cluster.parts.
-_PART = msg("part ")
+_PART = "part "
 
 
 @dataclass(frozen=True)
@@ -29,7 +29,7 @@ class MaintenanceRecord:
     fails_over: bool = False  # for a suspension: the group still fails over if its owner is lost
 
     def __str__(self) -> str:
-        return msg("{reason} ({by})", reason=self.reason, by=self.by)
+        return msg("{comment} ({user})", comment=self.reason, user=self.by)
 
 
 MaintenanceRecords = Mapping[str, MaintenanceRecord]
@@ -46,8 +46,14 @@ def record_key(group: str = "", node: str = "") -> str:
 
 def describe_subject(name: str) -> str:
     """Name the subject of a key, for use in a sentence."""
+    if name.startswith(f"{_PART}."):
+        return msg("monitor {monitor}", monitor=name.removeprefix(f"{_PART}."))
     if name.startswith(_PART):
-        return name.replace(f"{_PART}.", "monitor ").removeprefix(_PART)
+        return name.removeprefix(_PART)
+    if name.startswith(_GROUP):
+        return msg("group {group}", group=name.removeprefix(_GROUP))
+    if name.startswith(_NODE):
+        return msg("node {node}", node=name.removeprefix(_NODE))
     return name or msg("the cluster")
 
 
@@ -62,8 +68,8 @@ def parse_key(name: str) -> dict[str, str]:
 def describe_state(name: str, owners: Container[Optional[str]] = ()) -> str:
     """Return "drained" for the key of a node, or "being drained" if it is among `owners`, and else "suspended"."""
     if not name.startswith(_NODE):
-        return "suspended"
-    return msg("being drained") if name.removeprefix(_NODE) in owners else "drained"
+        return msg("suspended")
+    return msg("being drained") if name.removeprefix(_NODE) in owners else msg("drained")
 
 
 def find_drain(entries: MaintenanceRecords, node: str) -> Optional[MaintenanceRecord]:

@@ -5,7 +5,6 @@ from typing import Mapping
 
 from sundog.core.ledger import formats
 from sundog.core.ledger.device_tags import TAG_DIGITS, Tags, accepted_tags, current_tags
-from sundog.messages import msg
 from sundog.records import dataclass
 
 
@@ -31,13 +30,9 @@ def without_accepted(records: Mapping[str, PoolDevices]) -> dict[str, PoolDevice
 
 def to_identities(records: Mapping[str, PoolDevices]) -> dict[str, str]:
     """Encode the records as entries of a permit's `identities`, which start methods and preflight checks receive."""
-    identities = {msg("current {pool}", pool=pool): ",".join(record.current) for pool, record in records.items()}
+    identities = {f"current {pool}": ",".join(record.current) for pool, record in records.items()}
     identities.update(
-        {
-            msg("accepted {pool}", pool=pool): ",".join(record.accepted)
-            for pool, record in records.items()
-            if record.accepted
-        }
+        {f"accepted {pool}": ",".join(record.accepted) for pool, record in records.items() if record.accepted}
     )
     return identities
 

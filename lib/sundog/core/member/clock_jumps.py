@@ -23,14 +23,13 @@ def measure_jump(offset: float, lowest: float, highest: float, guard_s: float) -
 
 def describe_jump(node: str, by_s: float) -> str:
     """Return the journal text for a jump of `by_s` seconds."""
-    direction = "forward" if by_s > 0 else "back"
-    return msg(
-        "the wall clock jumped {direction} by {by_s:.3f} s: it was set, or {node} was paused; no group "
-        "starts here until the cluster has granted a new lease",
-        direction=direction,
-        by_s=abs(by_s),
-        node=node,
+    template = (
+        msg("the wall clock jumped forward by {seconds:.3f} s: it was set, or {node} was paused")
+        if by_s > 0
+        else msg("the wall clock jumped back by {seconds:.3f} s: it was set, or {node} was paused")
     )
+    consequence = msg("no group starts here until the cluster has granted a new lease")
+    return template.format(seconds=abs(by_s), node=node) + "; " + consequence
 
 
 class ClockJumpDetector:

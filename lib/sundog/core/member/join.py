@@ -206,9 +206,9 @@ def decide_join(
     if unassigned:
         return Refused(
             msg(
-                "{node} has active groups that are not assigned to it: {unassigned}",
+                "{node} has active groups that are not assigned to it: {groups}",
                 node=node,
-                unassigned=", ".join(unassigned),
+                groups=", ".join(unassigned),
             ),
             msg("they are being stopped; the node joins after that"),
             False,
@@ -256,7 +256,7 @@ def leave_cluster(me: str, refused: Refused) -> list[Effect]:
     """Return the effects for a node that has been refused permanently."""
     return [
         JournalMessage(
-            "REFUSED", "error", msg("the cluster refuses {me}: {reason}", me=me, reason=refused.reason), "", me
+            "REFUSED", "error", msg("the cluster refuses {node}: {reason}", node=me, reason=refused.reason), "", me
         ),
         ExitMisconfigured(refused.reason, refused.remedy),
     ]

@@ -33,4 +33,4 @@ def check_leases_expired(now: float, heard_at: float, others_leases_from: float,
     (rule 5).
     """
     at = leases_expire_at(heard_at, others_leases_from, timeout_s)
-    return msg("it may hold a lease for {at:.3f} s more", at=at - now) if now < at else None
+    return msg("it may hold a lease for {seconds:.3f} s more", seconds=at - now) if now < at else None

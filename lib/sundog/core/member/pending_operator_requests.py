@@ -91,7 +91,7 @@ class OpenRequests:
                 Told(
                     waiting.ask.ask,
                     False,
-                    msg("no leader has answered within {give_up_after_s:g} s", give_up_after_s=GIVE_UP_AFTER_S),
+                    msg("no leader has answered within {seconds:g} s", seconds=GIVE_UP_AFTER_S),
                     msg("run 'sundog status' to see whether the cluster has quorum"),
                     code=codes.NO_LEADER,
                 )

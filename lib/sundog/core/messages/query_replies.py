@@ -3,6 +3,8 @@
 from dataclasses import field
 from typing import Mapping, Optional
 
+from sundog.core.cause.message_splicing import one_line
+from sundog.messages import join
 from sundog.records import dataclass
 
 
@@ -36,7 +38,7 @@ def encode_findings(query: str, findings: Findings) -> str:
             " ".join([node, *(f"{path}={silent_s:g}" for path, silent_s in sorted(paths.items()))])
             for node, paths in findings.silent.items()
         )
-    return "\n".join(f"{name} {' '.join(verdict.split())}" for name, verdict in findings.verdicts.items())
+    return join("\n", (f"{name} " + one_line(verdict) for name, verdict in findings.verdicts.items()))
 
 
 def decode_findings(query: str, text: str) -> Optional[Findings]:

@@ -87,11 +87,9 @@ class _Balancer:
                     self._move(
                         unit,
                         target,
-                        msg(
-                            "{source} carries {value}",
-                            source=source,
-                            value=msg("more load") if sized else msg("more groups"),
-                        ),
+                        msg("{source} carries more load", source=source)
+                        if sized
+                        else msg("{source} carries more groups", source=source),
                     )
                     return True
         return False

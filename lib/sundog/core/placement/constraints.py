@@ -18,7 +18,7 @@ from sundog.core.placement.node_load import LoadIndex
 from sundog.core.recovery import failure_records
 from sundog.core.replica import data_placement
 from sundog.core.replica.copy_comparison import Copies
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.records import dataclass
 
 _NONE: Mapping[str, str] = {}
@@ -131,11 +131,12 @@ def _pool_objection(user: Group, node: str, nodes: NodeConditions, ledger: Ledge
     if not may_fetch:
         if location is None:
             return msg("it starts after {name}, which is down", name=name)
-        return msg(
-            "its pool is on {location}; run 'sundog group move {name} --node {node}' first",
-            location=location,
-            name=name,
-            node=node,
+        return join(
+            "; ",
+            [
+                msg("its pool is on {location}", location=location),
+                msg("run 'sundog group move {name} --node {node}' first", name=name, node=node),
+            ],
         )
     return _follower_objection([name, *others], node, nodes, ledger) or constraint_objection(pool, node, nodes, ledger)
 
@@ -217,8 +218,8 @@ def constraint_objection(group: Group, node: str, nodes: NodeConditions, ledger:
     if entry.state == OFFLINE:
         if partners and len(away) == len(partners):
             return msg(
-                "it runs together with {away}, which is on {owner}",
-                away=away[0].name,
+                "it runs together with {partner}, which is on {owner}",
+                partner=away[0].name,
                 owner=load.entries[away[0].name].owner,
             )
         away = []

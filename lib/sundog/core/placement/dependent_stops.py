@@ -87,7 +87,7 @@ def order_stops(groups: Mapping[str, Group], before: Ledger, ledger: Ledger) -> 
             # The owner has not begun to stop the group, so the stop can be withdrawn.
             aborted = Cause(
                 codes.STOP_ABORTED,
-                detail=msg("{still_online} has to stop first, and is in use", still_online=still_online[0]),
+                detail=msg("{group} has to stop first, and is in use", group=still_online[0]),
             )
             new = replace(entry, state=ONLINE, wanted=ONLINE, target=None).with_causes(aborted)
         else:

@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import Iterable, Mapping, Optional
 
 from sundog.config.model import Cluster, Group
+from sundog.core.cause.message_splicing import one_line, split_at
 from sundog.core.cause.truncation import join_reasons
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, GroupEntry, Ledger
 from sundog.core.ledger.maintenance import find_failover_block
@@ -20,8 +21,8 @@ from sundog.messages import join, msg
 from sundog.records import dataclass
 
 #: The verdicts on nodes that could run a group. Nodes exchange them and programs compare them, so they never change.
-CHOSEN = "chosen"
-FITS = "fits"
+CHOSEN = msg("chosen")
+FITS = msg("fits")
 FITS_LATER = msg("fits, but a preferred node may join yet")
 ELIGIBLE_VERDICTS = (CHOSEN, FITS, FITS_LATER)
 
@@ -43,7 +44,7 @@ class Placement:
 
     @property
     def verdicts(self) -> dict[str, str]:
-        return {candidate.node: " ".join(candidate.verdict.split()) for candidate in self.candidates}
+        return {candidate.node: one_line(candidate.verdict) for candidate in self.candidates}
 
     @property
     def reasons(self) -> str:
@@ -60,14 +61,12 @@ def is_ready_verdict(verdict: str) -> bool:
 
 
 def describe_verdict(nodes: Iterable[str], verdict: str) -> str:
-    """Return text such as "n2, n3 (data: no such pool)".
-
-    Clauses after a semicolon follow the parentheses, because each clause is translated separately.
-    """
-    problem, *rest = verdict.split("; ")
-    while rest and problem.count("(") > problem.count(")"):
-        problem += f"; {rest.pop(0)}"
-    return join("; ", [msg("{nodes} ({problem})", nodes=", ".join(nodes), problem=problem), *rest])
+    """Return text such as "n2, n3 (data: no such pool)". A remedy after a semicolon follows the parentheses."""
+    end = verdict.find("; ")
+    while end >= 0 and verdict.count("(", 0, end) > verdict.count(")", 0, end):
+        end = verdict.find("; ", end + 1)
+    problem, remedy = (verdict, "") if end < 0 else split_at(verdict, end)
+    return join("", (f"{', '.join(nodes)} (", problem, ")", remedy))
 
 
 def with_current_owner(candidates: Iterable[Candidate], entry: GroupEntry) -> list[Candidate]:
@@ -147,7 +146,7 @@ def groups_without_standby(groups: Iterable[Group], nodes: NodeConditions, ledge
             continue
         if standbys and not (group.rules.priority and _would_displace(group, nodes, ledger)):
             verdicts = tuple(Candidate(node, check(group, node, nodes, ledger) or "") for node in standbys)
-            reasons[group.name] = " ".join(Placement(None, verdicts).reasons.split())
+            reasons[group.name] = one_line(Placement(None, verdicts).reasons)
     return reasons
 
 

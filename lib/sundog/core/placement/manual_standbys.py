@@ -50,18 +50,8 @@ def request_objection(group: Group, entry: GroupEntry, node: str) -> str:
     if not is_manual_standby(group, entry, node) or node == entry.requested_node == entry.target:
         return ""
     if entry.state == OFFLINE:
-        return msg(
-            "{on_request}; run 'sundog group online {group} --node {node}'",
-            on_request=ON_REQUEST,
-            group=group.name,
-            node=node,
-        )
-    return msg(
-        "{on_request}; run 'sundog group move {group} --node {node}'",
-        on_request=ON_REQUEST,
-        group=group.name,
-        node=node,
-    )
+        return ON_REQUEST + "; " + msg("run 'sundog group online {group} --node {node}'", group=group.name, node=node)
+    return ON_REQUEST + "; " + msg("run 'sundog group move {group} --node {node}'", group=group.name, node=node)
 
 
 def is_home_site_lost(group: Group, entry: GroupEntry, up: Container[str]) -> bool:
@@ -76,7 +66,7 @@ def takeover_remedy(group: Group, entry: GroupEntry, up: Container[str]) -> str:
     if node is None:
         return ""
     if is_home_site_lost(group, entry, up):
-        return msg("to take over, run 'sundog site takeover {node_sites}'", node_sites=group.node_sites[node])
+        return msg("to take over, run 'sundog site takeover {site}'", site=group.node_sites[node])
     record = entry.replica
     if record is not None and not record.has_every_write(node) and node not in record.in_step:
         return msg(

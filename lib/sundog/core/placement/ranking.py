@@ -136,7 +136,7 @@ def _choose_with_constraints(
         with_partners = _find_room(
             [group],
             [node for node in order if node in owners],
-            msg("together with {placed}", placed=placed[0].name),
+            msg("together with {group}", group=placed[0].name),
             nodes,
             load,
             ledger,

@@ -11,6 +11,7 @@ from typing import Mapping, Optional
 from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause, Causes
+from sundog.core.cause.state_words import describe_group_state
 from sundog.core.ledger import state_change_causes
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger
 from sundog.core.messages.frames import GroupReport
@@ -68,10 +69,10 @@ def resource_conflict(group: Group, ledger: Ledger) -> Optional[str]:
         # A pool whose host failed stays with its group of that time, until a leader explicitly hands it over.
         if both and name != group.name and (other.state != OFFLINE or other.force):
             return msg(
-                "{both} is held by group {name}, which is {state} on {owner}",
-                both=min(both),
-                name=name,
-                state=other.state,
+                "{resource} is held by group {group}, which is {state} on {owner}",
+                resource=min(both),
+                group=name,
+                state=describe_group_state(other.state),
                 owner=other.owner,
             )
     return None
@@ -90,7 +91,7 @@ def new_identities(entry: GroupEntry, identities: Mapping[str, str]) -> dict[str
     That change is accepted only while the group is online, because a start refuses a pool with another GUID. A
     replicated dataset's identity is the properties that it inherits.
     """
-    changeable = (msg("zone "), msg("program "), msg("dataset "), *((msg("pool "),) if entry.state == ONLINE else ()))
+    changeable = ("zone ", "program ", "dataset ", *(("pool ",) if entry.state == ONLINE else ()))
     return {
         key: identity
         for key, identity in identities.items()

@@ -58,7 +58,7 @@ def classify_names(cluster: Cluster, names: Iterable[str]) -> dict[str, str]:
         if name not in known and (node not in cluster.nodes or known.get(component, "node") == "node"):
             near = closest_match(name, known)
             raise ConfigProblem(
-                msg("{quoted} is not a node, link or quorum device of this cluster", quoted=quoted(name)),
+                msg("{name} is not a node, link or quorum device of this cluster", name=quoted(name)),
                 (msg("did you mean '{near}'? ", near=near) if near else "")
                 + msg("name one of {known}, or one node's path as NODE:LINK", known=", ".join(sorted(known))),
             )

@@ -86,7 +86,9 @@ def simulate_failures(
                 outcome="homeless",
                 to=None,
                 why=msg(
-                    "{reason}; it stays on {to}, where no client reaches it", reason=address.reason, to=outcome["to"]
+                    "{reason}; it stays on {node}, where no client reaches it",
+                    reason=address.reason,
+                    node=outcome["to"],
                 ),
             )
     return {
@@ -138,7 +140,7 @@ def _assumptions(cluster: Cluster, kinds: dict[str, str], freed: Mapping[str, Gr
         if node in entry.replica.in_step and node not in kinds
     ]
     if bounds:
-        notes.append(msg("a replicated group that fails over loses up to {bounds:g} s of writes", bounds=max(bounds)))
+        notes.append(msg("a replicated group that fails over loses up to {seconds:g} s of writes", seconds=max(bounds)))
     if any(name.rpartition(":")[2] in cluster.links for name in kinds):
         remote = [name for name, device in cluster.holders.items() if not isinstance(device, DiskHolder)]
         notes += [
@@ -157,8 +159,8 @@ def _describe_cut_standbys(cut_standbys: Mapping[str, list[str]], ledger: Ledger
         bounds = [record.max_loss_of(node) for node in standbys if record is not None and node in record.in_step]
         if bounds:
             note += msg(
-                "; a failover there loses writes, and is refused once that could be more than {bounds:g} s",
-                bounds=max(bounds),
+                "; a failover there loses writes, and is refused once that could be more than {seconds:g} s",
+                seconds=max(bounds),
             )
         notes.append(note)
     return notes

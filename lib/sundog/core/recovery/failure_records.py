@@ -12,7 +12,7 @@ from sundog.core.cause.codes import NO_CAUSE, RESOURCE_FAILED, Cause
 from sundog.core.cause.truncation import truncate_with_remedy
 from sundog.core.ledger import failure_causes
 from sundog.core.ledger.ledger import Failure, GroupEntry, Ledger
-from sundog.messages import msg
+from sundog.messages import join, msg, msg_plural
 
 #: The number of a group's failures that keep their reason, and the length of each. See core/cause/truncation.py.
 _KEPT_REASONS = 2
@@ -29,14 +29,9 @@ def failure_objection(group: str, node: str, entry: GroupEntry) -> Optional[str]
     failure = next((recorded for recorded in entry.failures if recorded.node == node), None)
     if failure is None:
         return None
-    times = "once" if failure.count == 1 else msg("{count} times", count=failure.count)
+    problem = msg_plural("failed here once", "failed here {count} times", failure.count)
     detail = msg(" ({reason})", reason=failure.reason) if failure.reason else ""
-    return msg(
-        "failed here {times}{detail}; to clear the failure, run 'sundog group clear {group}'",
-        times=times,
-        detail=detail,
-        group=group,
-    )
+    return join("; ", [problem + detail, msg("to clear the failure, run 'sundog group clear {group}'", group=group)])
 
 
 def counted_failures(entry: GroupEntry) -> list[Failure]:

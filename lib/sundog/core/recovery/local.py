@@ -23,7 +23,7 @@ from sundog.core.messages.events import GroupFailed, ResourceHealthy, ResourceUn
 from sundog.core.recovery import failure_records
 from sundog.core.recovery.restart_limit import RestartBudget, extend_window
 from sundog.kinds import MOVE, RESET, RESTART, RecoveryAction
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.records import dataclass
 
 WAIT = RecoveryAction.WAIT
@@ -49,7 +49,7 @@ class ResourceFailure:
     def to_cause(self, resource: str) -> Cause:
         reason = self.result.message
         detail = (
-            msg("{reason}; its restart failed: {restart_error}", reason=reason, restart_error=self.restart_error)
+            join("; ", [reason, msg("its restart failed: {error}", error=self.restart_error)])
             if self.restart_error
             else reason
         )

@@ -150,7 +150,7 @@ def failover_objection(entry: GroupEntry, node: str) -> Optional[str]:
     record = entry.replica
     if record is None or record.keeper_of(node) in (record.source, *record.in_step):
         return None
-    return msg("its replica is not within max_loss ({max_loss_of:g} s)", max_loss_of=record.max_loss_of(node))
+    return msg("its replica is not within max_loss ({seconds:g} s)", seconds=record.max_loss_of(node))
 
 
 def after_loss_of_source(entry: GroupEntry) -> GroupEntry:
@@ -226,21 +226,23 @@ def describe_loss(copy: Optional[LocalCopy]) -> str:
     """State an upper bound of the writes that a start on this copy loses."""
     if copy is None or copy.state != COMPLETE or not copy.created:
         return msg("any write since its last round may be lost")
-    return msg("at most the writes since {utc} are lost", utc=format_utc(copy.created))
+    return msg("at most the writes since {time} are lost", time=format_utc(copy.created))
 
 
 def _describe_lagging(group: str, record: ReplicaRecord) -> str:
     if record.paused:
-        return msg("replication is paused; run 'sundog replica resume {group}'", group=group)
-    return msg("its replica is behind; see 'sundog replica list'")
+        return join("; ", [msg("replication is paused"), msg("run 'sundog replica resume {group}'", group=group)])
+    return join("; ", [msg("its replica is behind"), msg("see 'sundog replica list'")])
 
 
 def _describe_lost_source(group: str, record: ReplicaRecord, copy: LocalCopy) -> str:
     if copy.state == FOREIGN:
-        return msg(
-            "its dataset {dataset} is not the one that was replicated; {consent_remedy}",
-            dataset=record.dataset,
-            consent_remedy=_consent_remedy(group, record.source),
+        return join(
+            "; ",
+            [
+                msg("its dataset {dataset} is not the one that was replicated", dataset=record.dataset),
+                _consent_remedy(group, record.source),
+            ],
         )
     return msg("it has no complete replica of {dataset}", dataset=record.dataset)
 
@@ -248,10 +250,12 @@ def _describe_lost_source(group: str, record: ReplicaRecord, copy: LocalCopy) ->
 def _describe_stale(group: str, record: ReplicaRecord, node: str, copy: Optional[LocalCopy]) -> str:
     if copy is not None and copy.state in (MISSING, INCOMPLETE, FOREIGN):
         return msg("it has no complete replica of {dataset}", dataset=record.dataset)
-    return msg(
-        "its replica lacks writes: with --accept-loss, {loss}; {consent_remedy}",
-        loss=describe_loss(copy),
-        consent_remedy=_consent_remedy(group, node),
+    return join(
+        "; ",
+        [
+            msg("its replica lacks writes: with --accept-loss, {loss}", loss=describe_loss(copy)),
+            _consent_remedy(group, node),
+        ],
     )
 
 
@@ -260,24 +264,34 @@ def _describe_unknown_source(group: Group, entry: GroupEntry, record: ReplicaRec
     silent = copy_comparison.unreported_nodes(record.copy_nodes(group.nodes), copies)
     if not silent and not holders:
         if entry.owner and entry.owner not in group.nodes:
-            return msg(
-                "no node has the dataset {dataset}; add the last owner, {owner}, to the group's nodes",
-                dataset=record.dataset,
-                owner=entry.owner,
+            return join(
+                "; ",
+                [
+                    msg("no node has the dataset {dataset}", dataset=record.dataset),
+                    msg("add the last owner, {owner}, to the group's nodes", owner=entry.owner),
+                ],
             )
-        return msg("no node has the dataset {dataset}; create it on one node", dataset=record.dataset)
+        return join(
+            "; ", [msg("no node has the dataset {dataset}", dataset=record.dataset), msg("create it on one node")]
+        )
     if node in silent and node in copies:
-        return msg("it could not read {dataset}, or its pool; see 'sundog replica list'", dataset=record.dataset)
+        return join(
+            "; ",
+            [msg("it could not read {dataset}, or its pool", dataset=record.dataset), msg("see 'sundog replica list'")],
+        )
     if node in silent:
         return msg("its replication service has not reported on {dataset}", dataset=record.dataset)
     if node not in holders:
         return msg("it has no complete replica of {dataset}", dataset=record.dataset)
     if not silent and all(copies[holder].state == FOREIGN for holder in holders) and len(holders) > 1:
-        return msg(
-            "{holders} each have their own {dataset}; run 'zfs rename' on all but one of them; or {consent_remedy}",
-            holders=join(msg(" and "), sorted(holders)),
-            dataset=record.dataset,
-            consent_remedy=_consent_remedy(group.name, node),
+        return (
+            msg(
+                "{holders} each have their own {dataset}",
+                holders=join(msg(" and "), sorted(holders)),
+                dataset=record.dataset,
+            )
+            + "; "
+            + msg("run 'zfs rename' on all but one of them; or {remedy}", remedy=_consent_remedy(group.name, node))
         )
     newest = find_source(group, entry, copies)
     if newest is not None:
@@ -298,7 +312,7 @@ def _describe_unknown_source(group: Group, entry: GroupEntry, record: ReplicaRec
     newer = copy_order.newer_nodes(node, copies)
     if newer:
         problem = msg("its copy is older than that of {newer}", newer=", ".join(newer))
-    return msg("{problem}; {consent_remedy}", problem=problem, consent_remedy=_consent_remedy(group.name, node))
+    return msg("{problem}; {remedy}", problem=problem, remedy=_consent_remedy(group.name, node))
 
 
 def _consent_remedy(group: str, node: str) -> str:

@@ -18,6 +18,9 @@ from sundog.core.vote.voters import ARBITER, NO_STORE, VoterSet
 from sundog.messages import msg
 from sundog.records import dataclass
 
+_TOO_FEW_CURRENT_VOTES = msg("{present} of the {total} current votes present, {majority} needed; silent: {silent}")
+_TOO_FEW_NEW_VOTES = msg("{present} of the {total} new votes present, {majority} needed; silent: {silent}")
+
 
 @dataclass(frozen=True)
 class VoterPresence:
@@ -155,7 +158,9 @@ def without_voters(voter_set: VoterSet, nodes: Container[str]) -> VoterSet:
 
 def check_change(old: VoterSet, goal: VoterSet, answering: VoterSet) -> Optional[str]:
     """Return why the voters may not change from `old` to `goal` now, or None if majorities of both sets respond."""
-    return _check_majority(old, "current", answering) or _check_majority(goal, "new", answering)
+    return _check_majority(old, _TOO_FEW_CURRENT_VOTES, answering) or _check_majority(
+        goal, _TOO_FEW_NEW_VOTES, answering
+    )
 
 
 def _check_arbiter_change(old: VoterSet, goal: VoterSet, answering: VoterSet) -> Optional[str]:
@@ -174,15 +179,13 @@ def _check_arbiter_change(old: VoterSet, goal: VoterSet, answering: VoterSet) ->
     )
 
 
-def _check_majority(voting: VoterSet, label: str, answering: VoterSet) -> Optional[str]:
+def _check_majority(voting: VoterSet, template: str, answering: VoterSet) -> Optional[str]:
     if voters.has_quorum((voting,), answering):
         return None
     silent = [name for name, store_id in voting.items() if answering.get(name) != store_id or store_id == NO_STORE]
-    return msg(
-        "{count} of the {count2} {label} votes present, {majority} needed; silent: {silent}",
-        count=len(voting) - len(silent),
-        count2=len(voting),
-        label=label,
+    return template.format(
+        present=len(voting) - len(silent),
+        total=len(voting),
         majority=voters.majority(voting),
         silent=", ".join(sorted(silent)),
     )
@@ -195,4 +198,4 @@ def check_configuration(ledger: Ledger, wanted: tuple[str, ...], answering: Vote
     """
     goal: Mapping[str, str] = {name: ledger.voters.get(name) or "new" for name in wanted}
     assumed = {**answering, **{name: "new" for name, store_id in goal.items() if store_id == "new"}}
-    return _check_majority(goal, "new", assumed) if goal.keys() != ledger.voters.keys() else None
+    return _check_majority(goal, _TOO_FEW_NEW_VOTES, assumed) if goal.keys() != ledger.voters.keys() else None

@@ -135,10 +135,10 @@ class VoterView:
     def log_distrust(self) -> None:
         if self.distrust:
             text = msg(
-                "{name} does not vote: {distrust}; {format}",
-                name=self.name,
+                "{node} does not vote: {distrust}; {remedy}",
+                node=self.name,
                 distrust=self.distrust,
-                format=_DISTRUST_REMEDY.format(node=self.name),
+                remedy=_DISTRUST_REMEDY.format(node=self.name),
             )
             self._out.append(JournalMessage("VOTE-DISTRUSTED", "error", text, "", self.name))
 

@@ -1,0 +1,20 @@
+"""The words for a group's state within a sentence. The states themselves are plain strings that code compares."""
+
+from sundog.messages import msg
+
+_WORDS = {
+    "offline": msg("offline"),
+    "starting": msg("starting"),
+    "online": msg("online"),
+    "stopping": msg("stopping"),
+    "stop-failed": msg("stop-failed"),
+    "stopped": msg("stopped"),
+    "failed": msg("failed"),
+    "partial": msg("partial"),
+    "kept": msg("kept"),
+}
+
+
+def describe_group_state(state: str) -> str:
+    """Return the state as a message. A state of a later version is shown as it is."""
+    return _WORDS.get(state, state)
