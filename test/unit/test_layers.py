@@ -60,7 +60,7 @@ joining:       config control net quorum resource secret solaris system
 witness:       config language net quorum system
 replicad:      control failfast net replication system
 monitord:      config control core monitor resource solaris system
-support:       alert config control core fence incident joining linux monitor net peer_requests quorum resource
+support:       alert config control core fence incident joining language linux monitor net peer_requests quorum resource
                secret solaris system terminal trial
 daemon:        alert alertd config control core drill failfast fence health incident journal monitor monitord net
                method_server peer_requests quorum replication resource scripts secret solaris system witness

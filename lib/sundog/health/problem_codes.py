@@ -4,8 +4,6 @@ table.
 
 from typing import NamedTuple
 
-from sundog.messages import msg
-
 #: The overall health of a cluster. `critical` also names a severity.
 OK = "ok"
 DEGRADED = "degraded"
@@ -37,151 +35,123 @@ PROBLEM_TYPES: dict[str, ProblemType] = {
         CRITICAL,
         "cluster",
         30,
-        msg("Pacemaker is absent, stopped or hung on the agent's node, or its reading is stale"),
+        "Pacemaker is absent, stopped or hung on the agent's node, or its reading is stale",
     ),
     "manager-unreadable": ProblemType(
-        CRITICAL, "cluster", 30, msg("Pacemaker's output is damaged, too large, or has an incompatible XML schema")
+        CRITICAL, "cluster", 30, "Pacemaker's output is damaged, too large, or has an incompatible XML schema"
     ),
     "no-quorum": ProblemType(
-        CRITICAL, "cluster", 30, msg("this node is in no partition with a majority of the votes"), incident=True
+        CRITICAL, "cluster", 30, "this node is in no partition with a majority of the votes", incident=True
     ),
     "group-owner-down": ProblemType(
         CRITICAL,
         "group",
         10,
-        msg("the group's owner is down, and the failover waits for fencing or a timeout"),
+        "the group's owner is down, and the failover waits for fencing or a timeout",
         incident=True,
     ),
-    "group-down": ProblemType(
-        CRITICAL, "group", 30, msg("a group that should be online runs on no node"), incident=True
-    ),
-    "group-stop-failed": ProblemType(
-        CRITICAL, "group", 10, msg("the group failed to stop on its owner"), incident=True
-    ),
+    "group-down": ProblemType(CRITICAL, "group", 30, "a group that should be online runs on no node", incident=True),
+    "group-stop-failed": ProblemType(CRITICAL, "group", 10, "the group failed to stop on its owner", incident=True),
     "group-unhealthy": ProblemType(
         CRITICAL,
         "group",
         30,
-        msg("a resource of an online group failed its health check, or is not online"),
+        "a resource of an online group failed its health check, or is not online",
         incident=True,
     ),
     "group-recovering": ProblemType(
-        CRITICAL, "group", 60, msg("the group is stopping or starting after a failure"), incident=True
+        CRITICAL, "group", 60, "the group is stopping or starting after a failure", incident=True
     ),
-    "group-multiple-active": ProblemType(CRITICAL, "group", 10, msg("a Pacemaker resource is active on several nodes")),
-    "group-blocked": ProblemType(
-        CRITICAL, "group", 10, msg("Pacemaker has blocked a resource, and does not recover it")
-    ),
-    "node-unclean": ProblemType(CRITICAL, "node", 30, msg("a Pacemaker node is lost, and is not fenced yet")),
-    "cluster-stopped": ProblemType(WARNING, "cluster", 0, msg("an operator ran `sundog cluster stop`")),
-    "node-down": ProblemType(WARNING, "node", 30, msg("a node is down or not in the cluster"), incident=True),
-    "node-detached": ProblemType(WARNING, "node", 0, msg("a node runs its groups without a coordinator")),
+    "group-multiple-active": ProblemType(CRITICAL, "group", 10, "a Pacemaker resource is active on several nodes"),
+    "group-blocked": ProblemType(CRITICAL, "group", 10, "Pacemaker has blocked a resource, and does not recover it"),
+    "node-unclean": ProblemType(CRITICAL, "node", 30, "a Pacemaker node is lost, and is not fenced yet"),
+    "cluster-stopped": ProblemType(WARNING, "cluster", 0, "an operator ran `sundog cluster stop`"),
+    "node-down": ProblemType(WARNING, "node", 30, "a node is down or not in the cluster", incident=True),
+    "node-detached": ProblemType(WARNING, "node", 0, "a node runs its groups without a coordinator"),
     "vote-lost": ProblemType(
-        WARNING, "vote", 15, msg("a witness, quorum disk, ping tie-breaker or running node does not vote")
+        WARNING, "vote", 15, "a witness, quorum disk, ping tie-breaker or running node does not vote"
     ),
-    "vote-unreachable": ProblemType(
-        WARNING, "vote", 15, msg("one node cannot reach a quorum device that others reach")
-    ),
-    "link-lost": ProblemType(WARNING, "link", 15, msg("a heartbeat link does not work between nodes that are up")),
-    "fence-device-failed": ProblemType(WARNING, "fence-device", 15, msg("a fence device failed its last test")),
-    "no-standby": ProblemType(WARNING, "group", 60, msg("none of the group's other nodes could take it over")),
-    "standby-not-ready": ProblemType(WARNING, "group", 60, msg("one of the group's standbys fails its preflight")),
-    "standby-pool-degraded": ProblemType(WARNING, "pool", 60, msg("the pool of a standby's replica has lost a disk")),
-    "ping-target-lost": ProblemType(WARNING, "vote", 60, msg("a ping target is silent, but enough others answer")),
+    "vote-unreachable": ProblemType(WARNING, "vote", 15, "one node cannot reach a quorum device that others reach"),
+    "link-lost": ProblemType(WARNING, "link", 15, "a heartbeat link does not work between nodes that are up"),
+    "fence-device-failed": ProblemType(WARNING, "fence-device", 15, "a fence device failed its last test"),
+    "no-standby": ProblemType(WARNING, "group", 60, "none of the group's other nodes could take it over"),
+    "standby-not-ready": ProblemType(WARNING, "group", 60, "one of the group's standbys fails its preflight"),
+    "standby-pool-degraded": ProblemType(WARNING, "pool", 60, "the pool of a standby's replica has lost a disk"),
+    "ping-target-lost": ProblemType(WARNING, "vote", 60, "a ping target is silent, but enough others answer"),
     "replicad-down": ProblemType(
-        WARNING, "daemon", 30, msg("the replication service does not report, so nothing is copied to or from the node")
+        WARNING, "daemon", 30, "the replication service does not report, so nothing is copied to or from the node"
     ),
     "replica-foreign-data": ProblemType(
-        WARNING, "group", 15, msg("a standby has other data under the name of the replicated dataset")
+        WARNING, "group", 15, "a standby has other data under the name of the replicated dataset"
     ),
     "replica-failing": ProblemType(
-        WARNING, "group", 30, msg("replication fails, for example because a standby's pool is full")
+        WARNING, "group", 30, "replication fails, for example because a standby's pool is full"
     ),
     "replica-behind": ProblemType(
-        WARNING, "group", 60, msg("a standby is not known to be within `max_loss`, or has no complete copy")
+        WARNING, "group", 60, "a standby is not known to be within `max_loss`, or has no complete copy"
     ),
     "replica-property-skipped": ProblemType(
         WARNING,
         "group",
         60,
-        msg("a standby's pool rejects a tuning property, quota or reservation; a failover works without it"),
+        "a standby's pool rejects a tuning property, quota or reservation; a failover works without it",
     ),
     "replica-kept-data": ProblemType(
-        WARNING, "group", 60, msg("a node keeps writes that were never sent, until an operator discards them")
+        WARNING, "group", 60, "a node keeps writes that were never sent, until an operator discards them"
     ),
-    "pool-data-errors": ProblemType(
-        WARNING, "pool", 15, msg("a shared pool or a replica's pool has permanent data errors")
-    ),
-    "drill-failed": ProblemType(WARNING, "group", 0, msg("the group's last drill on a standby failed")),
-    "drill-overdue": ProblemType(WARNING, "group", 0, msg("a standby's scheduled drill is two days late")),
-    "drill-leftovers": ProblemType(WARNING, "node", 120, msg("the clones or processes of a drill cannot be removed")),
-    "stale-mirror": ProblemType(WARNING, "pool", 15, msg("a device of a redundant pool has missed recent writes")),
-    "stray-resource": ProblemType(WARNING, "group", 15, msg("a resource is active on a node without a permit")),
-    "group-needs-start": ProblemType(WARNING, "group", 60, msg("a group with `start: manual` waits for an operator")),
-    "failure-recorded": ProblemType(
-        WARNING, "group", 60, msg("a recent failure keeps the group off a node"), incident=True
-    ),
-    "action-failed": ProblemType(
-        WARNING, "resource", 0, msg("a Pacemaker resource has a failed action or a fail count")
-    ),
+    "pool-data-errors": ProblemType(WARNING, "pool", 15, "a shared pool or a replica's pool has permanent data errors"),
+    "drill-failed": ProblemType(WARNING, "group", 0, "the group's last drill on a standby failed"),
+    "drill-overdue": ProblemType(WARNING, "group", 0, "a standby's scheduled drill is two days late"),
+    "drill-leftovers": ProblemType(WARNING, "node", 120, "the clones or processes of a drill cannot be removed"),
+    "stale-mirror": ProblemType(WARNING, "pool", 15, "a device of a redundant pool has missed recent writes"),
+    "stray-resource": ProblemType(WARNING, "group", 15, "a resource is active on a node without a permit"),
+    "group-needs-start": ProblemType(WARNING, "group", 60, "a group with `start: manual` waits for an operator"),
+    "failure-recorded": ProblemType(WARNING, "group", 60, "a recent failure keeps the group off a node", incident=True),
+    "action-failed": ProblemType(WARNING, "resource", 0, "a Pacemaker resource has a failed action or a fail count"),
     "host-unhealthy": ProblemType(
         WARNING,
         "node",
         15,
-        msg("a `protection` check of the host fails, or its name, key, watchdog or SCSI key is wrong"),
+        "a `protection` check of the host fails, or its name, key, watchdog or SCSI key is wrong",
     ),
-    "host-monitor-failed": ProblemType(
-        WARNING, "monitor", 15, msg("a host monitor failed its health check"), incident=True
-    ),
-    "state-disk-full": ProblemType(WARNING, "node", 0, msg("/var/sundog is full")),
-    "state-disk-low": ProblemType(WARNING, "node", 60, msg("/var/sundog is 90 % full, with less than 1 GiB free")),
-    "failfast-down": ProblemType(WARNING, "daemon", 30, msg("failfast does not answer, so the node starts no group")),
-    "monitord-down": ProblemType(
-        WARNING, "daemon", 60, msg("monitord is not running, so the node runs no health checks")
-    ),
-    "alertd-down": ProblemType(WARNING, "daemon", 30, msg("alerts are configured, and alertd is absent or hangs")),
-    "alert-channel-failed": ProblemType(WARNING, "alert", 60, msg("an alert channel does not accept its alerts")),
+    "host-monitor-failed": ProblemType(WARNING, "monitor", 15, "a host monitor failed its health check", incident=True),
+    "state-disk-full": ProblemType(WARNING, "node", 0, "/var/sundog is full"),
+    "state-disk-low": ProblemType(WARNING, "node", 60, "/var/sundog is 90 % full, with less than 1 GiB free"),
+    "failfast-down": ProblemType(WARNING, "daemon", 30, "failfast does not answer, so the node starts no group"),
+    "monitord-down": ProblemType(WARNING, "daemon", 60, "monitord is not running, so the node runs no health checks"),
+    "alertd-down": ProblemType(WARNING, "daemon", 30, "alerts are configured, and alertd is absent or hangs"),
+    "alert-channel-failed": ProblemType(WARNING, "alert", 60, "an alert channel does not accept its alerts"),
     "history-failed": ProblemType(
-        WARNING, "daemon", 60, msg("an internal error keeps a node from writing or merging the incident history")
+        WARNING, "daemon", 60, "an internal error keeps a node from writing or merging the incident history"
     ),
-    "layout-failed": ProblemType(
-        WARNING, "node", 30, msg("a node cannot set up the SMF instances of the configuration")
-    ),
-    "config-not-in-force": ProblemType(
-        WARNING, "node", 120, msg("a node does not run the cluster's active configuration")
-    ),
+    "layout-failed": ProblemType(WARNING, "node", 30, "a node cannot set up the SMF instances of the configuration"),
+    "config-not-in-force": ProblemType(WARNING, "node", 120, "a node does not run the cluster's active configuration"),
     "check-failed": ProblemType(
-        WARNING, "check", 60, msg("a health check fails, but is frozen, suspended or only a member of `any` or `all`")
+        WARNING, "check", 60, "a health check fails, but is frozen, suspended or only a member of `any` or `all`"
     ),
-    "check-warning": ProblemType(
-        WARNING, "check", 60, msg("a health check passes with a warning, such as a full pool")
-    ),
-    "group-misplaced": ProblemType(WARNING, "group", 600, msg("a running group breaks a placement rule")),
-    "group-on-drained-node": ProblemType(WARNING, "group", 0, msg("a group still runs on a drained node")),
+    "check-warning": ProblemType(WARNING, "check", 60, "a health check passes with a warning, such as a full pool"),
+    "group-misplaced": ProblemType(WARNING, "group", 600, "a running group breaks a placement rule"),
+    "group-on-drained-node": ProblemType(WARNING, "group", 0, "a group still runs on a drained node"),
     "group-in-transition": ProblemType(
-        WARNING, "group", 120, msg("a planned start, restart or switchover is in progress, or a restart by SMF")
+        WARNING, "group", 120, "a planned start, restart or switchover is in progress, or a restart by SMF"
     ),
-    "replica-paused": ProblemType(WARNING, "group", 0, msg("an operator has paused replication")),
+    "replica-paused": ProblemType(WARNING, "group", 0, "an operator has paused replication"),
     "maintenance": ProblemType(
-        WARNING, "maintenance", 0, msg("a drain, suspension, frozen monitor or timeout multiplier is active")
+        WARNING, "maintenance", 0, "a drain, suspension, frozen monitor or timeout multiplier is active"
     ),
     "vm-unfenced": ProblemType(
-        WARNING, "cluster", 600, msg("virtual machines share a pool or a disk without required fencing")
+        WARNING, "cluster", 600, "virtual machines share a pool or a disk without required fencing"
     ),
-    "leader-election": ProblemType(
-        UNKNOWN, "cluster", 30, msg("the leader is gone, and this node's lease still holds")
-    ),
+    "leader-election": ProblemType(UNKNOWN, "cluster", 30, "the leader is gone, and this node's lease still holds"),
     "manager-output-unknown": ProblemType(
-        UNKNOWN, "cluster", 60, msg("Pacemaker's output has a newer XML schema, or an unknown element or value")
+        UNKNOWN, "cluster", 60, "Pacemaker's output has a newer XML schema, or an unknown element or value"
     ),
     "health-failed": ProblemType(
-        UNKNOWN, "daemon", 60, msg("an internal error keeps a node from computing or exchanging health reports")
+        UNKNOWN, "daemon", 60, "an internal error keeps a node from computing or exchanging health reports"
     ),
-    "report-missing": ProblemType(UNKNOWN, "node", 60, msg("a node is up, but its health report is missing or old")),
-    "monitord-hung": ProblemType(
-        UNKNOWN, "daemon", 20, msg("monitord is silent, so its last results count as unknown")
-    ),
-    "check-unknown": ProblemType(UNKNOWN, "check", 60, msg("a health check has an unknown or overdue result")),
-    "replica-unknown": ProblemType(UNKNOWN, "group", 60, msg("a node's replication service has not read its copy")),
-    "fence-device-untested": ProblemType(UNKNOWN, "fence-device", 300, msg("no node has tested a fence device yet")),
+    "report-missing": ProblemType(UNKNOWN, "node", 60, "a node is up, but its health report is missing or old"),
+    "monitord-hung": ProblemType(UNKNOWN, "daemon", 20, "monitord is silent, so its last results count as unknown"),
+    "check-unknown": ProblemType(UNKNOWN, "check", 60, "a health check has an unknown or overdue result"),
+    "replica-unknown": ProblemType(UNKNOWN, "group", 60, "a node's replication service has not read its copy"),
+    "fence-device-untested": ProblemType(UNKNOWN, "fence-device", 300, "no node has tested a fence device yet"),
 }
