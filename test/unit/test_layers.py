@@ -50,7 +50,7 @@ monitor:       config dns_messages linux net scripts system
 method:        control resource solaris system
 method_server: control method resource system
 peer_requests: config control net resource system
-clusterpro:    config control resource secret system
+clusterpro:    config control language resource secret system
 rehearsal:     config core incident resource
 drill:         config replication resource scripts solaris system
 trial:         config resource solaris system
