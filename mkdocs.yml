@@ -101,6 +101,10 @@ nav:
       - reference/files.md
   - Development:
       - developer/architecture.md
+      - developer/subsystems.md
+      - developer/formats.md
+      - developer/host-interfaces.md
+      - developer/translation.md
       - developer/timing.md
       - developer/replication.md
       - developer/design-notes.md

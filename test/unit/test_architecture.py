@@ -1,4 +1,4 @@
-"""docs/developer/architecture.md agrees with the source tree."""
+"""docs/developer/architecture.md and formats.md agree with the source tree."""
 
 import dataclasses
 import re
@@ -18,7 +18,12 @@ def test_source_tree_listing_names_every_layer() -> None:
 
 
 def test_the_table_of_formats_names_every_added_field() -> None:
-    table = "".join(re.findall(r"^\|.*", PAGE.partition("## Formats")[2].partition("\n## ")[0], re.M))
+    table = "".join(re.findall(r"^\|.*", (TOP / "docs/developer/formats.md").read_text(encoding="utf-8"), re.M))
     kinds = filter(dataclasses.is_dataclass, [*vars(ledger).values(), *vars(frames).values()])
     added = {name for kind in kinds if isinstance(kind, type) for name in formats.added_fields(kind)}
     assert added and not added - set(re.findall(r"`(\w+)`", table))
+
+
+def test_the_traced_paths_name_existing_files() -> None:
+    files = re.findall(r"[\w/]+\.py", PAGE.partition("## The path of a switchover")[2])
+    assert files and [name for name in files if not (TOP / "lib/sundog" / name).exists()] == []

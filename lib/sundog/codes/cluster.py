@@ -95,7 +95,7 @@ CLUSTER: dict[str, JournalCode] = {
         NOTICE,
         "leader",
         "every node can read the data format of this version, so the cluster uses that format from now on "
-        "(architecture.md, Formats)",
+        "(developer/formats.md)",
     ),
     "FORMAT-WAITS": JournalCode(
         15,

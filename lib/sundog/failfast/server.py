@@ -4,7 +4,7 @@ The server is deliberately isolated. It imports only directories.py from the res
 runs in the real-time class if the host allows it. Once a deadline has expired, nothing is written to a file or read
 from a disk (failfast/host_reset.py).
 
-Requests are datagrams of the form `VERB ID …`, and replies are `ok ID …` (docs/developer/architecture.md). Deadlines
+Requests are datagrams of the form `VERB ID …`, and replies are `ok ID …` (docs/developer/host-interfaces.md). Deadlines
 are kept in a mapped file, so that a restarted failfast restores them. failfast/main.py starts the server.
 """
 

@@ -9,7 +9,7 @@ the monitor's resource.
 
 Only one resource of a group is restarted at a time, and a resource waits while one of its dependencies is unhealthy.
 Times are seconds on this node's clock, and the state is lost when the coordinator restarts. See also
-docs/developer/architecture.md, Recovery.
+docs/developer/subsystems.md, Recovery.
 """
 
 from collections import defaultdict
