@@ -30,15 +30,17 @@ READ_TEXTS = """() => [document.title, ...[...document.querySelectorAll("#consol
     ...element.closest("code, pre, textarea, [lang=en]") ? []
         : [...element.childNodes].filter((node) => node.nodeType === Node.TEXT_NODE).map((node) => node.data)])]"""
 LITERALS = re.compile(
-    r"""'(sundog|svc|crm|systemctl|journalctl)[^']*' | ^sundog\ .* | crm_resource\ --.*  # commands
+    r"""'(sundog|svc|crm|systemctl|journalctl)[^']*' | ^sundog\ .* | (crm_resource|svcs|useradd)\ [^;]*  # commands
     | \S*([0-9/_=@]|[a-z][.:][a-z])\S*  # words with a digit, or with the punctuation of paths and keys
-    | \(console\) | (?<=áśķś:\ )[a-z-]+  # the channel and the name of a request, in audit entries
+    | (?<=áśķś:\ )[a-z-]+  # the name of a request, in audit entries
     """,
     re.VERBOSE,
 )
 PRODUCTS = "Sundog Pacemaker SMF DC English UTC IPMI Redfish libvirt Proxmox VE vSphere PostgreSQL MySQL MariaDB Oracle"
 PRODUCTS += " NFS SMB URL"
 NAMES = "root shop legacy gone web db data zone ip server orders app pg private public shopweb shopdb log"
+#: The types and keys of the shop, its HTTP status, and the brands of zones.
+SHOP_WORDS = "http syslog zpool exec floating-ip pool address start config program OK solaris lipkg ipkg sparse pkgsrc"
 VIEWS = ("overview", "groups", "groups/web", "groups/db", "hosts", "hosts/n1", "monitors", "availability")
 VIEWS += ("incidents", "events", "what-if?fail=n1", "what-if?fail=n1,n2", "operations")
 OUTPUT = "/data: write error"
@@ -230,7 +232,7 @@ def test_a_cluster_and_its_failures(browser, tmp_path):
     with (
         shop_site.running_shop(tmp_path, timeout="8s") as lab,
         serve({"shop": shop_site.control_sockets(lab)}, tmp_path) as console,
-        proofreading(browser, console, "http syslog zpool exec floating-ip pool address start config") as reader,
+        proofreading(browser, console, SHOP_WORDS) as reader,
     ):
         keywords = configuration_words(console)
         reader.visit("shop")
@@ -259,7 +261,6 @@ def operate(reader):
     reader.run("Drain", "r1")
     expect(window.main).to_contain_text(accented("is safe to switch off"))
     reader.visit("shop", ["hosts/n1", "overview"])
-    reader.run("Resume")
 
 
 def plan_a_group(reader, keywords):
@@ -298,6 +299,10 @@ def lose_nodes(reader, lab, console):
     reader.read()
     until(lambda: all(group["serving"] and group["owner"] != first for group in feed.status["groups"].values()), 180)
     reader.visit("shop")
+    reader.read_incidents("shop")
+    # The last node was drained, so it has no group for which it would reset itself.
+    reader.visit("shop", ["overview"])
+    reader.run("Resume")
     lab.kill(feed.status["groups"]["db"]["owner"])
     until(lambda: not feed.status["leader"])
     reader.visit("shop")
