@@ -33,7 +33,7 @@ nav:
       - concepts.md
       - install.md
       - first-cluster.md
-      - choose-votes.md
+      - quorum.md
       - replication.md
       - drills.md
       - single.md
@@ -41,7 +41,7 @@ nav:
       - mixed-fleet.md
       - from-clusterpro.md
       - from-clusterpro.ja.md
-      - trial.md
+      - self-test.md
       - glossary.md
   - Examples:
       - examples/index.md
@@ -55,11 +55,11 @@ nav:
       - examples/two-sites.md
   - Operation:
       - tasks.md
-      - looking.md
+      - status-and-logs.md
       - console.md
       - builder.md
       - maintenance.md
-      - changes.md
+      - configuration-changes.md
       - troubleshooting.md
       - disaster-recovery.md
       - safety.md

@@ -571,7 +571,7 @@ OPERATIONS: dict[str, Operation] = {
         {"source": TEXT, "files": TEXT_MAPPING, **_APPLY_OPTIONS, "rollback": RequestField("flag", False)},
         "Applies a configuration; refused unless `base_version` is active. `stop`: restart the groups that "
         "need it; `check`: check on every node first; `rollback`: [undo a failed "
-        "change](../changes.md#automatic-rollback)",
+        "change](../configuration-changes.md#automatic-rollback)",
     ),
     "node-replace": Operation(
         COMMAND,

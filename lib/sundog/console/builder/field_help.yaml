@@ -39,7 +39,7 @@ nodes.votes:
   title: Quorum votes
   meaning: with 0, the node runs groups but does not count for the quorum
   default: "`1`"
-  manual: choose-votes.html
+  manual: quorum.html
 nodes.site:
   title: Site
   meaning: where the node is; either all nodes have a site, or none
@@ -118,7 +118,7 @@ quorum.arbiter:
   title: Ping tie-breaker
   meaning: with `ping`, the one of two nodes that reaches the ping targets continues
   default: "`none`"
-  manual: choose-votes.html#ping-targets
+  manual: quorum.html#ping-targets
 quorum.targets:
   title: Ping targets
   meaning: addresses that both nodes reach over the clients' network, such as a gateway

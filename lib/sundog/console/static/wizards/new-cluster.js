@@ -57,7 +57,7 @@ function steps() {
       title: t("What decides when the nodes lose contact?"),
       intro: t("Groups run only with a majority of the votes. An even number of nodes needs one more vote."),
       fields: /^(tie_breaker|quorum_device|witness_address|ping_targets)$/,
-      manual: "choose-votes.html",
+      manual: "quorum.html",
       draw: () => tieBreakerStep(wizard),
     },
     {
