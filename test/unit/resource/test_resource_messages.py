@@ -8,7 +8,7 @@ from sundog import resource
 from sundog.messages import msg
 from sundog.method_args import build_params
 from sundog.resource import oracle, zpool
-from sundog.resource.parts import mount_operations, pending_update, pidfile, pool_keys
+from sundog.resource.parts import exec_shell, mount_operations, pending_update, pidfile, pool_keys
 from sundog.resource.parts.application.server_log import explain_failure
 from sundog.resource.parts.preflight import run_preflight
 from unit.scripted import host
@@ -26,6 +26,11 @@ def test_output_of_df_is_an_argument():
     here, _ = host(mount=(0, "/dev/disk - /data ufs - no rw\n", ""), df=(1, "", "write error\n"))
     detail = mount_operations.check_mount(here, "/dev/disk", "/data").detail
     assert detail.arguments == {"mountpoint": "/data", "output": "write error"}
+
+
+@pytest.mark.parametrize("status", [1, -9, None])
+def test_failed_command(status):
+    assert untranslated(exec_shell.make_command_error("start", "/bin/app", status, 60, "").what) == "bin app"
 
 
 def test_missing_pid_file(tmp_path, monkeypatch):

@@ -7,11 +7,16 @@ from typing import Mapping, Optional
 
 from sundog.errors import ConfigProblem
 from sundog.kinds import CommandAbsent, CommandRefused, CommandStatus
-from sundog.messages import msg
+from sundog.messages import msg, msg_in
 from sundog.system import process
 from sundog.system.run_as_user import start_as
 
 SHELL = "/sbin/sh" if os.path.exists("/sbin/sh") else "/bin/sh"
+_ACTION_NAMES = {
+    "start": msg_in("kind of command", "start"),
+    "stop": msg_in("kind of command", "stop"),
+    "drill": msg_in("kind of command", "drill"),
+}
 
 
 def make_command_error(
@@ -22,7 +27,7 @@ def make_command_error(
         return CommandStatus(
             msg(
                 "{action} command {program} timed out after {timeout_s:g} s",
-                action=action,
+                action=_ACTION_NAMES.get(action, action),
                 program=program_name(command),
                 timeout_s=timeout_s,
             ),
@@ -33,14 +38,14 @@ def make_command_error(
     problem = (
         msg(
             "{action} command {program} was killed by signal {signal}",
-            action=action,
+            action=_ACTION_NAMES.get(action, action),
             program=program_name(command),
             signal=-status,
         )
         if status < 0
         else msg(
             "{action} command {program} failed with status {status}",
-            action=action,
+            action=_ACTION_NAMES.get(action, action),
             program=program_name(command),
             status=status,
         )
