@@ -13,7 +13,6 @@ from typing import IO, Any, Callable, Iterable, Iterator
 import click
 from babel.messages import Catalog
 from babel.messages.extract import extract_from_file
-from babel.messages.jslexer import unquote_string
 
 import sundog
 from sundog.messages import Message
@@ -66,7 +65,7 @@ def find_javascript_calls(file: IO[bytes], *_: Any, **__: Any) -> Iterator[Call]
     for name, positions in JAVASCRIPT_KEYWORDS.items():
         arguments = r",\s*".join([f"({_SUM_OF_STRINGS})"] * len(positions))
         for call in re.finditer(rf"\b{name}\(\s*{arguments}\s*[,)]", source):
-            texts = tuple("".join(map(unquote_string, re.findall(_STRING, text))) for text in call.groups())
+            texts = tuple("".join(map(ast.literal_eval, re.findall(_STRING, text))) for text in call.groups())
             yield source.count("\n", 0, call.start()) + 1, name, texts, []
 
 

@@ -57,7 +57,7 @@ def attach(document: Mapping[str, Any]) -> dict[str, Any]:
     for key, text in texts:
         if isinstance(text, Message):
             places.setdefault((text, text.context), set()).add(str(key))
-    if not places:
+    if not places and KEY not in document:  # in a request, even an empty list asks for the IDs of the reply
         return result
     names = {text for _, text in texts if not isinstance(text, Message) and " " not in text}
     result[KEY] = []

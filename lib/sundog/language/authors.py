@@ -7,7 +7,7 @@ with a person's name, and a console that relays the request appends "by way of T
 
 import re
 
-from sundog.messages import Message, msg
+from sundog.messages import msg
 
 #: The placeholders whose value may be an author.
 AUTHOR_PLACEHOLDERS = ("user", "other_user", "by", "author")
@@ -15,7 +15,7 @@ AUTHOR_PLACEHOLDERS = ("user", "other_user", "by", "author")
 
 def describe_author(author: str) -> str:
     """Return the author as a message. A bare name stays as it is."""
-    parts = None if isinstance(author, Message) else re.fullmatch(r"(\S+) (?:as (\S+)|from (.{1,200}))", author)
+    parts = re.fullmatch(r"(\S+) (?:as (\S+)|from (.{1,200}))", author)
     if not parts:
         return author
     if parts[2]:

@@ -6,8 +6,8 @@ The tables in a language's directory hold the wording of those releases, and nev
     codes/*.json            cause, journal or problem code -> its English clauses -> translation (see records.py)
 
 Each clause between semicolons is matched with the keys. In a key, {why}, {what}, {check} and {age} stand for a phrase
-that is translated in turn, {text} for any text that stays as it is, {names} for a list, and any other {name} for a
-name. A digit tells two of a kind apart, as in {why2}. Text that matches no key stays English.
+that is translated in turn, {text} and {command} for any text that stays as it is, {names} for a list, and any other
+{name} for a name. A digit tells two of a kind apart, as in {why2}. Text that matches no key stays English.
 
 Such text does not show where another program's output begins. So a short key, such as "write {path}", is tried only
 where the text must be Sundog's own: as a clause of the record's code, or as a phrase within a sentence.
@@ -23,7 +23,7 @@ from sundog.messages import Message
 
 PLACEHOLDER = r"\{(\w+)\}"
 _PHRASES = ("why", "what", "check", "age")
-_MATCHES = {**dict.fromkeys((*_PHRASES, "text"), ".+?"), "names": "[^ ]+?(?:, [^ ]+?)*"}
+_MATCHES = {**dict.fromkeys((*_PHRASES, "text", "command"), ".+?"), "names": "[^ ]+?(?:, [^ ]+?)*"}
 #: In a key with this much text of its own, a name may also be several words, such as "resource db".
 _DISTINCTIVE_LENGTH = 14
 #: A longer clause is the output of some program, and would be slow to match.
@@ -103,7 +103,7 @@ def translate_value(name: str, value: str, code: str, key: str = "") -> str:
     is_phrase = kind in _PHRASES or (" " in value and kind not in _MATCHES)
     if isinstance(value, Message) or not is_phrase:
         return translate(value, code)
-    is_detail = f": {{{name}}}" in f": {key}" and kind in ("why", "check")
+    is_detail = kind in ("why", "check") and (f": {{{name}}}" in key or key == f"{{{name}}}")
     return _translate_clauses(value, code, [], _DETAIL_WORDS if is_detail else 0)
 
 

@@ -47,6 +47,11 @@ def find_po_files(language: str, for_help: bool = False) -> list[Path]:
     return [path for path in paths if (path.stem == HELP) == for_help]
 
 
+def find_page_files(language: str) -> list[Path]:
+    """Return the file with the texts of the console's JavaScript, if the language has one."""
+    return [path for path in find_po_files(language) if path.stem == "page"]
+
+
 def read_entries(paths: Iterable[Path]) -> Iterator[tuple[str, list[str]]]:
     """Yield each key with its translated forms, which are empty if they are fuzzy. Obsolete entries come first."""
     obsolete = []

@@ -40,12 +40,12 @@ def page_catalogue(language: str) -> dict[str, str | list[str]]:
 
     A key is an ID, or a context, U+0004 and an ID. A value is a list only if the language has several plural forms.
     """
-    from sundog.language.po_files import CONTEXT_END, PoTranslations, find_po_files, read_entries
+    from sundog.language.po_files import CONTEXT_END, PoTranslations, find_page_files, read_entries
 
     if language == PSEUDO:
-        keys = [key for code in LANGUAGES for key, _ in read_entries(find_po_files(code)) if key]
+        keys = [key for code in LANGUAGES for key, _ in read_entries(find_page_files(code)) if key]
         return {key: load_translations(PSEUDO).pgettext(*key.rpartition(CONTEXT_END)[::2]) for key in keys}
-    translations = PoTranslations(find_po_files(language))
+    translations = PoTranslations(find_page_files(language))
     return {key: forms if len(forms) > 1 else forms[0] for key, forms in translations.forms.items()}
 
 

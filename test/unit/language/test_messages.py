@@ -125,3 +125,8 @@ def test_error_text_of_a_library_is_not_taken_for_the_errno(error):
 )
 def test_stored_author_is_translated_but_not_the_same_words_elsewhere(author, shown):
     assert translate(msg("{user}: {comment}", user=author, comment=author), PSEUDO) == f"{shown}: {author}"
+
+
+def test_request_without_messages_still_asks_for_ids():
+    assert attach({"op": "status", KEY: []}) == {"op": "status", KEY: []}
+    assert attach({"op": "status"}) == {"op": "status"}
