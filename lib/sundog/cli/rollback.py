@@ -9,6 +9,7 @@ import click
 from sundog.cli.parts import config_change
 from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.cli.parts.comment_option import comment_option
+from sundog.language.authors import describe_author
 from sundog.messages import msg
 from sundog.terminal import formatting
 
@@ -48,7 +49,7 @@ def command(
                 msg("{version} (active)", version=base) if entry["version"] == base else str(entry["version"]),
                 f"{datetime.fromtimestamp(entry['time']):%Y-%m-%d %H:%M:%S}",
                 shown(entry["change"] or "-"),
-                entry.get("author") or "-",
+                describe_author(entry.get("author") or "-"),
                 entry.get("comment") or "-",
             )
             for entry in history["versions"]

@@ -11,6 +11,7 @@ from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option
 from sundog.cli.parts.password_prompt import read_hidden
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import CONTROL, NoDaemon
+from sundog.language.authors import describe_author
 from sundog.messages import join, msg
 from sundog.secret.validation import parse_name
 from sundog.terminal import formatting
@@ -189,4 +190,10 @@ def list_secrets(session: Session) -> None:
 
 def _row(secret: SecretRow) -> tuple[str, ...]:
     hosts = join(", ", (f"{node} " + word(state) for node, state in secret["hosts"].items()))
-    return secret["name"], msg("yes") if secret["in_use"] else msg("no"), secret["time"], secret["by"], hosts
+    return (
+        secret["name"],
+        msg("yes") if secret["in_use"] else msg("no"),
+        secret["time"],
+        describe_author(secret["by"]),
+        hosts,
+    )
