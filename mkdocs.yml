@@ -26,24 +26,35 @@ validation:
   unrecognized_links: warn
   anchors: warn
 
+# Redirects, for the addresses that messages of released versions print.
+not_in_nav: |
+  /choose-votes.md
+  /configuration.md
+  /witness.md
+
 nav:
   - index.md
-  - Getting started:
-      - Overview and quick start: overview.md
+  - Start:
+      - Overview: overview.md
       - concepts.md
       - install.md
       - first-cluster.md
       - quorum.md
       - replication.md
+  - Operate:
+      - status-and-logs.md
+      - tasks.md
+      - maintenance.md
+      - configuration-changes.md
+      - console.md
+      - builder.md
       - drills.md
-      - single.md
-      - virtual-machines.md
-      - mixed-fleet.md
-      - from-clusterpro.md
-      - from-clusterpro.ja.md
       - self-test.md
-      - glossary.md
-  - Examples:
+      - disaster-recovery.md
+      - troubleshooting.md
+      - upgrade.md
+      - known-problems.md
+  - Examples and migration:
       - examples/index.md
       - examples/five-zones.md
       - examples/postgresql.md
@@ -53,16 +64,14 @@ nav:
       - examples/replicated-zone.md
       - examples/replicated-database.md
       - examples/two-sites.md
-  - Operation:
-      - tasks.md
-      - status-and-logs.md
-      - console.md
-      - builder.md
-      - maintenance.md
-      - configuration-changes.md
-      - troubleshooting.md
-      - disaster-recovery.md
-      - safety.md
+      - larger-cluster.md
+      - virtual-machines.md
+      - single.md
+      - install-linux.md
+      - mixed-fleet.md
+      - from-clusterpro.md
+  - 日本語:
+      - from-clusterpro.ja.md
   - Configuration reference:
       - reference/configuration.md
       - reference/resources.md
@@ -77,6 +86,7 @@ nav:
       - reference/recovery.md
       - reference/quorum.md
       - reference/witness.md
+      - reference/ping-targets.md
       - reference/fencing.md
       - reference/fence-libvirt.md
       - reference/fence-proxmox.md
@@ -92,14 +102,16 @@ nav:
       - reference/events.md
       - reference/causes.md
       - reference/journal.md
+      - reference/replicas.md
       - reference/backup.md
       - reference/rights.md
       - reference/console.md
-      - reference/control.md
-      - reference/replies.md
       - reference/daemons.md
       - reference/files.md
-  - Development:
+      - reference/package.md
+      - safety.md
+      - glossary.md
+  - For developers:
       - developer/architecture.md
       - developer/subsystems.md
       - developer/formats.md
@@ -114,6 +126,8 @@ nav:
       - developer/simulation.md
       - developer/virtual-time.md
       - developer/measurements.md
+      - reference/control.md
+      - reference/replies.md
   - Project:
       - changelog.md
       - contributing.md

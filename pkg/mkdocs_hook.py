@@ -23,6 +23,8 @@ SITE_PATHS = {
 REPOSITORY_PATHS = {site_path: path for path, site_path in SITE_PATHS.items()}
 #: Matches code too, so that text in code is never taken for a link.
 CODE_OR_LINK = re.compile(r"(?s:```.*?```)|`[^`\n]*`|\[(?P<label>[^\[\]]*)\]\((?P<path>[^)#: ]+)(?P<anchor>#[^)]*)?\)")
+#: The paragraph that makes a page a redirect, as in lib/sundog/console/manual.py.
+MOVED = re.compile(r'<p>This page has moved to <a href="([^"]+)">')
 
 
 def on_files(files: Files, config: MkDocsConfig) -> Files:
@@ -55,3 +57,11 @@ def on_page_markdown(markdown: str, page: Page, config: MkDocsConfig, files: Fil
 def on_page_content(html: str, page: Page, config: MkDocsConfig, files: Files) -> str:
     """Unescape the pipes in table cells, which Python-Markdown leaves escaped inside code."""
     return re.sub(r"<td>.*?</td>", lambda cell: cell[0].replace("\\|", "|"), html)
+
+
+def on_post_page(output: str, page: Page, config: MkDocsConfig) -> str:
+    """Send the browser on from a page that has moved."""
+    moved = MOVED.search(output)
+    if moved is None:
+        return output
+    return output.replace("</head>", f'<meta http-equiv="refresh" content="0; url={moved[1]}">\n</head>', 1)

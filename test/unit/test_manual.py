@@ -1,4 +1,4 @@
-"""Checks the manual: its links work, its commands exist, and every page can be found."""
+"""Checks the manual: its links work, and its commands exist."""
 
 import re
 import shlex
@@ -14,6 +14,7 @@ PAGES = [
     *(TOP / name for name in ("README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md")),
     *sorted((TOP / "docs").rglob("*.md")),
 ]
+START = ("concepts", "install", "first-cluster", "quorum", "replication")
 TASKS = dict(re.findall(r"(?ms)^## (.*?)\n(.*?)(?=^## |\Z)", (TOP / "docs/tasks.md").read_text(encoding="utf-8")))
 
 
@@ -57,6 +58,29 @@ def test_the_commands_of_the_tasks_are_there_with_their_options():
         parse(sundog, shlex.split(line, comments=True))
 
 
+def code_lines(*names):
+    """Return the lines of the pages' code blocks, without their comments."""
+    text = "".join((TOP / name).read_text(encoding="utf-8") for name in names)
+    code = "".join(re.findall(r"(?ms)^```\w*\n(.*?)^```$", text)).replace("\\\n", "")
+    return [line.partition(" # ")[0].rstrip() for line in code.splitlines()]
+
+
+def test_the_commands_of_the_start_pages_are_there_with_their_options():
+    for line in code_lines(*(f"docs/{name}.md" for name in START)):
+        if line.startswith("sundog "):
+            parse(sundog, shlex.split(line)[1:])
+
+
+def test_the_readme_and_the_start_pages_build_the_same_cluster():
+    readme = code_lines("README.md")
+    installation = readme[readme.index("pkg/build") : readme.index("cluster: shop")]
+    group = readme[readme.index("groups:") :]
+    tutorial = code_lines("docs/install.md", "docs/first-cluster.md")
+    tutorial.remove("sundog check --here")
+    assert tutorial[: len(installation)] == installation
+    assert tutorial[tutorial.index("groups:") :][: len(group)] == group
+
+
 def test_no_page_cites_an_issue_or_a_commit():
     cited = r"(?i)\b(?:issue|pull request|ticket) #?\d+|(?<![\w&/])#\d+\b(?!-)|\bcommit `?[0-9a-f]{7,}"
     assert [(named(page), one) for page in PAGES for one in re.findall(cited, prose(page))] == []
@@ -71,20 +95,16 @@ def test_every_link_leads_somewhere(page):
     ] == []
 
 
-def test_the_readme_names_every_page():
-    assert sorted(map(named, set(PAGES[1:]) - {file for file, _ in links(PAGES[0])})) == []
-
-
 def test_the_readme_gives_the_measured_failover_time():
     measured = re.findall(
-        r"(?m)^\| Sundog \| ([\d.]+) \(([\d.]+) to ([\d.]+)\), (\d+) cuts \|",
+        r"(?m)^\| (?:Downtime|Sundog) \| ([\d.]+) \(([\d.]+) to ([\d.]+)\), (\d+) cuts \|",
         prose(TOP / "docs/developer/measurements.md"),
     )
     headline = re.findall(
-        r"Failover takes ([\d.]+) s\b.*? median of (\d+) power cuts\b.*? from ([\d.]+) to ([\d.]+) s\b",
+        r"[Ff]ailover takes ([\d.]+) s\b.*? median of (\d+) power cuts\b.*? from ([\d.]+) to ([\d.]+) s\b",
         prose(TOP / "README.md"),
     )
-    assert len(measured) == 1
+    assert len(measured) == 2
     assert [(median, least, most, cuts) for median, cuts, least, most in headline] == measured
 
 

@@ -19,3 +19,6 @@ def test_the_site_builds_without_warnings_and_indexes_the_standard_terms(tmp_pat
     index = json.loads((tmp_path / "search/search_index.json").read_text(encoding="utf-8"))
     text = " ".join(entry["text"] for entry in index["docs"]).lower()
     assert [term for term in ("split brain", "switchover", "health check") if term not in text] == []
+
+    moved = (tmp_path / "choose-votes/index.html").read_text(encoding="utf-8")
+    assert '<meta http-equiv="refresh" content="0; url=../quorum/">' in moved

@@ -37,6 +37,8 @@ TOP_LEVEL_PAGES = {
     "LICENSE": "license.txt",
 }
 _MEDIA_TYPES = {".html": "text/html", ".png": "image/png", ".svg": "image/svg+xml", ".txt": "text/plain"}
+#: The paragraph that makes a page a redirect, as in pkg/mkdocs_hook.py.
+_MOVED = re.compile(r'<p>This page has moved to <a href="([^"]+)">')
 
 
 class Manual:
@@ -74,8 +76,10 @@ class Manual:
         body = markdown.convert((self._top / source).read_text(encoding="utf-8"))
         if self._contents is None:
             self._contents = list(self._read_contents())
+        moved = _MOVED.search(body)
         return self._template.render(
             name=name,
+            moved_to=moved[1] if moved else None,
             title=self._read_title(name),
             language="ja" if name.endswith(".ja.html") else "en",
             # The keyboard can scroll only what takes the focus.

@@ -68,10 +68,10 @@ def test_pip_installs_upgrades_and_removes_sundog_as_the_manual_says(wheels):
     files = {f"/srv/wheels/{wheel.name}": {"from": str(wheel)} for wheel in wheels.iterdir()}
     (package,) = (path for path in files if Path(path).name.startswith("sundog-"))
 
-    def follow(heading):
+    def follow(heading, page="install-linux.md"):
         # The host has no network. Byte code for all libraries would take most of the test's time.
         settings = "export PIP_CONFIG_FILE=/dev/null PIP_NO_INDEX=1 PIP_FIND_LINKS=/srv/wheels PIP_COMPILE=0"
-        return succeed(site, f"{settings}\n{blocks('install.md', heading)[0].replace('/path/to/checkout', package)}")
+        return succeed(site, f"{settings}\n{blocks(page, heading)[0].replace('/path/to/checkout', package)}")
 
     with linux_hosts("pip", files=files) as site:
         succeed(site, "rm -rf /opt/sundog /usr/local/bin/sundog")
@@ -92,7 +92,7 @@ def test_pip_installs_upgrades_and_removes_sundog_as_the_manual_says(wheels):
 
         succeed(site, "echo '# another build' >> $(ls /opt/sundog/lib/*/site-packages/sundog/version.py)")
         assert "came from another installation" in succeed(site, "sundog check --here")
-        follow("Upgrade on Linux")
+        follow("Upgrade on Linux", "upgrade.md")
         assert not {0, *daemons} & set(pids(site, *DAEMONS, "sundog-console"))
         assert "came from another installation" not in succeed(site, "sundog check --here")
         until_serving(site)

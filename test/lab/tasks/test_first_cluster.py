@@ -1,4 +1,4 @@
-"""Runs docs/first-cluster.md verbatim on the terminals of four hosts that have only the package's files."""
+"""Runs docs/larger-cluster.md verbatim on the terminals of four hosts that have only the package's files."""
 
 import os
 import re
@@ -15,7 +15,7 @@ from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(300)]
 
-PAGE = Path(__file__).parents[3] / "docs/first-cluster.md"
+PAGE = Path(__file__).parents[3] / "docs/larger-cluster.md"
 HOSTS = ("n1", "n2", "n3", "n4")
 
 

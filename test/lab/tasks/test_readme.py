@@ -1,4 +1,4 @@
-"""Follows README.md verbatim on two hosts without Sundog, from pkg/build to a power cut and an upgrade."""
+"""Follows README.md and the tutorial verbatim on two bare hosts, from pkg/build to a power cut and an upgrade."""
 
 import os
 import re
@@ -21,6 +21,8 @@ from sunlab.lab import Lab
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(600)]
 
 README = (checkout.TOP / "README.md").read_text(encoding="utf-8")
+TUTORIAL = (checkout.TOP / "docs/first-cluster.md").read_text(encoding="utf-8")
+UPGRADE = (checkout.TOP / "docs/upgrade.md").read_text(encoding="utf-8")
 HOSTS = ("n1", "n2")
 WITHIN_S = 120
 #: The operator's answers, in the form that `Terminal` reads.
@@ -51,8 +53,8 @@ def start(host, p, permit):
 SLOW_START = "import time; time.sleep(2.5); gc.disable()"
 
 
-def blocks(heading: str) -> list[str]:
-    section = README.partition(f"## {heading}\n")[2].partition("\n## ")[0]
+def blocks(page: str, heading: str) -> list[str]:
+    section = page.partition(f"## {heading}\n")[2].partition("\n## ")[0]
     return re.findall(r"(?ms)^```\w*\n(.*?)^```$", section)
 
 
@@ -85,6 +87,11 @@ def site() -> Iterator[Site]:
 
 def run(site: Site, host: str, line: str) -> str:
     return site.lab.exec(host, ["/bin/sh", "-c", line], timeout=WITHIN_S).stdout
+
+
+def follow(site: Site, block: str) -> None:
+    for host, line in commands(block):
+        run(site, host, line)
 
 
 def write(site: Site, host: str, path: str, text: str) -> None:
@@ -153,8 +160,12 @@ def commit_later_version(tree: Path) -> None:
 
 @pytest.mark.smoke
 def test_the_readme_leads_from_a_checkout_to_a_failover_and_an_upgrade(site: Site, tmp_path: Path) -> None:
-    (installation,) = blocks("Install a two-node cluster")
-    cluster, zone, preparation, upgrade = blocks("Add a resource group")
+    (installation,) = blocks(README, "Install a two-node cluster")
+    zone, preparation = blocks(TUTORIAL, "Create the pool and the zone")
+    copy, group, activation = blocks(TUTORIAL, "Add a resource group")
+    (switchover,) = blocks(TUTORIAL, "Test a switchover")
+    (review,) = blocks(TUTORIAL, "Test a failover")
+    upgrade = re.search(r"(?m)^pkg install .*NEWER.*", UPGRADE)[0]
     tree = checkout.copy_tree(tmp_path, ".gitignore", "LICENSE", *MANUAL, "lib/sundog", "manifests", "pkg", "smf")
     commit_later_version(tree)
     checkout.git(tree, "checkout", "-q", "HEAD~")
@@ -164,10 +175,15 @@ def test_the_readme_leads_from_a_checkout_to_a_failover_and_an_upgrade(site: Sit
     )
 
     build_line = install(site, installation)
-    write(site, "n1", "/root/cluster.yaml", cluster)
     write(site, "n1", "/root/web1.cfg", zone)
-    for host, line in commands(preparation):
-        run(site, host, line)
+    follow(site, preparation)
+    follow(site, copy)
+    cluster = run(site, "n1", "cat /root/cluster.yaml") + group
+    write(site, "n1", "/root/cluster.yaml", cluster)
+    follow(site, activation)
+    assert_serves(site, "n1")
+    site.until_fit("n2", "n1", WITHIN_S)
+    follow(site, switchover)
     assert_serves(site, "n1")
     run(site, "n1", "echo kept > /shopweb/order && sync /shopweb/order && zfs snapshot shopweb@written")
     site.until_fit("n2", "n1", WITHIN_S)
@@ -175,6 +191,7 @@ def test_the_readme_leads_from_a_checkout_to_a_failover_and_an_upgrade(site: Sit
     site.lab.kill("n1")
     assert_serves(site, "n2")
     assert run(site, "n2", "cat /shopweb/order") == "kept\n"
+    follow(site, review)
     site.lab.boot("n1")
     site.lab.wait_booted("n1", 60)
     site.until("n1 is back", partial(all_have_joined, site), WITHIN_S)
@@ -184,8 +201,8 @@ def test_the_readme_leads_from_a_checkout_to_a_failover_and_an_upgrade(site: Sit
     refused = site.lab.exec("n2", ["pkg", "install", "-g", newer, "sundog"], check=False)
     assert (refused.returncode, "this image has children" in refused.stderr) == (1, True)
     running = site.lab.pid("n2"), run(site, "n2", "zoneadm list -p")
-    for done, (host, line) in enumerate(commands(upgrade), 1):
-        run(site, host, with_package(line, newer))
+    for done, host in enumerate(HOSTS, 1):
+        run(site, host, with_package(upgrade, newer))
         site.until(
             f"{host} runs the new version",
             lambda done=done: versions(site, "n2").count(f"{VERSION}-0.2") == done and all_have_joined(site),

@@ -34,3 +34,14 @@ def test_the_ips_package_has_every_page_and_their_links_work(tmp_path):
         for link in re.findall(r'(?:href|src)="([^"#:]+)["#]', page):
             target = posixpath.normpath(posixpath.join(posixpath.dirname(name), link))
             assert target in manual.names.values() or target.startswith("../static/"), (name, link)
+
+
+def test_addresses_that_released_messages_print_lead_to_the_current_pages():
+    manual = Manual()
+    for old, new in (
+        ("choose-votes.html", "quorum.html"),
+        ("configuration.html", "reference/configuration.html"),
+        ("witness.html", "reference/witness.html"),
+    ):
+        assert f'<meta http-equiv="refresh" content="0; url={new}">' in manual.read(old).decode()
+        assert "http-equiv" not in manual.read(new).decode()
