@@ -12,7 +12,7 @@ import time
 from email.message import Message as Headers
 from email.utils import mktime_tz, parsedate_tz
 from http import HTTPStatus
-from http.client import HTTPException, HTTPResponse, RemoteDisconnected
+from http.client import HTTPException, RemoteDisconnected
 from typing import Mapping, NamedTuple, Optional
 from urllib.parse import SplitResult, urlsplit
 
@@ -138,7 +138,7 @@ def _proxy_headers(proxy: Proxy) -> dict[str, str]:
 def _open_tunnel(connection: socket.socket, peer: str, target: SplitResult, proxy: Proxy) -> None:
     authority = target.netloc if target.port else f"{target.netloc.rstrip(':')}:{_port(target)}"
     connection.sendall(_request_head("CONNECT", authority, {"Host": authority, **_proxy_headers(proxy)}))
-    status = _read_head(connection, peer).status
+    status = bounded_http.read_head(LimitedSocket(connection, peer, alert.ANSWER_S)).status
     if not 200 <= status < 300:
         remedy = (
             msg("check proxy_user and proxy_password_file")
@@ -148,12 +148,8 @@ def _open_tunnel(connection: socket.socket, peer: str, target: SplitResult, prox
         raise SundogError(msg("{peer} answers {status_text}", peer=peer, status_text=status_text(status)), remedy)
 
 
-def _read_head(connection: socket.socket, peer: str) -> HTTPResponse:
-    return bounded_http.read_head(LimitedSocket(connection, peer, alert.ANSWER_S))
-
-
 def _read_response(connection: socket.socket, peer: str, wants_body: bool) -> Response:
-    with _read_head(connection, peer) as response:
+    with bounded_http.read_head(LimitedSocket(connection, peer, alert.ANSWER_S)) as response:
         result = Response(response.status, response.headers, b"")
         if result.ok and not wants_body:
             return result

@@ -4,7 +4,8 @@ import json
 import os
 from typing import Any, Callable, Generic, Iterable, Mapping, Optional, TypeVar
 
-from sundog.config.install import write_atomically, write_failure_hint
+from sundog.atomic_files import write_atomically
+from sundog.config.install import write_failure_hint
 from sundog.console.service_remedies import restart_command
 from sundog.errors import SundogError
 from sundog.messages import msg, strerror
