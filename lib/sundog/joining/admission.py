@@ -99,7 +99,7 @@ def check_clock(joiner: JoiningHost, now: float) -> None:
         else:
             problem = msg("the clock of {joiner} is {duration} behind this cluster's")
         raise NotAdmitted(
-            problem.format(joiner=joiner.name, duration=_describe_skew(abs(ahead))),
+            problem.format(joiner=joiner.name, duration=_format_duration(abs(ahead))),
             msg("synchronise both hosts with NTP: svcadm enable network/ntp"),
         )
 
@@ -167,7 +167,7 @@ def missing_addresses(joiner: JoiningHost, cluster: Cluster) -> Sequence[str]:
     return sorted(_normalize_addresses(cluster.nodes[joiner.name].addresses) - set(joiner.addresses))
 
 
-def _describe_skew(seconds: float) -> str:
+def _format_duration(seconds: float) -> str:
     """The other host may have sent a time that is not finite."""
     if seconds >= 2 * 86400:
         return msg("{days:.0f} days", days=seconds / 86400)
