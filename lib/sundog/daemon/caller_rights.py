@@ -84,8 +84,8 @@ class CallerDirectory:
             user = caller.user
         else:
             caller = await self._look_up(user)
-        # The English is the stored form of an author, which every release reads (control/rights.py). Do not reword it.
-        return caller._replace(by=msg("{user} from {origin}", user=user, origin=clean(origin, 200)) if origin else user)
+        # control/rights.py reads this stored form of an author, and language/authors.py translates it.
+        return caller._replace(by=f"{user} from {clean(origin, 200)}" if origin else user)
 
     def clear_cache(self) -> None:
         """Drop the cached lookups after rights have changed."""

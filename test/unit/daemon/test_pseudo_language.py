@@ -6,7 +6,7 @@ from sundog.language.translation import translate
 from virtual.three_nodes import run_on_three_nodes, wait_until_online
 
 #: Names that the tests supply, and words of the protocol.
-NAMES = {"web", "app", "ann", "nothing", "private", "public", "lines", "move", "permit"}
+NAMES = {"web", "app", "ann", "nothing", "private", "public", "lines", "permit"}
 BAD_REQUESTS = (
     {"op": "explain", "group": "nothing"},
     {"op": "journal", "lines": -1},
@@ -38,6 +38,7 @@ def test_refusals_are_translated(tmp_path):
 def test_journal_and_health_are_translated_after_the_loss_of_a_node(tmp_path):
     async def scene(cluster):
         peers = (await wait_until_online(cluster, "n3")).run.daemon.peers
+        await peers.ask_all({"op": "fence-test", "node": "n1", "by": "ann"}, ["n2"], 30)
         cluster["n1"].kill()
         await cluster.until(lambda: cluster.owner() == "n2", 60)
         journal = await peers.ask("n2", {"op": "journal", "lines": 200}, 30)

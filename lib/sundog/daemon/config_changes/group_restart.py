@@ -11,6 +11,7 @@ from typing import Awaitable, Callable, Collection, Iterable, Mapping, Optional,
 from sundog.config import start_stop_timeouts
 from sundog.config.model import Cluster
 from sundog.core.cause import codes
+from sundog.core.cause.state_words import describe_group_state
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STOP_FAILED, GroupEntry
 from sundog.core.ledger.maintenance import find_failover_block
@@ -236,7 +237,11 @@ class GroupRestart:
             ):
                 return {
                     name: reason
-                    or msg("it is still {state} after {timeout_s:g} s", state=entries[name].state, timeout_s=timeout_s)
+                    or msg(
+                        "it is still {state} after {timeout_s:g} s",
+                        state=describe_group_state(entries[name].state),
+                        timeout_s=timeout_s,
+                    )
                     for name, reason in remaining.items()
                 }
             await asyncio.sleep(host_speed.scale(_POLL_S))

@@ -12,6 +12,7 @@ from sundog.config import start_stop_timeouts
 from sundog.config.model import Cluster, Group
 from sundog.control.replies.status import ClusterStatus
 from sundog.core.cause import codes
+from sundog.core.cause.state_words import describe_group_state
 from sundog.core.lead import config_change_probation
 from sundog.core.ledger import formats, state_change_causes
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, GroupEntry
@@ -168,7 +169,9 @@ class Verification:
             return ""
         if entry.state != ONLINE:
             progress.online_at = progress.healthy_at = None
-            progress.pending = msg("it is {state}: {reason}", state=entry.state, reason=entry.reason)
+            progress.pending = msg(
+                "it is {state}: {reason}", state=describe_group_state(entry.state), reason=entry.reason
+            )
         if entry.state == STOP_FAILED:
             return entry.reason
         has_no_node = entry.state == OFFLINE and entry.cause.code in codes.UNPLACED

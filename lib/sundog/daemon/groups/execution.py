@@ -42,6 +42,7 @@ from sundog.daemon.groups.state_machine_types import (
 from sundog.daemon.groups.state_poller import StatePoller
 from sundog.daemon.groups.stop_checks import StopChecker, StopObstacles, StopQueries
 from sundog.daemon.groups.unit_requests import RequestQueue
+from sundog.daemon.request_labels import describe_request
 from sundog.daemon.tasks import TaskSet
 from sundog.errors import SundogError
 from sundog.messages import join, msg
@@ -532,7 +533,12 @@ class GroupExecutor:
         self.log(
             "ASKED",
             "notice",
-            msg("requested with {program}: {request} {group}", program=program, request=request, group=group),
+            msg(
+                "requested with {program}: {request} {group}",
+                program=program,
+                request=describe_request(request),
+                group=group,
+            ),
             group=group,
         )
         self.submit(event)

@@ -14,6 +14,7 @@ from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, GroupEntry, Ledger
 from sundog.core.ledger.pool_devices import PoolDevices
 from sundog.core.messages.events import DevicesChecked, Event
 from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.progress import describe_exclusive
 from sundog.daemon.tasks import in_thread, sleep_aligned
 from sundog.errors import SundogError
 from sundog.messages import msg
@@ -217,7 +218,7 @@ class PoolDeviceRecorder:
                     msg(
                         "{exclusive_name} of group {group} has stale devices: {stale}; no node starts the "
                         "group on them alone",
-                        exclusive_name=pool.exclusive_name,
+                        exclusive_name=describe_exclusive(pool.exclusive_name),
                         group=pool.group,
                         stale=", ".join(pool.stale),
                     ),
@@ -229,7 +230,7 @@ class PoolDeviceRecorder:
                     "notice",
                     msg(
                         "all devices of {exclusive_name} of group {group} are current",
-                        exclusive_name=pool.exclusive_name,
+                        exclusive_name=describe_exclusive(pool.exclusive_name),
                         group=pool.group,
                     ),
                     pool.group,
@@ -244,7 +245,7 @@ class PoolDeviceRecorder:
                 msg(
                     "the current devices of {exclusive_name} of group {group} cannot be recorded, so a "
                     "failover could import a stale one: {cause}",
-                    exclusive_name=pool.exclusive_name,
+                    exclusive_name=describe_exclusive(pool.exclusive_name),
                     group=pool.group,
                     cause=cause,
                 ),

@@ -1,16 +1,40 @@
 """Progress text for resources that start or stop, and the time limits of a stop. Pure."""
 
 from sundog.config.model import Resource
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.resource import hook, trait
 
 _LONGEST_NORMAL_STOP_S = 600.0  # the longest normal stop, even if the service manager allows more
 _MARGIN_S = 30.0
+_EXCLUSIVE_LABELS = {
+    "address": msg("address {name}"),
+    "pool": msg("pool {name}"),
+    "zone": msg("zone {name}"),
+    "service": msg("service {name}"),
+    "dataset": msg("dataset {name}"),
+    "iSCSI target": msg("iSCSI target {name}"),
+    "volume": msg("volume {name}"),
+    "vnic": msg("vnic {name}"),
+    "MAC address": msg("MAC address {name}"),
+    "name": msg("name {name}"),
+    "mountpoint": msg("mountpoint {name}"),
+    "SMB share": msg("SMB share {name}"),
+    "SMB folder": msg("SMB folder {name}"),
+    "disk": msg("disk {name}"),
+}
+
+
+def describe_exclusive(key: str) -> str:
+    """Return the label of an exclusive resource, whose key consists of its kind and its name."""
+    for kind, label in _EXCLUSIVE_LABELS.items():
+        if key.startswith(f"{kind} "):
+            return label.format(name=key.removeprefix(f"{kind} "))
+    return key
 
 
 def describe_resource(resource: Resource) -> str:
     """Return a label such as "pool tank" or "zone web1", or the resource's name if it holds no exclusive resource."""
-    return ", ".join(resource.local_holds) or resource.name
+    return join(", ", map(describe_exclusive, resource.local_holds)) or resource.name
 
 
 def describe_stop(resource: Resource) -> str:

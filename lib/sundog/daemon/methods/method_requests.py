@@ -8,6 +8,7 @@ from sundog.daemon.groups.durations import MethodDurations
 from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.methods.permits import Permits
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
+from sundog.daemon.request_labels import describe_request
 from sundog.daemon.strays.local_scan import StrayScanner
 from sundog.daemon.strays.stop_confirmation import StopConfirmer
 from sundog.json_types import Answer
@@ -82,7 +83,12 @@ def record_outcome(
         daemon.log(
             "METHOD-FAILED",
             "warning",
-            msg("{unit_name}: {method} method: {error}", unit_name=unit_name, method=method, error=error),
+            msg(
+                "{unit_name}: {method} method: {error}",
+                unit_name=unit_name,
+                method=describe_request(method),
+                error=error,
+            ),
             group=group,
         )
     unit = daemon.execution.find_unit(unit_name)

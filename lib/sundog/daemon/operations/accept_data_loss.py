@@ -12,6 +12,7 @@ from sundog.core.placement import manual_standbys
 from sundog.daemon.components import Daemon
 from sundog.daemon.operations import Answer, ClientCall, one_line
 from sundog.daemon.replication import accept_replica_loss
+from sundog.daemon.request_labels import describe_request
 from sundog.daemon.status.cluster_status import UnknownGroup, format_utc
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
@@ -68,7 +69,7 @@ async def accept_loss(call: ClientCall, group: str, node: str, dry_run: bool, by
             msg("choose one of {nodes}", nodes=", ".join(nodes)),
         )
     if not dry_run:
-        call.log_request(by, f"accept-loss {group} {node}", group)
+        call.log_request(by, describe_request("accept-loss", group, node), group)
     await _wait_until(daemon, lambda: _ledger_entry(daemon, group).state in (OFFLINE, ONLINE))
     entry = _ledger_entry(daemon, group)
     can_fail_over = entry.is_unhealthy and entry.replica is not None and node != entry.owner

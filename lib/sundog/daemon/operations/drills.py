@@ -6,6 +6,7 @@ from sundog.control.operation_table import BadRequest
 from sundog.daemon.drills.controller import require_drill_support
 from sundog.daemon.operations import Answer, ClientCall, one_line
 from sundog.daemon.operations.replicas import require_replica
+from sundog.daemon.request_labels import describe_request
 from sundog.errors import NotPermitted, SundogError
 from sundog.messages import msg
 
@@ -18,7 +19,7 @@ async def begin_drill(call: ClientCall, group: str, node: str, by: str) -> Answe
     if node != call.daemon.name:
         return await _forward(call, node)
     drill = call.daemon.drills.begin(configured)
-    call.log_request(by, f"drill {group}", group)
+    call.log_request(by, describe_request("drill", group), group)
     return dict(drill.as_reply())
 
 
@@ -39,7 +40,7 @@ async def abort_drill(call: ClientCall, group: str, node: str, by: str) -> Answe
     changed = False
     if node in ("", call.daemon.name) and call.daemon.drills.abort(group, msg("an operator has ended it")):
         changed = True
-        call.log_request(by, f"drill {group} --abort", group)
+        call.log_request(by, describe_request("drill", group, "--abort"), group)
     return {"ok": True, "changed": await _change_others(call, configured, node) or changed}
 
 
@@ -50,7 +51,7 @@ async def clear_result(call: ClientCall, group: str, node: str, by: str) -> Answ
     if node in ("", call.daemon.name) and group in stored.results:
         del stored.results[group]
         changed = True
-        call.log_request(by, f"drill {group} --clear", group)
+        call.log_request(by, describe_request("drill", group, "--clear"), group)
         await stored.save()
     return {"ok": True, "changed": await _change_others(call, configured, node) or changed}
 

@@ -19,6 +19,7 @@ from sundog.core.placement import manual_standbys
 from sundog.core.vote import voters
 from sundog.daemon.components import Daemon
 from sundog.daemon.operations import Answer, ClientCall
+from sundog.daemon.request_labels import describe_request
 from sundog.errors import NotPermitted
 from sundog.messages import msg
 from sundog.net import codec
@@ -47,7 +48,7 @@ async def force_quorum(call: ClientCall, dry_run: bool, lost: Optional[list[str]
             by,
             msg("quorum force without {nodes}", nodes=", ".join(lost_now))
             if lost_now and objection is None
-            else "quorum force",
+            else describe_request("quorum force"),
         )
     if objection is not None:
         raise _refusal_error(objection, lost_now)

@@ -23,6 +23,7 @@ from sundog.daemon.monitors.specs_and_status_rows import OFF, retry_fields
 from sundog.daemon.offload.monitor_history_and_tests import EXTRA_TIME_S
 from sundog.daemon.operations import Answer, ClientCall, one_line
 from sundog.daemon.operations.suspension_wait import await_owners
+from sundog.daemon.request_labels import describe_request
 from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.messages import join, msg
 from sundog.monitord import result_replay, single_check
@@ -300,11 +301,7 @@ async def change_suspension(
         )
     call.log_request(
         by,
-        msg(
-            "{request} {subject}",
-            request=request,
-            subject=maintenance.describe_subject(maintenance.record_key(f"{group}.{name}")),
-        ),
+        describe_request(request, maintenance.describe_subject(maintenance.record_key(f"{group}.{name}"))),
         group,
     )
     now = int(runtime.current().time())

@@ -11,6 +11,7 @@ from sundog.daemon.fence_devices.delegation import is_order_current
 from sundog.daemon.operations import Answer, ClientCall, SharedCall, one_line
 from sundog.daemon.operations.backup_and_restore_support import accept_pools_on_all_nodes
 from sundog.daemon.operations.suspension_wait import await_owners
+from sundog.daemon.request_labels import describe_request
 from sundog.messages import msg
 
 
@@ -26,7 +27,7 @@ async def submit_request(call: ClientCall, request: str, group: str, node: str, 
     if request == EXPLAIN_REQUEST:
         verdicts = (await call.daemon.request(QueryPlacement(group)))["verdicts"]
         return {"ok": True, "text": encode_findings(request, Findings(verdicts))}
-    call.log_request(by, f"{request} {group} {node}", group)
+    call.log_request(by, describe_request(request, group, node), group)
     if request != "accept":
         note = await call.daemon.check_strays_before(request, group)
         return _with_note(await call.daemon.request(parse_command(request, group, node)), note)
@@ -42,7 +43,7 @@ async def change_maintenance(
 ) -> Answer:
     verb = "drain" if node and request == "suspend" else request
     subject = msg("node {node}", node=node) if node else group or msg("the cluster")
-    call.log_request(by, msg("{request} {subject}", request=verb, subject=subject), group)
+    call.log_request(by, describe_request(verb, subject), group)
     now = int(runtime.current().time())
     entry = MaintenanceRecord(
         one_line(reason), one_line(by) or msg("a program"), now, now + for_s if for_s else 0, fail_over
@@ -62,7 +63,7 @@ def _with_note(reply: Answer, note: str) -> Answer:
 
 
 async def fence_node(call: ClientCall, request: str, node: str, by: str) -> Answer:
-    call.log_request(by, f"{request} {node}")
+    call.log_request(by, describe_request(request, node))
     return await call.daemon.fence(request, node)
 
 
@@ -78,7 +79,7 @@ async def fence_for_leader(
 
 
 async def check_fence_devices(call: ClientCall, node: str, by: str) -> Answer:
-    call.log_request(by, f"fence-test {node}")
+    call.log_request(by, describe_request("fence-test", node))
     return await call.daemon.test_fence_devices(node)
 
 

@@ -13,6 +13,7 @@ from sundog.core.messages.requests import PauseReplica
 from sundog.daemon.components import Daemon
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.replication.replica_status import describe_fault_on, silent_service_fault
+from sundog.daemon.request_labels import describe_request
 from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.errors import NotPermitted, SundogError
 from sundog.messages import join, msg
@@ -82,7 +83,7 @@ async def run_on_source(
     if record.source != daemon.name:
         return await _forward(call, record.source)
     task = ReplicaTask("", kind, group, spec.dataset, standbys, kept=kept)
-    return await _run_task(call, task, f"replica {kind.value} {group} {node}".rstrip())
+    return await _run_task(call, task, describe_request(f"replica {kind.value}", group, node))
 
 
 async def rebuild_copy(call: ClientCall, group: str, node: str, kept: str, wait_s: int, here: bool, by: str) -> Answer:
@@ -127,7 +128,7 @@ async def discard_kept(call: ClientCall, group: str, name: str, node: str, wait_
     if keepers != [daemon.name]:
         return await _forward(call, keepers[0], node=keepers[0])
     task = ReplicaTask("", TaskKind.DISCARD, group, spec.dataset, name=name)
-    return await _run_task(call, task, f"replica discard {group} {name}")
+    return await _run_task(call, task, describe_request("replica discard", group, name))
 
 
 def _check_request(group: Group, node: str, wait_s: int) -> None:
@@ -205,7 +206,7 @@ def _log_discard(daemon: Daemon, task: ReplicaTask, by: str, result: "asyncio.Fu
 async def set_paused(paused: bool, call: ClientCall, group: str, by: str) -> Answer:
     daemon = call.daemon
     require_replica(daemon, group)
-    call.log_request(by, f"replica {'pause' if paused else 'resume'} {group}", group)
+    call.log_request(by, describe_request("replica pause" if paused else "replica resume", group), group)
     record = daemon.node.ledger.groups.get(group, NEW_ENTRY).replica
     await daemon.request(PauseReplica(group, paused))
     return {"ok": True, "changed": paused != (record is not None and record.paused)}

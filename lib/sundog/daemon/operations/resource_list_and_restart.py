@@ -12,6 +12,7 @@ from sundog.config.model import Group
 from sundog.control.client import Refused
 from sundog.control.operation_table import MAX_RESTART_WAIT_S, BadRequest
 from sundog.core.cause import codes, legacy
+from sundog.core.cause.state_words import describe_group_state
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
 from sundog.core.messages.check_result import GOOD
@@ -20,6 +21,7 @@ from sundog.daemon.config_changes import group_request_preview
 from sundog.daemon.groups.state_machine import ACTIVE
 from sundog.daemon.groups.state_machine_types import with_dependents
 from sundog.daemon.operations import Answer, ClientCall
+from sundog.daemon.request_labels import describe_request
 from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.daemon.status.resource_settings import public_settings
 from sundog.errors import NotPermitted
@@ -168,7 +170,9 @@ async def switch_resource(
             msg("start {stopped} first", stopped=stopped[0]),
         )
     call.log_request(
-        by, msg("{request} resource {group}.{resource}", request=request, group=group, resource=resource), group
+        by,
+        msg("{request} resource {group}.{resource}", request=describe_request(request), group=group, resource=resource),
+        group,
     )
     ended = daemon.requested_restarts.begin_switch(group, daemon.node.ledger.groups[group].epoch, resource, is_stop)
 
@@ -240,7 +244,7 @@ def _owner_of_online_group(daemon: Daemon, group: str, resource: str) -> str:
     entry = ledger.groups.get(group, GroupEntry())
     if entry.state != ONLINE or not entry.owner:
         raise NotPermitted(
-            msg("group {group} is {state}, not online", group=group, state=entry.state),
+            msg("group {group} is {state}, not online", group=group, state=describe_group_state(entry.state)),
             msg("see 'sundog explain {group}'", group=group),
         )
     return entry.owner

@@ -19,6 +19,7 @@ from sundog.daemon.components import Daemon
 from sundog.daemon.config_changes import group_request_preview, node_checks
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.replication.translation import copies_for_core
+from sundog.daemon.request_labels import describe_request
 from sundog.daemon.status.cluster_status import format_utc
 from sundog.errors import NotPermitted, SundogError
 from sundog.messages import join, msg
@@ -42,7 +43,7 @@ async def switch_site_over(call: ClientCall, site: str, nodes: Mapping[str, str]
     """All moves are one change of the ledger. The leader therefore orders them, and needs no client to finish them."""
     daemon = call.daemon
     _require_site(daemon, site)
-    call.log_request(by, f"site switchover {site}")
+    call.log_request(by, describe_request("site switchover", site))
     rows = (await call.await_while_connected(_plan_switchover(daemon, site)))["groups"]
     targets = {row["group"]: row["target"] for row in rows if row["action"] in (MOVE, START)}
     if targets != nodes or any(row["action"] == BLOCKED for row in rows):
