@@ -13,7 +13,7 @@ import traceback
 from abc import ABC, abstractmethod
 from collections import Counter
 from contextlib import contextmanager
-from typing import Collection, Iterator, Mapping, Optional
+from typing import Any, Collection, Iterator, Mapping, Optional
 
 from sundog import message_codec, runtime
 from sundog.config.size_limits import MAX_MESSAGE_BYTES
@@ -407,9 +407,14 @@ def _decode_request(line: bytes, call: SharedCall) -> None:
     Only root's messages keep their IDs. Other users send only their own words, and must not make the coordinator render
     templates.
     """
+    request = _parse_request(line)
+    call.wants_ids = isinstance(request, dict) and message_codec.KEY in request
+    call.request = message_codec.restore(request) if is_root(call.uid) else request
+
+
+def _parse_request(line: bytes) -> Any:
+    """Parse one request line. Raises BadRequest."""
     try:
-        request = json.loads(line)
-        call.wants_ids = isinstance(request, dict) and message_codec.KEY in request
-        call.request = message_codec.restore(request) if is_root(call.uid) else request
+        return json.loads(line)
     except (ValueError, RecursionError):
         raise BadRequest(msg("not a JSON object on one line")) from None
