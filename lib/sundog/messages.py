@@ -36,7 +36,7 @@ class Message(str):
         used = {name: value for name, value in arguments.items() if _has_placeholder(self.template, name)}
         return msg_in(self.context, self.template, **used) if used or "{" not in self else super().format()
 
-    def __add__(self, other: str) -> str:  # type: ignore[override]
+    def __add__(self, other: str) -> str:
         return join("", (self, other)) if isinstance(other, str) else NotImplemented
 
     def __radd__(self, other: str) -> str:
