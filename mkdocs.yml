@@ -71,6 +71,11 @@ nav:
       - mixed-fleet.md
       - from-clusterpro.md
   - 日本語:
+      - concepts.ja.md
+      - install.ja.md
+      - first-cluster.ja.md
+      - quorum.ja.md
+      - replication.ja.md
       - from-clusterpro.ja.md
   - Configuration reference:
       - reference/configuration.md

@@ -81,6 +81,16 @@ def test_the_readme_and_the_start_pages_build_the_same_cluster():
     assert tutorial[tutorial.index("groups:") :][: len(group)] == group
 
 
+@pytest.mark.parametrize("name", START)
+def test_a_japanese_start_page_has_the_commands_and_sections_of_the_english_one(name):
+    assert code_lines(f"docs/{name}.ja.md") == code_lines(f"docs/{name}.md")
+    english, japanese = (prose(TOP / "docs" / f"{name}{suffix}") for suffix in (".md", ".ja.md"))
+    literal = re.compile(r"`([^`]+)`")
+    assert set(literal.findall(japanese)) - {"LC_ALL=C"} == set(literal.findall(english))
+    assert re.findall(r"(?m)^#+", japanese) == re.findall(r"(?m)^#+", english)
+    assert f"[英語版]({name}.md)を言語モデルが翻訳" in japanese
+
+
 def test_no_page_cites_an_issue_or_a_commit():
     cited = r"(?i)\b(?:issue|pull request|ticket) #?\d+|(?<![\w&/])#\d+\b(?!-)|\bcommit `?[0-9a-f]{7,}"
     assert [(named(page), one) for page in PAGES for one in re.findall(cited, prose(page))] == []
