@@ -424,6 +424,12 @@ def entry_seconds(entry: Entry) -> float:
     return timestamps.parse_timestamp(str(entry["time"]))
 
 
+def _describe_step(key: str) -> str:
+    """Return the text for a stored key of `steps`. The name of a resource's type is not translated."""
+    kind, _, name = key.partition(" ")
+    return msg("monitor {monitor}", monitor=name) if kind == "monitor" else key
+
+
 def parse_steps(at: float, entry: Optional[Entry]) -> tuple[TimelineStep, ...]:
     """Return the steps of an entry, ordered by their start.
 
@@ -435,7 +441,10 @@ def parse_steps(at: float, entry: Optional[Entry]) -> tuple[TimelineStep, ...]:
         return ()
     return tuple(
         sorted(
-            (TimelineStep(str(name), at - began, at - ended) for name, (began, ended) in recorded.items()),
+            (
+                TimelineStep(_describe_step(str(name)), at - began, at - ended)
+                for name, (began, ended) in recorded.items()
+            ),
             key=lambda step: step.begin,
         )
     )
