@@ -28,7 +28,7 @@ class FirstResultTimer:
             return
         now = good_at[monitor] = self._clock()
         steps = {
-            msg("monitor {name}", name=name): [round(now - online_at, 3), round(now - at, 3)]
+            f"monitor {name}": [round(now - online_at, 3), round(now - at, 3)]
             for name, at in good_at.items()
             if at is not None
         }

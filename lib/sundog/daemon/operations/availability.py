@@ -12,7 +12,7 @@ from sundog.core.placement.constraints import NodeConditions
 from sundog.daemon.operations import Answer, ClientCall, SharedCall
 from sundog.errors import NotPermitted
 from sundog.json_types import Plain
-from sundog.messages import msg
+from sundog.messages import edit, msg
 
 _LEADER_TIMEOUT_S = 4.0
 
@@ -68,7 +68,9 @@ def assess_standbys(group: Group, nodes: NodeConditions, ledger: Ledger) -> Plai
     reasons = {node: constraints.standby_objection(group, node, nodes, ledger) for node in standbys}
     return {
         "ready": [node for node, reason in reasons.items() if not reason],
-        "not_ready": {node: " ".join(reason.split()) for node, reason in reasons.items() if reason},
+        "not_ready": {
+            node: edit(reason, lambda text: " ".join(text.split())) for node, reason in reasons.items() if reason
+        },
     }
 
 
