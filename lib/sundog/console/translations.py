@@ -45,7 +45,7 @@ def add_translations(reply: Mapping[str, Any], language: str) -> Mapping[str, An
             messages.add(value)
         elif isinstance(value, dict):
             table.update(translate_legacy_texts(value, language))
-            for key, describe in (("by", describe_author), ("from", describe_origin)):
+            for key, describe in (("by", describe_author), ("author", describe_author), ("from", describe_origin)):
                 if isinstance(value.get(key), str):
                     table[value[key]] = translate(describe(value[key]), language)
     table.update((message, translate(message, language)) for message in messages)

@@ -20,6 +20,7 @@ from sundog.daemon.operations import (
     status,
     user_rights,
 )
+from sundog.daemon.request_labels import describe_request
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.pacemaker.agent import PacemakerAgent
@@ -107,7 +108,7 @@ class AgentServer(BaseControlServer):
         return await self._queries.describe_drain(node)
 
     async def _submit_request(self, call: SharedCall, request: str, group: str, node: str, by: str) -> Answer:
-        call.log_request(by, f"{request} {group} {node}", group)
+        call.log_request(by, describe_request(request, group, node), group)
         changer = self._changer
         if request == "offline":
             return await self._change(lambda: changer.stop(group), group)
@@ -121,7 +122,7 @@ class AgentServer(BaseControlServer):
             raise BadRequest(msg("for_s must be from 0 to {max_maintenance_s}", max_maintenance_s=MAX_MAINTENANCE_S))
         verb = "drain" if node and request == "suspend" else request
         subject = group if group and not node else describe_subject(node=node)
-        call.log_request(by, msg("{request} {subject}", request=verb, subject=subject), group)
+        call.log_request(by, describe_request(verb, subject), group)
         if request == "resume":
             return await self._change(lambda: self._changer.resume(group, node), group)
         now = int(time.time())
