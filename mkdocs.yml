@@ -111,6 +111,7 @@ nav:
       - reference/backup.md
       - reference/rights.md
       - reference/console.md
+      - reference/languages.md
       - reference/daemons.md
       - reference/files.md
       - reference/package.md
