@@ -140,7 +140,11 @@ def _translate_clause(text: str, code: str, first_keys: list[tuple[str, str]], l
     key, values = _match(text, first_keys) or _match(text, _templates(code, least_words)) or ("", {})
     if not key:
         return text
-    return fill(catalogue[key], {name: translate_value(name, value, code, key) for name, value in values.items()})
+    for name, value in values.items():
+        # Within a sentence, one word after a colon continues the sentence, as in "db: start command ... failed".
+        is_own_word = not least_words and " " not in value
+        values[name] = translate_value(name, value, code, "" if is_own_word else key)
+    return fill(catalogue[key], values)
 
 
 def _match(text: str, keys: list[tuple[str, str]]) -> Optional[tuple[str, dict[str, str]]]:

@@ -7,6 +7,7 @@ import time
 from typing import TYPE_CHECKING, Optional, Sequence
 
 from sundog.incident.render import format_duration
+from sundog.language.records import localise_reason
 from sundog.messages import join, msg
 from sundog.terminal import formatting
 
@@ -31,7 +32,12 @@ def render_availability(groups: Sequence[GroupAvailability]) -> str:
         for group in groups
     ]
     reasons = [
-        (msg("{group} cannot run on {node}: {reason}", group=group["group"], node=node, reason=reason))
+        msg(
+            "{group} cannot run on {node}: {reason}",
+            group=group["group"],
+            node=node,
+            reason=localise_reason(reason, None),
+        )
         for group in groups
         if group["standbys"]
         for node, reason in group["standbys"]["not_ready"].items()
