@@ -42,12 +42,16 @@ nav:
       - quorum.md
       - replication.md
   - Operate:
-      - status-and-logs.md
       - tasks.md
+      - status-and-logs.md
+      - groups.md
       - maintenance.md
       - configuration-changes.md
+      - nodes.md
+      - monitoring.md
       - console.md
       - builder.md
+      - failover-tests.md
       - drills.md
       - self-test.md
       - disaster-recovery.md
@@ -108,10 +112,17 @@ nav:
       - reference/causes.md
       - reference/journal.md
       - reference/replicas.md
+      - reference/status.md
+      - reference/maintenance.md
+      - reference/changes.md
+      - reference/failover-tests.md
+      - reference/drills.md
+      - reference/self-test.md
       - reference/backup.md
       - reference/rights.md
       - reference/console.md
       - reference/languages.md
+      - reference/console-pages.md
       - reference/daemons.md
       - reference/files.md
       - reference/package.md

@@ -7,6 +7,7 @@ from pathlib import Path
 import click
 import pytest
 
+from lab.manual import section, task_pages
 from sundog.cli.main import sundog
 
 TOP = Path(__file__).parents[2]
@@ -15,7 +16,7 @@ PAGES = [
     *sorted((TOP / "docs").rglob("*.md")),
 ]
 START = ("concepts", "install", "first-cluster", "quorum", "replication")
-TASKS = dict(re.findall(r"(?ms)^## (.*?)\n(.*?)(?=^## |\Z)", (TOP / "docs/tasks.md").read_text(encoding="utf-8")))
+TASKS = {heading: section(heading) for heading in task_pages()}
 
 
 def named(page):
@@ -54,7 +55,7 @@ def test_each_task_states_its_purpose_before_its_commands():
 
 
 def test_the_commands_of_the_tasks_are_there_with_their_options():
-    for line in re.findall(r"(?m)^sundog (.*)", "".join(TASKS.values())):
+    for line in re.findall(r"(?m)^(?:n\d# )?sundog (.*)", "".join(TASKS.values())):
         parse(sundog, shlex.split(line, comments=True))
 
 

@@ -5,9 +5,9 @@ from typing import Any, Iterator
 
 import pytest
 
+from lab.manual import commands
 from lab.site import COORDINATOR, RESTARTS_WITHIN_S, Site, layout
 from sunlab.lab import Lab
-from unit.daemon.remote_events.test_remote_events import task
 
 pytestmark = pytest.mark.lab
 MONITOR = "svc:/system/sundog/monitor:default"
@@ -74,8 +74,8 @@ def test_hanging_probe_is_unknown_and_failing_probe_restarts_the_resource(site: 
 
 
 def test_documented_log_and_alert_commands_work(site: Site) -> None:
-    assert site.sh("n1", " && ".join(task("Read the cluster log"))).count("backup begins") == 2
-    assert "file: sent" in site.sh("n1", " && ".join(task("Test the alerts")))
+    assert site.sh("n1", " && ".join(commands("Read the cluster log"))).count("backup begins") == 2
+    assert "file: sent" in site.sh("n1", " && ".join(commands("Test the alerts")))
     assert site.control("n1").ask(op="alert-test")["alerts"][0]["ok"]
     assert site.sh("n1", "cat /var/tmp/told").count("site: this is a test of alert file") == 2
 

@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from lab.manual import commands
 from lab.single_host import code_blocks, single_host
 
 pytestmark = pytest.mark.lab
@@ -113,8 +114,7 @@ def test_host_monitors_check_a_host_and_a_zone_while_the_coordinator_is_paused(s
 
 def test_nothing_is_restarted_while_the_monitor_is_frozen_or_the_resource_suspended(site):
     (freeze, thaw), (suspend, resume) = (
-        code_blocks("tasks.md", task)[0].splitlines()
-        for task in ("Freeze a monitor", "Put a resource into maintenance mode")
+        commands(task) for task in ("Freeze a monitor", "Put a resource into maintenance mode")
     )
     server = site.sh("n1", "cat /var/tmp/pid")
     site.sh("n1", f"{freeze}\nrmdir /var/tmp/pages")
@@ -128,7 +128,7 @@ def test_nothing_is_restarted_while_the_monitor_is_frozen_or_the_resource_suspen
     assert site.sh("n1", "cat /var/tmp/pid") != server
     site.until(
         "the check results are stored",
-        lambda: "restart: 2 bad results in a row" in site.sh("n1", code_blocks("tasks.md", "Tune a monitor")[0]),
+        lambda: "restart: 2 bad results in a row" in site.sh("n1", code_blocks("monitoring.md", "Tune a monitor")[0]),
     )
 
 

@@ -1,13 +1,12 @@
 """Real users on real hosts: the kernel's credentials, RBAC, svcadm, PAM, and a console outside the cluster."""
 
 import json
-import re
 import subprocess
-from pathlib import Path
 
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
+from lab.manual import commands
 from lab.site import Site, layout
 from sundog.console.metrics import METRICS
 from sunlab.demo import console
@@ -18,7 +17,6 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(400)]
 NODES = ("n1", "n2", "n3")
 PASSWORD = "pässword 1"
 PATIENCE_S = 90
-TASKS = (Path(__file__).parents[3] / "docs/tasks.md").read_text(encoding="utf-8")
 WEB = """  web:
     nodes: [n1, n2, n3]
     resources:
@@ -49,9 +47,9 @@ for _ in range(800):
 
 
 def run_documented_commands(site, node, heading):
-    """Run the commands under a heading of docs/tasks.md, and return their output."""
-    commands = re.search(rf"## {heading}\n.*?```\w*\n(.*?)```", TASKS, re.DOTALL)[1]
-    return site.lab.exec(node, ["sh", "-ec", commands], timeout=PATIENCE_S).stdout
+    """Run the commands of a task in docs/tasks.md, and return their output."""
+    script = "\n".join(commands(heading))
+    return site.lab.exec(node, ["sh", "-ec", script], timeout=PATIENCE_S).stdout
 
 
 def as_ann(site, node, line):

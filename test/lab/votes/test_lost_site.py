@@ -1,17 +1,18 @@
-"""Runs verbatim the sections of docs/disaster-recovery.md on a lost quorum disk and a lost majority."""
+"""Runs verbatim the sections of the manual on a lost quorum disk and a lost majority."""
 
 import re
 from pathlib import Path
 
 import pytest
 
+from lab.manual import DOCS, section
 from lab.reusable_site import PATIENCE_S, LabCache, ReusableSite
 from lab.site import COORDINATOR, layout
 from lab.terminal import Step, Terminal
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(600)]
 
-PAGE = Path(__file__).parents[3] / "docs/disaster-recovery.md"
+PAGES = {"Replace a quorum disk": DOCS / "nodes.md", "A lost majority": DOCS / "disaster-recovery.md"}
 NET = 171
 OLD_DISK = "c0t5d0s6"
 NEW_DISK = "c0t6d0s6"
@@ -31,7 +32,7 @@ def write_lab_files(folder: Path) -> Path:
 
 def steps(heading: str) -> list[Step]:
     """Return the commands of the first example under a heading, each with the output that the page shows."""
-    block = PAGE.read_text(encoding="utf-8").partition(f"## {heading}\n")[2].split("```")[1]
+    block = section(heading, PAGES[heading]).split("```")[1]
     return [Step(*found) for found in re.findall(r"^(n\d)# ([^\n]*)\n(.*?)(?=^n\d# |\Z)", block, re.M | re.S)]
 
 
@@ -58,7 +59,7 @@ def test_quorum_disk_is_replaced_and_quorum_is_forced_after_a_site_loss(keeper: 
     for node in site.nodes:
         site.lab.disk(node, OLD_DISK, "fail")
     assert "the cluster has quorum" in site.sh("n2", "sundog quorum force --yes 2>&1 || :")
-    type_section(site, "A lost quorum disk")
+    type_section(site, "Replace a quorum disk")
     site.until("the new disk votes", lambda: site.all_vote("n2"), PATIENCE_S)
 
     # n1 continues with the disk for a while, so that it has the higher ballot and the newer ledger when it is lost.

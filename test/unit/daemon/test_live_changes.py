@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from lab.manual import commands
 from sundog.core.ledger import formats
 from sundog.resource.parts import smf_instances
 from virtual.resources import Task
@@ -15,13 +16,11 @@ from virtual.three_nodes import run_on_three_nodes, wait_until_online
 
 pytestmark = pytest.mark.slow
 
-TASKS = Path(__file__).parents[3] / "docs/tasks.md"
 WITHIN_S = 30
 
 
 def documented_commands(heading):
-    block = TASKS.read_text().split(f"## {heading}\n")[1].split("```")[1]
-    return [shlex.split(line, comments=True) for line in block.strip().splitlines()]
+    return [shlex.split(line) for line in commands(heading)]
 
 
 async def wait_until_ready(cluster):

@@ -1,7 +1,6 @@
 """Balancing, forecasts and failback windows on three complete daemons, with the commands of docs/tasks.md."""
 
 import asyncio
-import re
 import shlex
 import time
 from collections import Counter
@@ -9,10 +8,10 @@ from types import SimpleNamespace
 
 import pytest
 
+from lab.manual import commands
 from sundog.cli.main import run
 from sundog.core.lead import failback
 from sundog.daemon import failback_windows
-from unit.config.test_docs import TOP
 from virtual.three_nodes import run_on_three_nodes, wait_until_online
 
 pytestmark = pytest.mark.slow
@@ -21,11 +20,10 @@ GROUPS = ("web", "a", "b", "c", "d")
 
 
 async def run_documented_task(cluster, heading):
-    """Run the commands under a heading of docs/tasks.md, and return their exit statuses."""
-    block = re.search(f"## {heading}\n.*?```\n(.*?)```", (TOP / "docs/tasks.md").read_text(encoding="utf-8"), re.DOTALL)
+    """Run the commands of a task in docs/tasks.md, and return their exit statuses."""
     return [
         await asyncio.to_thread(run, ["--control", cluster["n3"].control, *shlex.split(line, True)[1:]])
-        for line in block[1].splitlines()
+        for line in commands(heading)
     ]
 
 

@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 
+from lab.manual import section
 from sundog.cli.main import run
 from sundog.kinds import Condition
 from sundog.monitor.parts.connection import CheckContext
@@ -248,7 +249,7 @@ def test_odbc_finds_a_named_source_and_the_lag_by_a_query(server, tmp_path):
 
 
 def test_the_task_in_the_manual_works_as_typed(server, sql, tmp_path, monkeypatch, capsys):
-    task = (Path(__file__).parents[3] / "docs/tasks.md").read_text().partition("## Monitor a database")[2]
+    task = section("Monitor a database")
     command = re.search(r"sundog (.*?) +#", task)[1]
     monitor = re.search(r"`(sql: .*?)`", task)[1]
     sql(f"create user monitor password '{SECRET}'")

@@ -48,7 +48,7 @@ async def operate_groups(cluster, ann):
         assert cluster.owner() == "n2"
     assert "are cleared" in (await run_task(ann, "Clear a group's failures"))[0]
     assert "accepts the resource identities" in (await run_task(ann, "Accept a replaced pool"))[0]
-    explained, logged = await run_task(ann, "Find out why a group is offline")
+    explained, logged = await run_task(ann, "A group stays offline")
     assert "n3" in explained and "GROUP-ONLINE" in logged
 
 

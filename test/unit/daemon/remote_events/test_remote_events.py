@@ -3,11 +3,11 @@
 import asyncio
 import base64
 import os
-from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
 
+from lab.manual import commands
 from sundog.cli.main import run
 from sundog.clusterpro.commands import clprexec
 from sundog.config.load import parse
@@ -34,12 +34,6 @@ mode: single
 key_file: {folder}/own
 groups: {{web: {{resources: {{app: {{type: task, start: x}}}}}}}}
 """
-
-
-def task(heading):
-    """Return the commands under a heading of docs/tasks.md."""
-    block = (Path(__file__).parents[4] / "docs/tasks.md").read_text().split(f"## {heading}\n")[1].split("```")[1]
-    return [line.partition("#")[0].strip() for line in block.strip().splitlines()]
 
 
 class Side(VirtualCluster):
@@ -118,7 +112,7 @@ def test_owner_carries_out_event_once_whichever_node_receives_it(tmp_path, capsy
         async def typed(line):
             return await asyncio.to_thread(run, ["--control", data["data"].control, *line.split()[1:]])
 
-        assert [await typed(line) for line in task("Send an event to another cluster")] == [0, 0]
+        assert [await typed(line) for line in commands("Send an event to another cluster")] == [0, 0]
         assert capsys.readouterr().out.count("the restart of web.app is done") == 3 and len(starts) == 2
         for words, error in (("shop bad", "status 1"), ("shop other", "has no other"), ("x y", "no remote cluster")):
             assert await typed(f"sundog event send {words}") == 1 and error in capsys.readouterr().err
