@@ -140,7 +140,9 @@ nav:
       - developer/add-a-type.md
       - developer/libraries.md
       - developer/lab.md
+      - developer/lab-nodes.md
       - developer/simulation.md
+      - developer/formal-models.md
       - developer/virtual-time.md
       - developer/measurements.md
       - reference/control.md

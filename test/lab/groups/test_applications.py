@@ -251,7 +251,7 @@ def test_servers_survive_a_switchover_a_hang_and_a_power_cut(site):
     for name, pid in hung.items():
         site.until(f"{name} is restarted", lambda: main_pid(site, second, name) not in ("", pid), WITHIN_S)  # noqa: B023
     until_healthy(site, second)
-    # PostgreSQL's recovery ends with a checkpoint, whose fsyncs zfs-fuse ignores (docs/developer/lab.md, "ZFS").
+    # PostgreSQL's recovery ends with a checkpoint, whose fsyncs zfs-fuse ignores (docs/developer/lab-nodes.md).
     site.sh(second, "zfs snapshot shop@checkpoint && zfs destroy shop@checkpoint")
     assert_serves_and_write(site, second, 2)
 
