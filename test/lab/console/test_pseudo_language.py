@@ -40,7 +40,7 @@ PRODUCTS += " NFS SMB URL"
 NAMES = "root shop legacy gone web db data zone ip server orders app pg private public shopweb shopdb log"
 #: The types and keys of the shop, its HTTP status, and the brands of zones.
 SHOP_WORDS = "http syslog zpool exec floating-ip pool address start config program OK solaris lipkg ipkg sparse pkgsrc"
-SHOP_WORDS += " monitor-test"  # an operation of the API, in an audit entry
+SHOP_WORDS += " monitor-test preflight rehearse"  # the names of API operations, in audit entries
 VIEWS = ("overview", "groups", "groups/web", "groups/db", "hosts", "hosts/n1", "monitors", "availability")
 VIEWS += ("incidents", "events", "what-if?fail=n1", "what-if?fail=n1,n2", "operations")
 OUTPUT = "/data: write error"
