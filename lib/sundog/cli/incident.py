@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from typing import TYPE_CHECKING, Sequence, cast
+from typing import TYPE_CHECKING, Callable, Sequence, cast
 
 import click
 
@@ -16,7 +16,9 @@ from sundog.control.client import Control
 from sundog.control.operation_table import UNSUPPORTED
 from sundog.errors import ConfigProblem, SundogError
 from sundog.incident import queries, render
+from sundog.incident.entry_messages import is_from_earlier_release
 from sundog.incident.history_files import DIRECTORY
+from sundog.language.matching import localise
 from sundog.language.records import localise_entry
 from sundog.language.translation import translate
 from sundog.messages import msg
@@ -24,7 +26,7 @@ from sundog.support.fetch_journal_entries import report_skipped
 from sundog.terminal import formatting
 
 if TYPE_CHECKING:
-    from sundog.control.replies.history import IncidentGroup, IncidentsReply
+    from sundog.control.replies.history import IncidentGroup, IncidentReport, IncidentsReply
 
 #: If the coordinator has not updated the history files within this time, they are read as they are.
 _FETCH_S = 6.0
@@ -82,11 +84,16 @@ def list_incidents(session: Session, lines: int, planned: bool, directory: str) 
             formatting.format_clock_time(incident["began"]),
             incident["lasted"],
             _describe_with_downtime(incident["headline"], incident["groups"]),
-            incident["cause"],
+            _choose_translator(incident)(incident["cause"]),
         )
         for incident in incidents
     ]
     session.print_result(formatting.table(COLUMNS, rows) if rows else msg("no incidents are recorded"), answer)
+
+
+def _choose_translator(incident: IncidentReport) -> Callable[[str], str]:
+    """Only the entries of an earlier release, which have no IDs, are translated by their wording."""
+    return localise if any(map(is_from_earlier_release, incident.get("entries", ()))) else translate
 
 
 def _describe_with_downtime(headline: str, groups: Sequence[IncidentGroup]) -> str:
@@ -122,7 +129,9 @@ def show_incident(session: Session, incident: str, directory: str) -> None:
         raise ConfigProblem(msg("no incidents are recorded"), msg("see 'sundog log' for the journal"))
     details = answer["incidents"][0]
     session.print_result(
-        translate(details["headline"] + "\n\n" + render.render_report(details, translate, localise_entry)).rstrip(),
+        translate(
+            details["headline"] + "\n\n" + render.render_report(details, _choose_translator(details), localise_entry)
+        ).rstrip(),
         {"ok": True, "incident": details, "skipped": answer["skipped"]},
     )
 

@@ -15,6 +15,7 @@ from sundog.durations import format_seconds
 from sundog.incident import queries
 from sundog.incident.failover_timeline import PHASE_KINDS, GroupMove, TimelinePhase, TimelineStep, from_plain
 from sundog.incident.history_files import DIRECTORY
+from sundog.language.records import localise_reason
 from sundog.language.translation import translate
 from sundog.messages import join, msg
 from sundog.support.fetch_journal_entries import report_skipped
@@ -105,7 +106,7 @@ def format_timeline(group: str, moves: Sequence[GroupMove], width: int) -> str:
                 group=group,
                 start_time=format_start_time(moves[-1]),
                 route=describe_route(moves[-1]),
-                why=moves[-1].why,
+                why=localise_reason(moves[-1].why, None),
             ),
             width,
         ),
@@ -118,7 +119,7 @@ def format_timeline(group: str, moves: Sequence[GroupMove], width: int) -> str:
             move.target or "-",
             *(format_duration(move.lasted(kind)) for kind in PHASE_KINDS),
             _format_downtime(move),
-            move.why or "-",
+            localise_reason(move.why, None) or "-",
         )
         for move in reversed(moves)
     ]
