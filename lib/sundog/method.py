@@ -19,7 +19,7 @@ import gc
 import os
 import sys
 
-from sundog import platforms, runtime
+from sundog import platforms, polling, runtime
 from sundog.control.connection import CONTROL, TIMEOUT_MULTIPLIER_FILE, Connection, ask_for_ids
 from sundog.errors import ConfigProblem, NotPermitted, SundogError
 from sundog.messages import msg
@@ -73,8 +73,7 @@ class CoordinatorClient:
 
         Wait up to `within_s` for the coordinator to become available, then raise CoordinatorUnavailable.
         """
-        deadline = runtime.current().monotonic() + within_s
-        while True:
+        for _ in polling.attempts(within_s, RECONNECT_INTERVAL_S):
             try:
                 return self.exchange(request)
             except PermissionError:
@@ -82,13 +81,12 @@ class CoordinatorClient:
             except OSError as error:
                 # The coordinator has not started yet, or has just exited. Its successor can serve the request too.
                 self.close()
-                if runtime.current().monotonic() >= deadline:
-                    commands = platforms.current().commands
-                    raise CoordinatorUnavailable(
-                        msg("the coordinator does not respond on {path}: {error}", path=self.path, error=error),
-                        commands.explain(commands.daemon_name("coordinator")),
-                    ) from None
-            runtime.current().sleep(RECONNECT_INTERVAL_S)
+                last_error = error
+        commands = platforms.current().commands
+        raise CoordinatorUnavailable(
+            msg("the coordinator does not respond on {path}: {error}", path=self.path, error=last_error),
+            commands.explain(commands.daemon_name("coordinator")),
+        )
 
     def exchange(self, request: dict[str, Any]) -> dict[str, Any]:
         if self.connection is None:

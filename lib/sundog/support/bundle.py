@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, Callable, Mapping
 from sundog import platforms
 from sundog.control.replies.status import ClusterStatus
 from sundog.errors import SundogError
+from sundog.json_lines import encode_line
 from sundog.message_codec import attach
 from sundog.messages import msg, strerror, text_of
 from sundog.secret import redaction
@@ -166,7 +167,7 @@ def cluster_log(session: DiagnosticClient) -> str:
     from sundog.support.fetch_journal_entries import read_cluster_journal
 
     return "".join(
-        json.dumps(attach(entry)) + "\n"
+        encode_line(attach(entry)).decode()
         for entry in read_cluster_journal(session, RECENT_ENTRIES, False, EntryFilter())
     )
 

@@ -1,4 +1,4 @@
-"""Causes as the text that formats 1 and 2 store. This is the only module that parses Sundog's own sentences.
+"""Converts causes to and from the sentences that formats 1 and 2 store.
 
 Before format 3 a ledger, a report and a journal entry had only a sentence, and nodes of those versions decide by its
 wording. So these templates are a wire format and must never change. To reword what people see, edit sentences.py.

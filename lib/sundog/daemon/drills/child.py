@@ -54,6 +54,7 @@ async def _run(
 
     def read_lines() -> None:
         nonlocal pending
+        # Unlike LineBuffer.feed, this limits the memory that a line without an end can take.
         *lines, pending = (pending[-_READ_BYTES:] + (output.read(_READ_BYTES) or b"")).split(b"\n")
         for line in lines:
             take_line(line)

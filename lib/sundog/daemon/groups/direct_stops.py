@@ -4,6 +4,7 @@ import asyncio
 from functools import partial
 from typing import Callable, NamedTuple
 
+from sundog import polling
 from sundog.config.model import Group
 from sundog.daemon.groups.layered_stop import RETRY_PERIOD_S
 from sundog.daemon.groups.state_machine_types import DirectStop, with_dependents
@@ -58,15 +59,15 @@ class DirectStopper:
         The stop is retried while the host cannot create a process, because that failure says nothing about the
         resource.
         """
-        until = self._loop.time() + RETRY_PERIOD_S
-        while True:
+        async for _ in polling.attempts_async(RETRY_PERIOD_S, RETRY_INTERVAL_S):
             try:
                 await in_thread(self._loop, partial(self.sweep, group, resource))
                 return
+            except CommandMissing:
+                raise
             except CommandNotRun as error:
-                if isinstance(error, CommandMissing) or self._loop.time() >= until:
-                    raise
-            await asyncio.sleep(RETRY_INTERVAL_S)
+                last_error = error
+        raise last_error
 
 
 def _has_nothing_to_stop(order: DirectStop, resource: str, error: SundogError) -> bool:

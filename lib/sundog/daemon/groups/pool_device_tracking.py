@@ -7,7 +7,7 @@ import asyncio
 from functools import partial
 from typing import Callable, Collection, Iterator, Optional
 
-from sundog import runtime
+from sundog import polling, runtime
 from sundog.core.group import pool_device_records
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, GroupEntry, Ledger
@@ -95,8 +95,9 @@ class PoolDeviceRecorder:
             pool = (await wait_for(asyncio.shield(check), RECORD_TIMEOUT_S)).get(unit)
         except asyncio.TimeoutError:
             return
-        while pool is not None and self._is_pending(pool) and self._loop.time() < deadline:
-            await asyncio.sleep(host_speed.scale(_POLL_S))
+        if pool is not None:
+            left_s = deadline - self._loop.time()
+            await polling.wait_until_async(lambda: not self._is_pending(pool), left_s, host_speed.scale(_POLL_S))
 
     def _join_check_of_started(self, unit: Unit) -> "asyncio.Task[dict[Unit, WatchedPool]]":
         """Return the next check that begins. All pools that start while another check runs share it."""

@@ -8,6 +8,7 @@ running without a coordinator (detach_leaving_groups_running.py).
 import asyncio
 from typing import Any, Awaitable, Callable, Coroutine, Protocol
 
+from sundog import polling
 from sundog.config import start_stop_timeouts
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
@@ -112,11 +113,12 @@ async def await_current_ledger(daemon: HandoverContext) -> None:
     node = daemon.node
     beat_s = daemon.cluster.timing.beat_s
     began_at = daemon.loop.time()
-    while node.leased_from < began_at and daemon.loop.time() < began_at + _LEDGER_SYNC_HEARTBEATS * beat_s:
+    async for _ in polling.attempts_async(_LEDGER_SYNC_HEARTBEATS * beat_s, beat_s / 10):
+        if node.leased_from >= began_at:
+            return
         matters = daemon.execution.active() and not daemon.execution.shutting_down.is_set()
         if not matters or node.leader in (None, daemon.name):
             return
-        await asyncio.sleep(beat_s / 10)
 
 
 async def _wait_for_retry(daemon: HandoverContext, pause_s: float) -> None:

@@ -5,6 +5,7 @@ import json
 import os
 from functools import partial
 
+from sundog import polling
 from sundog.alertd import legacy_receipts, queue
 from sundog.alertd.sender_election import STALE_S
 from sundog.alertd.status_report import SILENT, UNUSED
@@ -58,15 +59,13 @@ async def _sender_state(call: SharedCall, fresh: bool) -> str:
     """
     loop = call.daemon.loop
     began = call.daemon.loop.time()
-    while True:
+    async for _ in polling.attempts_async(STALE_S, _POLL_S):
         summary = call.daemon.alerting.summary()
         waited_s = loop.time() - began
         has_reported = summary["age_s"] is not None and summary["age_s"] < waited_s - _POLL_S / 2
         if not fresh or has_reported or summary["state"] in (UNUSED, SILENT):
             return str(summary["state"])
-        if waited_s >= STALE_S:
-            return SILENT
-        await asyncio.sleep(_POLL_S)
+    return SILENT
 
 
 def _merge_row(row: Answer, other: Answer, node: str) -> None:

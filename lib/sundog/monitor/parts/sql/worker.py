@@ -125,6 +125,7 @@ def main() -> None:
     channel = socket.socket(fileno=0)
 
     def send(message: dict[str, Any]) -> None:
+        # A driver may return values that encode_line rejects, such as dates and decimals.
         channel.sendall(json.dumps(attach(message), default=str).encode() + b"\n")
 
     worker = DriverWorker(send)
