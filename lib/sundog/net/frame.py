@@ -66,6 +66,11 @@ def encode_frame(frame: Frame, cluster: bytes, key: bytes) -> bytes:
     return text + mac(key, text)
 
 
+def frame_overhead_bytes(sender: str, boot_id: str) -> int:
+    """Return how much longer a datagram is than its body."""
+    return _HEADER.size + len(sender.encode()) + len(boot_id.encode()) + _MAC_BYTES
+
+
 def claimed_cluster_id(datagram: bytes) -> bytes:
     """Return the cluster ID in a datagram's header, unverified. `decode_frame` verifies it."""
     return datagram[len(MAGIC) + 1 : len(MAGIC) + 9]

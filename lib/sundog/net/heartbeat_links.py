@@ -20,11 +20,11 @@ from sundog.core.messages.frames import Body, Heartbeat, Refused, Told, Write
 from sundog.messages import msg, strerror
 from sundog.net.codec import BodyPacker, FrameError
 from sundog.net.fragments import split_body
-from sundog.net.frame import NO_SESSION, Frame, claimed_cluster_id, decode_frame, encode_frame
+from sundog.net.frame import NO_SESSION, Frame, claimed_cluster_id, decode_frame, encode_frame, frame_overhead_bytes
 from sundog.net.frame_cluster_id import ClusterIdSelector
 from sundog.net.receive_pacing import ReceivePacer
 from sundog.net.replay_filter import FIRST, GREET, NEW, PeerRun, ReplayFilter
-from sundog.net.serial_link import SerialLine
+from sundog.net.serial_link import PACKET_PAYLOAD_BYTES, SerialLine
 
 _RETRY_BIND_S = 1.0
 _MAX_BATCH = 64
@@ -374,12 +374,23 @@ class HeartbeatLinks:
             for link in self._peers.get(to, ()):
                 self.greet(link, to)
             return
-        packed = self._packer.pack(body, self._wire_format(to, body))
+        packed = self._pack(to, body)
         for run in runs:
             self._send_to_run(to, run, packed, type(body).__name__)
         if isinstance(body, Write):
             self._pace.record_write(self.loop.time())
             self._reschedule_poll()
+
+    def _pack(self, to: str, body: Body) -> bytes:
+        """Encode a body. On a serial line, message IDs must not keep a heartbeat from overtaking a ledger."""
+        packed = self._packer.pack(body, self._wire_format(to, body))
+        if not isinstance(body, Heartbeat) or self._lines.keys().isdisjoint(self._peers.get(to, ())):
+            return packed
+        room = PACKET_PAYLOAD_BYTES - frame_overhead_bytes(self.name, self.boot_id)
+        if len(packed) <= room:
+            return packed
+        english = self._packer.pack(body)
+        return english if len(english) <= room else packed
 
     def _wire_format(self, to: str, body: Body) -> int:
         """Return the format of a frame. A node that is too old to be admitted must still be able to read why."""
