@@ -123,8 +123,6 @@ def _write_incarnation(path: str, text: bytes) -> None:
     try:
         write_atomically(path, text)
     except OSError as error:
-        with contextlib.suppress(OSError):
-            os.unlink(temp_path(path))
         if error.errno not in DISK_FULL_ERRNOS or _read_number(path) == 0:
             raise
         with open(path, "r+b", buffering=0) as file:

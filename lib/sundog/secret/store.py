@@ -5,7 +5,6 @@ the secret back. The index has a salted digest of each value, which reveals a fi
 is neither overwritten by the same version nor passed to other nodes. All calls block.
 """
 
-import contextlib
 import hashlib
 import json
 import os
@@ -18,7 +17,6 @@ from sundog.config.install import (
     DIRECTORY,
     PRIVATE_MODE,
     sync_directory,
-    temp_path,
     write_atomically,
     write_failure_hint,
 )
@@ -182,16 +180,12 @@ class SecretStore:
 
     def _write(self, name: str, value: Optional[str], previous: Optional[SecretVersion]) -> None:
         path = self.path(name)
-        try:
-            if value is not None:
-                os.makedirs(self.etc, 0o755, exist_ok=True)
-                write_atomically(path, value.encode(), PRIVATE_MODE)
-            elif previous is not None and previous.digest and os.path.lexists(path):
-                os.unlink(path)
-                sync_directory(self.etc)
-        finally:
-            with contextlib.suppress(OSError):
-                os.unlink(temp_path(path))
+        if value is not None:
+            os.makedirs(self.etc, 0o755, exist_ok=True)
+            write_atomically(path, value.encode(), PRIVATE_MODE)
+        elif previous is not None and previous.digest and os.path.lexists(path):
+            os.unlink(path)
+            sync_directory(self.etc)
 
     def check_change(self, name: str, value: Optional[str]) -> None:
         """Raise ConfigProblem unless the secret can be set, or removed if `value` is None."""
