@@ -147,5 +147,5 @@ def _as_number(value: Any) -> int:
 
 def _as_text(value: Any, pattern: re.Pattern[str]) -> str:
     if not isinstance(value, str) or not pattern.fullmatch(value):
-        raise ValueError(msg("{text:.60} is not a valid name or value", text=ascii(value)))
+        raise ValueError(msg("{text} is not a valid name or value", text=ascii(value)[:60]))
     return value

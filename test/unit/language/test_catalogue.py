@@ -21,6 +21,8 @@ from sundog.language.translation import translate
 
 #: The files with the texts of other programs. A translation there may leave out a value that is English.
 NOT_EXTRACTED = ("click", "errno")
+#: Only numbers are formatted. A precision would cut a text in the English, and leave it whole in the arguments.
+NUMBER_FORMAT = re.compile(r"[+#]?\d{0,2},?([doxX]|(\.\d{1,2})?[fg%])?")
 each_language = pytest.mark.parametrize("language", sorted(LANGUAGES.keys() - {ENGLISH}))
 
 
@@ -75,13 +77,38 @@ def is_well_formed(call):
     given = {keyword.arg for keyword in call.keywords}
     if not all(isinstance(template, ast.Constant) for template in templates):
         return not any(isinstance(template, (ast.JoinedStr, ast.IfExp, ast.BinOp)) for template in templates)
-    if not given or None in given:
+    implied = {"count"} if call.func.id == "msg_plural" else set()
+    if not (given or implied) or None in given:
         return True
-    shown = {name for template in templates for _, name, _, _ in Formatter().parse(template.value)} - {None}
-    return shown ^ given <= ({"count"} if call.func.id == "msg_plural" else set())
+    fields = [field for template in templates for field in Formatter().parse(template.value)]
+    shown = {name for _, name, _, _ in fields} - {None}
+    return shown ^ given <= implied and all(NUMBER_FORMAT.fullmatch(spec) for _, _, spec, _ in fields if spec)
 
 
-def test_templates_are_not_computed_and_show_all_their_arguments():
+@pytest.mark.parametrize(
+    "source",
+    [
+        "msg('{a}', b=1)",
+        "msg('{a: b}', a=1)",
+        "msg('{a:.60}', a=text)",
+        "msg_plural('one {a}', '{count} {a}', 2)",
+    ],
+)
+def test_call_that_would_raise_or_hide_a_value_is_noticed(source):
+    assert not is_well_formed(ast.parse(source, mode="eval").body)
+
+
+def is_faulty(node):
+    if isinstance(node, ast.Compare):
+        return any(map(is_message_call, (node.left, *node.comparators)))
+    return is_message_call(node) and not is_well_formed(node)
+
+
+def is_message_call(node):
+    return isinstance(node, ast.Call) and getattr(node.func, "id", "") in PYTHON_KEYWORDS
+
+
+def test_templates_are_not_computed_or_compared_and_show_all_their_arguments():
     """An argument that no template shows would be stored all the same, and nothing would mask a secret in it."""
     sources = {path: path.read_text(encoding="utf-8") for path in ROOT.rglob("*.py")}
     wrong = [
@@ -89,7 +116,7 @@ def test_templates_are_not_computed_and_show_all_their_arguments():
         for path, source in sources.items()
         if "sundog.messages" in source
         for node in ast.walk(ast.parse(source))
-        if isinstance(node, ast.Call) and getattr(node.func, "id", "") in PYTHON_KEYWORDS and not is_well_formed(node)
+        if is_faulty(node)
     ]
     assert wrong == []
 

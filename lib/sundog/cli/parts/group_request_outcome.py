@@ -215,7 +215,7 @@ def awaits_replica_reports(entry: Optional[GroupStatus]) -> bool:
     if any(copy["cause"] for copy in copies):
         return False
     states = [copy["state"] for copy in copies if copy["state"] != "none"]
-    return msg("unknown") in states or states == ["foreign"]
+    return "unknown" in states or states == ["foreign"]
 
 
 def placement_failure(explanation: GroupExplanation) -> Optional[GoalOutcome]:

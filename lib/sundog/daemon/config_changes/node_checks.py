@@ -301,6 +301,7 @@ def _report_unready_copies(daemon: NodeCheckContext, new: Cluster, results: Mapp
             )
             if not result["checked"]:
                 result["warnings"].append(effect)
+            # Nodes send each problem as "RESOURCE: TEXT", so that form must not change.
             for problem in result.get("lacks", {}).get(name, ()):
                 if problem.partition(": ")[0] == group.replica.resource:
                     result["errors"].append(msg("{effect}; {problem}", effect=effect, problem=problem))
