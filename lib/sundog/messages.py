@@ -31,7 +31,9 @@ class Message(str):
     parts: tuple[str, ...] = ()
 
     def format(self, /, *positional: object, **arguments: object) -> str:
-        if positional or self.parts or self.arguments:
+        # click 8.0 has the template "Error: {e.message}". An argument that is kept as text has no such member.
+        reads_members = any(_has_placeholder(self.template, name, ".[") for name in arguments)
+        if positional or self.parts or self.arguments or reads_members:
             return super().format(*positional, **arguments)
         used = {name: value for name, value in arguments.items() if _has_placeholder(self.template, name)}
         return msg_in(self.context, self.template, **used) if used or "{" not in self else super().format()
@@ -142,5 +144,5 @@ def _create(wording: str, template: str, arguments: dict[str, object]) -> Messag
     return message
 
 
-def _has_placeholder(template: str, name: str) -> bool:
-    return any("{" + name + end in template for end in "}:!")
+def _has_placeholder(template: str, name: str, ends: str = "}:!") -> bool:
+    return any("{" + name + end in template for end in ends)

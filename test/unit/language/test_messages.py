@@ -60,6 +60,11 @@ def test_template_that_is_filled_later_keeps_only_the_values_that_it_shows():
     assert msg("on {node}").format(node="n1", password="secret").arguments == {"node": "n1"}
 
 
+def test_template_of_a_library_may_read_members_of_its_values():
+    assert msg("Error: {e.strerror}").format(e=OSError(1, "refused")) == "Error: refused"
+    assert msg("{name}: {values[0]}").format(name="port", values=[80]) == "port: 80"
+
+
 def test_masked_secret_is_in_no_argument():
     text = clean(msg("bad: {reply}", reply="hunter2\nis wrong"), secrets=["hunter2"])
     assert translate(text, PSEUDO) == "ƀáď: *** is wrong"
