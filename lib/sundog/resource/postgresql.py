@@ -42,11 +42,22 @@ ACCEPTING = 0
 REJECTING = 1
 #: Since version 10, this line of postmaster.pid has the server's state.
 STATE_LINE = 7
+READY_STATES = ("ready", "standby")
+#: A start reads the state this many times, 20 ms apart, between two listings of the processes.
+STATE_READS = 25
+#: Takes the pid file and a number of reads. Prints the file after these, or as soon as the server is ready.
+_WAIT_FOR_STATE = (
+    'left=$2; while [ $left -gt 0 ] && [ -f "$1" ]; do '
+    f'while read -r line; do case $line in {"|".join(READY_STATES)}) left=1;; esac; done <"$1"; '
+    'left=$((left - 1)); [ $left = 0 ] || sleep 0.02; done; [ -f "$1" ] && cat "$1"'
+)
 _END_OF_VALUE = "sundog-end-of-value"
-#: Takes the names of parameters as one argument, and then the server's command line.
+#: Takes the names of parameters as one argument, and then the server's command line. The server prints only one
+#: parameter in a run, so the runs overlap, and each line begins with its parameter's name.
 _PRINT_PARAMETERS = (
-    "names=$1; program=$2; shift 2; "
-    f'for name in $names; do "$program" -C $name "$@" || exit; echo {_END_OF_VALUE}; done'
+    "names=$1; program=$2; shift 2; for name in $names; do "
+    f'{{ "$program" -C $name "$@" && echo {_END_OF_VALUE}; }} | '
+    'while IFS= read -r line; do printf "%s\\n" "$name: $line"; done & done; wait'
 )
 
 
@@ -70,6 +81,17 @@ def major_version(installation: Installation) -> str:
 
 def _split_list(value: str) -> list[str]:
     return [item.strip().strip('"') for item in value.split(",") if item.strip()]
+
+
+def _parse_state(pid_file_text: str) -> str:
+    return "".join(pid_file_text.splitlines()[STATE_LINE:][:1]).strip()
+
+
+def _select_postmaster(running: Sequence[ServerProcess], pid_file_text: str) -> list[ServerProcess]:
+    """After a crash, a stale file may name a process that is now a child of the new postmaster."""
+    pids = {process.pid for process in running}
+    first_word = pid_file_text.split()[:1]
+    return [process for process in running if [str(process.pid)] == first_word and process.parent not in pids]
 
 
 class PostgreSQLServer(Application):
@@ -157,9 +179,7 @@ class PostgreSQLServer(Application):
         return self.require_program(installation.sibling("psql"))
 
     def find_main(self, running: Sequence[ServerProcess], setup: Optional[ServerSetup]) -> list[ServerProcess]:
-        # After a crash, a stale file may name a process that is now a child of the new postmaster.
-        pids = {process.pid for process in running}
-        return [process for process in self.named_in_pid_file(running, self._pid_file) if process.parent not in pids]
+        return _select_postmaster(running, self.shell.read(self._pid_file))
 
     def _options(self) -> list[str]:
         options = ["-D", self.subject]
@@ -171,10 +191,10 @@ class PostgreSQLServer(Application):
         """Return the value of each parameter, as the server reads it from its configuration."""
         command = [setup.installation.program, *self._options()]
         result = self.shell.script(_PRINT_PARAMETERS, " ".join(names), *command, user=setup.user)
-        outputs = result.out.split(f"{_END_OF_VALUE}\n")[:-1]
-        if not result.ok or len(outputs) != len(names):
+        outputs = [re.findall(rf"(?m)^{name}: (.*)$", result.out) for name in names]
+        if not result.ok or any(lines[-1:] != [_END_OF_VALUE] for lines in outputs):
             raise explain_from_output(self, msg("{title} cannot read its configuration", title=self.title), result.said)
-        return ["".join(output.splitlines()[-1:]) for output in outputs]
+        return ["".join(lines[-2:-1]) for lines in outputs]
 
     def read_settings(self, setup: ServerSetup) -> Mapping[str, Any]:
         if not setup.user.uid:
@@ -227,14 +247,17 @@ class PostgreSQLServer(Application):
             str(process.pid) == lines[0] and process.name.startswith("post") for process in list_processes(self.shell)
         )
 
-    def _read_state(self) -> str:
-        return "".join(self.shell.read(self._pid_file).splitlines()[STATE_LINE:][:1]).strip()
-
     def finish_start(self, setup: ServerSetup, running: Sequence[ServerProcess]) -> Optional[ServerSetup]:
-        """Read the state instead of connecting. Each refused connection is logged, and would look like progress."""
+        """Read the state instead of connecting. Each refused connection is logged, and would look like progress.
+
+        The processes need no new listing after the wait: a postmaster that has just changed its state is running.
+        """
         if setup.installation.numbers[0] < 10:
             return super().finish_start(setup, running)
-        return setup if self._read_state() in ("ready", "standby") and self.find_main(running, setup) else None
+        if not running:
+            return None
+        text = self.shell.script(_WAIT_FOR_STATE, self._pid_file, str(STATE_READS)).out
+        return setup if _parse_state(text) in READY_STATES and _select_postmaster(running, text) else None
 
     def list_logs(self, setup: ServerSetup) -> list[str]:
         current = re.findall(r"(?m)^stderr (.+)$", self.shell.read(f"{self.subject}/current_logfiles"))
@@ -297,7 +320,7 @@ class PostgreSQLServer(Application):
         return ServerReply(ReplyKind.REFUSED, msg("the server accepts no connection: {output}", output=message))
 
     def _explain_rejection(self, message: str) -> ServerReply:
-        state = self._read_state()
+        state = _parse_state(self.shell.read(self._pid_file))
         if state == "standby":
             return ServerReply(
                 ReplyKind.ANSWERS, msg("the server replays its log, and serves no clients (hot_standby is off)")

@@ -350,6 +350,41 @@ def test_postgresql_starts_after_a_boot_with_three_logins(create, top, monkeypat
     assert server.host.run_as.call_count == 3
 
 
+@pytest.mark.parametrize("state, pid, is_ready", [("ready", 70, True), ("ready", 71, False), ("starting", 70, False)])
+def test_one_command_waits_until_the_listed_postmaster_is_ready(top, monkeypatch, state, pid, is_ready):
+    server = Server("postgresql", top, data=str(top))
+    if state == "ready":
+        monkeypatch.setattr(server.type, "STATE_READS", 2000)
+    lines = f"{pid}\n{top}\n1\n5432\n/tmp\n*\n1 1\n"
+    (top / "postmaster.pid").write_text(f"{lines}starting\n")
+    (top / "next").write_text(f"{lines}{state:8}\n")
+    server.host.run = Mock(wraps=server.host.run)
+    setup = Mock(**{"installation.numbers": (15,)})
+    with subprocess.Popen("sleep 0.2; mv next postmaster.pid", shell=True, cwd=top):
+        final = server.application.finish_start(setup, [Mock(pid=70, parent=1)])
+    assert final is (setup if is_ready else None)
+    assert server.host.run.call_count == 1
+
+
+def test_postgresql_reads_its_parameters_side_by_side(create, top):
+    server = create("postgresql")
+    (top / "psql").touch()
+    (top / "postgres").write_text(
+        f"""#!/bin/sh
+        echo a banner
+        if [ "$1" = -C ]; then
+            echo >>{server.top}/readers
+            until [ $(wc -l <{server.top}/readers) -ge 3 ]; do sleep 0.05; done
+        fi
+        exec {POSTGRES}/postgres "$@"
+        """
+    )
+    (top / "postgres").chmod(0o755)
+    server.keys["bin"] = str(top)
+    settings = discovery.discover_setup(server.application).settings
+    assert (settings["port"], settings["sockets"]) == (str(server.port), [str(server.top)])
+
+
 def test_stale_file_that_cannot_be_removed_prevents_the_launch(create):
     server = create("postgresql")
     server.pid_file.mkdir()
