@@ -2,14 +2,14 @@
 
 import os
 import re
-from typing import Any, Mapping, Sequence
+from typing import Any, Mapping
 
 from sundog.drill.events import NotTried
 from sundog.drill.paths import ClonePaths
 from sundog.drill.server import ClonedServer
 from sundog.messages import msg
 from sundog.resource.mysql import MySQLServer
-from sundog.resource.parts.application.server import Installation, ServerSetup
+from sundog.resource.parts.application.server import ServerSetup
 from sundog.resource.postgresql import PostgreSQLServer
 
 #: With one of these files, PostgreSQL would contact a primary or an archive, or link its tablespaces anew.
@@ -41,7 +41,6 @@ _MYSQL_REFUSED = ("init-file", "ndbcluster")
 class ClonedPostgreSQL(ClonedServer, PostgreSQLServer):
     # A locale or a session's library that the host lacks lets the server start, and then fails each login.
     FAILURE_LINE = rf"{PostgreSQLServer.FAILURE_LINE}|locale is incompatible|could not (access file|load library)"
-    _major = 0
 
     @staticmethod
     def redirect(paths: ClonePaths, params: Any) -> dict[str, str]:
@@ -60,11 +59,6 @@ class ClonedPostgreSQL(ClonedServer, PostgreSQLServer):
             paths.redirect_config(f"{data}/postgresql.auto.conf")
         return {"data": data, "config": paths.redirect_config(params.config or f"{data}/postgresql.conf")}
 
-    def choose_installation(self, installed: Sequence[Installation]) -> Installation:
-        installation = super().choose_installation(installed)
-        self._major = installation.numbers[0]
-        return installation
-
     def _options(self) -> list[str]:
         settings = {
             "listen_addresses": "",
@@ -77,9 +71,10 @@ class ClonedPostgreSQL(ClonedServer, PostgreSQLServer):
             # Subscriptions and the schedulers of extensions are background workers.
             "max_worker_processes": "0",
         }
-        if self._major >= 10:
+        major = int(self._read_data_version().partition(".")[0])
+        if major >= 10:
             settings["max_logical_replication_workers"] = "0"
-        if self._major < 15:
+        if major < 15:
             settings["stats_temp_directory"] = self.user_directory
         return [*super()._options(), *(word for name, value in settings.items() for word in ("-c", f"{name}={value}"))]
 

@@ -29,6 +29,8 @@ from sundog.resource.parts.application.server import (
     StopStage,
 )
 from sundog.resource.parts.application.server_log import explain_from_output, quote_line
+from sundog.resource.parts.application.shell import SH
+from sundog.system.run import CommandResult
 
 TITLE = "PostgreSQL server"
 DRILL_ROLE = "database"
@@ -52,10 +54,13 @@ _WAIT_FOR_STATE = (
     'left=$((left - 1)); [ $left = 0 ] || sleep 0.02; done; [ -f "$1" ] && cat "$1"'
 )
 _END_OF_VALUE = "sundog-end-of-value"
-#: Takes the names of parameters as one argument, and then the server's command line. The server prints only one
-#: parameter in a run, so the runs overlap, and each line begins with its parameter's name.
+_START_PARAMETERS = ("data_directory", "unix_socket_directories", "port")
+#: Takes the data's major version, the names of parameters as one argument, and the server's command line. Prints the
+#: program's version and, if that fits, the parameters. The server prints only one parameter in a run, so the runs
+#: overlap, and each line begins with its parameter's name.
 _PRINT_PARAMETERS = (
-    "names=$1; program=$2; shift 2; for name in $names; do "
+    'major=$1; names=$2; program=$3; shift 3; version=$("$program" --version) || exit; printf "%s\\n" "$version"; '
+    'case $version in *"(PostgreSQL) $major"*) ;; *) exit 0;; esac; for name in $names; do '
     f'{{ "$program" -C $name "$@" && echo {_END_OF_VALUE}; }} | '
     'while IFS= read -r line; do printf "%s\\n" "$name: $line"; done & done; wait'
 )
@@ -151,13 +156,17 @@ class PostgreSQLServer(Application):
         version = re.search(r"\(PostgreSQL\) (\d+(?:\.\d+)*)", output)
         return Installation(program, self.PRODUCT, version[1]) if version else None
 
-    def choose_installation(self, installed: Sequence[Installation]) -> Installation:
+    def _read_data_version(self) -> str:
         major = self.shell.read(f"{self.subject}/PG_VERSION").strip()
         if not re.fullmatch(r"\d+(\.\d+)?", major):
             raise ConfigProblem(
                 msg("{subject} is not a PostgreSQL data directory: it has no valid PG_VERSION", subject=self.subject),
                 msg("check that its storage is mounted, or create the database with initdb"),
             )
+        return major
+
+    def choose_installation(self, installed: Sequence[Installation]) -> Installation:
+        major = self._read_data_version()
         for installation in installed:
             if major_version(installation) == major:
                 return installation
@@ -187,29 +196,43 @@ class PostgreSQLServer(Application):
             options += ["-c", f"config_file={self.params.config}", "-c", f"data_directory={self.subject}"]
         return options if self.params.port is None else [*options, "-p", self.params.port]
 
-    def _read_parameters(self, setup: ServerSetup, *names: str) -> list[str]:
+    def _parameters_command(self, program: str, *names: str) -> list[str]:
+        arguments = [self._read_data_version(), " ".join(names), program, *self._options()]
+        return [SH, "-c", _PRINT_PARAMETERS, "sh", *arguments]
+
+    def _parse_parameters(self, result: CommandResult, *names: str) -> list[str]:
         """Return the value of each parameter, as the server reads it from its configuration."""
-        command = [setup.installation.program, *self._options()]
-        result = self.shell.script(_PRINT_PARAMETERS, " ".join(names), *command, user=setup.user)
         outputs = [re.findall(rf"(?m)^{name}: (.*)$", result.out) for name in names]
         if not result.ok or any(lines[-1:] != [_END_OF_VALUE] for lines in outputs):
-            raise explain_from_output(self, msg("{title} cannot read its configuration", title=self.title), result.said)
+            problem = msg("{title} cannot read its configuration", title=self.title)
+            raise explain_from_output(self, problem, result.err or result.out)
         return ["".join(lines[-2:-1]) for lines in outputs]
 
+    def _read_listen_addresses(self, setup: ServerSetup) -> list[str]:
+        result = self.shell.run(self._parameters_command(setup.installation.program, "listen_addresses"), setup.user)
+        return _split_list(self._parse_parameters(result, "listen_addresses")[0])
+
+    def discovery_command(self, program: str) -> list[str]:
+        return self._parameters_command(program, *_START_PARAMETERS)
+
     def read_settings(self, setup: ServerSetup) -> Mapping[str, Any]:
+        result = self.shell.run(self.discovery_command(setup.installation.program), setup.user)
+        return self.discover_settings(setup, result)
+
+    def discover_settings(self, setup: ServerSetup, result: CommandResult) -> Mapping[str, Any]:
         if not setup.user.uid:
             raise ConfigProblem(
                 msg("{title} would run as root, which PostgreSQL refuses", title=self.title),
                 msg("chown -R postgres {subject}, and do not set user to root", subject=self.subject),
             )
-        data, directories, port = self._read_parameters(setup, "data_directory", "unix_socket_directories", "port")
+        data, directories, port = self._parse_parameters(result, *_START_PARAMETERS)
         self._require_own_data(data)
         sockets = [
             posixpath.normpath(posixpath.join(self.subject, directory))
             for directory in _split_list(directories)
             if not directory.startswith("@")
         ]
-        host = (sockets or _split_list(self._read_parameters(setup, "listen_addresses")[0]) or ["*"])[0]
+        host = (sockets or self._read_listen_addresses(setup) or ["*"])[0]
         return {
             "port": port,
             "sockets": sockets,

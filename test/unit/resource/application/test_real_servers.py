@@ -340,14 +340,14 @@ def test_directory_that_the_boot_has_removed_is_created(create, top, monkeypatch
     assert server.probe().condition is Condition.ONLINE
 
 
-def test_postgresql_starts_after_a_boot_with_three_logins(create, top, monkeypatch):
+def test_postgresql_starts_after_a_boot_with_two_logins(create, top, monkeypatch):
     monkeypatch.setattr(shell, "_VOLATILE", re.compile(f"{top}/run"))
     server = create("postgresql")
     server.configure(f"unix_socket_directories='{top}/run'")
     server.keys["bin"] = str(POSTGRES)
     server.host.run_as = Mock(wraps=server.host.run_as)
     server.start()
-    assert server.host.run_as.call_count == 3
+    assert server.host.run_as.call_count == 2
 
 
 @pytest.mark.parametrize("state, pid, is_ready", [("ready", 70, True), ("ready", 71, False), ("starting", 70, False)])
@@ -383,6 +383,22 @@ def test_postgresql_reads_its_parameters_side_by_side(create, top):
     server.keys["bin"] = str(top)
     settings = discovery.discover_setup(server.application).settings
     assert (settings["port"], settings["sockets"]) == (str(server.port), [str(server.top)])
+
+
+def test_postgresql_of_another_version_is_asked_only_for_its_version(create, top, monkeypatch):
+    server = create("postgresql")
+    (top / "postgres").write_text(f'#!/bin/sh\necho "$1" >>{server.top}/calls\necho "postgres (PostgreSQL) 99.1"\n')
+    (top / "postgres").chmod(0o755)
+    monkeypatch.setattr(server.type.PostgreSQLServer, "DIRECTORIES", (str(top), str(POSTGRES)))
+    setup = discovery.discover_setup(server.application)
+    assert (setup.installation.program, setup.settings["port"]) == (f"{POSTGRES}/postgres", str(server.port))
+    assert (server.top / "calls").read_text() == "--version\n"
+
+
+def test_missing_postgresql_configuration_is_quoted(create):
+    server = create("postgresql")
+    server.config.unlink()
+    assert str(server.config) in failed_start(server).what
 
 
 def test_stale_file_that_cannot_be_removed_prevents_the_launch(create):

@@ -1,12 +1,13 @@
 """Finds the user and the programs of a server, and saves the result for its health checks."""
 
 import json
-from typing import Optional
+from typing import Mapping, Optional
 
 from sundog.errors import ConfigProblem
 from sundog.messages import msg
 from sundog.resource.parts.application.server import Application, Installation, ServerSetup
 from sundog.resource.parts.application.shell import ServerAccount, ServerShell
+from sundog.system.run import CommandResult
 
 #: Prints the programs that match the patterns, each only once although links may lead to it.
 _FIND_BY_PATTERN = (
@@ -31,8 +32,11 @@ def discover_setup(server: Application) -> ServerSetup:
         server.scratch_file,
         server.log_file,
     )
-    setup = ServerSetup(user, server.choose_installation(list_installations(server, user)))
-    return setup._replace(settings={"client": server.find_client(setup.installation), **server.read_settings(setup)})
+    results = {program: server.shell.run(server.discovery_command(program), user) for program in find_programs(server)}
+    setup = ServerSetup(user, server.choose_installation(_parse_installations(server, user, results)))
+    client = server.find_client(setup.installation)
+    settings = server.discover_settings(setup, results[setup.installation.program])
+    return setup._replace(settings={"client": client, **settings})
 
 
 def find_user(server: Application) -> ServerAccount:
@@ -102,6 +106,12 @@ def find_programs(server: Application) -> list[str]:
 def list_installations(server: Application, user: ServerAccount) -> list[Installation]:
     """Return the installations, newest first. Root does not run the programs, because `user` may own them."""
     results = {program: server.shell.run(server.version_command(program), user) for program in find_programs(server)}
+    return _parse_installations(server, user, results)
+
+
+def _parse_installations(
+    server: Application, user: ServerAccount, results: Mapping[str, CommandResult]
+) -> list[Installation]:
     parsed = (server.parse_version(program, result.said) for program, result in results.items() if result.ok)
     installed = sorted(filter(None, parsed), key=lambda installation: installation.numbers, reverse=True)
     if not installed:

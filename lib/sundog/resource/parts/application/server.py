@@ -13,6 +13,7 @@ from sundog.resource.parts.application import processes
 from sundog.resource.parts.application.facts import ServerFacts
 from sundog.resource.parts.application.processes import ServerProcess
 from sundog.resource.parts.application.shell import SH, ServerAccount, ServerShell
+from sundog.system.run import CommandResult
 
 RUN_DIRECTORY = "/var/run"
 LOG_DIRECTORY = "/var/log"
@@ -147,6 +148,10 @@ class Application(ABC):
     def version_command(self, program: str) -> list[str]:
         return [program, self.VERSION_OPTION]
 
+    def discovery_command(self, program: str) -> list[str]:
+        """Return the `version_command` of a start. To save a login, it may also print the server's settings."""
+        return self.version_command(program)
+
     @abstractmethod
     def parse_version(self, program: str, output: str) -> Optional[Installation]:
         """Return the installation that printed `output`, or None if the output has no version."""
@@ -200,6 +205,10 @@ class Application(ABC):
     @abstractmethod
     def read_settings(self, setup: ServerSetup) -> Mapping[str, Any]:
         """Read from the server's configuration what the other methods need, such as its socket."""
+
+    def discover_settings(self, setup: ServerSetup, result: CommandResult) -> Mapping[str, Any]:
+        """Like `read_settings`, given the result of the chosen program's `discovery_command`."""
+        return self.read_settings(setup)
 
     @abstractmethod
     def launch(self, setup: ServerSetup) -> int:
