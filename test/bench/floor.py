@@ -1,11 +1,8 @@
 """Compares Sundog's start, switchover and stop of a pool, a zone and an address with a script of the host's commands.
 
-usage: python test/bench/floor.py [--groups N] [--profile] [--rounds N] [--json FILE]
-       python test/bench/floor.py --host SHELL [--host SHELL] --disk SLICE --address ADDRESS/PREFIX [--brand BRAND] …
-
-The first form uses the lab, and must run as root. The second uses real illumos hosts, on which Sundog is installed but
-not configured. SHELL runs a shell line there as root: 'ssh root@n1', or 'sh -c' for this host. A switchover needs two
-hosts that share the slice.
+Without --host it uses the lab, and must run as root. With --host, --disk and --address it uses real illumos hosts, on
+which Sundog is installed but not configured. SHELL runs a shell line there as root: 'ssh root@n1', or 'sh -c' for this
+host. A switchover needs two hosts that share the slice.
 
 The benchmark refuses a host that belongs to a cluster, a slice that is not blank, and an address that answers. It
 creates a pool, a zone and a configuration, and removes them afterwards. One host is never reset. Two hosts form a real
@@ -24,6 +21,7 @@ import ipaddress
 import json
 import re
 import shlex
+import shutil
 import statistics
 import sys
 from pathlib import Path
@@ -60,22 +58,40 @@ def measure(script: PlainScript, sundog: SundogCluster, rounds: int) -> dict[str
     return rows
 
 
+def split_shell(text: str) -> list[str]:
+    try:
+        words = shlex.split(text)
+    except ValueError as error:
+        raise argparse.ArgumentTypeError(f"{text!r}: {error}") from None
+    if not words or not shutil.which(words[0]):
+        raise argparse.ArgumentTypeError(f"{text!r} is not a command; give one that reaches the host: 'ssh root@n1'")
+    return words
+
+
 def parse_options() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=(__doc__ or "").splitlines()[0])
-    parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--json", metavar="FILE")
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--rounds", type=int, default=5, help="turns of each contestant; default: 5")
+    parser.add_argument("--json", type=Path, metavar="FILE", help="save the times and ratios")
     parser.add_argument("--groups", type=int, default=1, help="in the lab: how many groups start at once")
     parser.add_argument("--profile", action="store_true", help="in the lab: print each process with its cost")
-    parser.add_argument("--host", action="append", default=[], metavar="SHELL", help="such as 'ssh root@n1'")
+    parser.add_argument(
+        "--host", type=split_shell, action="append", default=[], metavar="SHELL", help="such as 'ssh root@n1'"
+    )
     parser.add_argument("--disk", metavar="SLICE", help="a blank slice for the pool, such as c0t1d0s0")
     parser.add_argument("--address", type=ipaddress.IPv4Interface, help="a free address, such as 10.0.0.99/24")
-    parser.add_argument("--brand", default="sparse", help="the zone's brand")
+    parser.add_argument("--brand", default="sparse", help="the zone's brand; default: sparse")
     options = parser.parse_args()
     if options.rounds < 1 or not 1 <= options.groups <= MAX_GROUPS:
         parser.error(f"--rounds must be at least 1, and --groups between 1 and {MAX_GROUPS}")
+    if options.json and not options.json.parent.is_dir():
+        parser.error(f"--json: there is no directory {options.json.parent}")
     if options.host or options.disk or options.address:
-        if len(options.host) not in (1, 2) or not options.address or not re.fullmatch(r"\w+s\d+", options.disk or ""):
+        if len(options.host) not in (1, 2) or not options.address or not options.disk:
             parser.error("real hosts need --host once or twice, --disk with a slice, and --address")
+        if not re.fullmatch(r"\w+s\d+", options.disk):
+            parser.error("--disk needs the name of a slice without its directory, such as c0t1d0s0")
+        if options.address.network.num_addresses == 1:
+            parser.error("--address needs the prefix length of the hosts' network, as in 10.0.0.99/24")
         if options.profile or options.groups > 1:
             parser.error("--groups and --profile need the lab")
     return options
@@ -85,7 +101,7 @@ def main() -> None:
     options = parse_options()
     with contextlib.ExitStack() as stack:
         if options.host:
-            hosts = [BenchHost(shlex.split(shell)) for shell in options.host]
+            hosts = [BenchHost(shell) for shell in options.host]
             groups = define_groups([options.disk], options.address)
         else:
             from floor_parts import lab_hosts  # imported late: the lab needs Linux
@@ -96,7 +112,7 @@ def main() -> None:
         sundog.take_turn()  # configures the zone on each host, and includes its first boot
         rows = measure(script, sundog, options.rounds)
         if options.json:
-            Path(options.json).write_text(json.dumps(rows, indent=2) + "\n", encoding="utf-8")
+            options.json.write_text(json.dumps(rows, indent=2) + "\n", encoding="utf-8")
         if options.profile:
             lab_hosts.print_profile(script)
             lab_hosts.print_profile(sundog)

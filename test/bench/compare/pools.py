@@ -1,7 +1,5 @@
 """Measures the downtime of groups with a pool after a power cut, and checks that no acknowledged write is lost.
 
-usage: python test/bench/compare/pools.py [GROUP ...] [--rounds 5] [--timeout 1 2] [--json FILE]
-
 groups:
   zone               the README's example: a pool, a zone and an address, in this order
   database           a pool, PostgreSQL and an address, in this order, under Sundog and under Pacemaker
@@ -153,13 +151,34 @@ def format_report(products: dict[str, list[Turn]]) -> str:
     return "\n".join(lines)
 
 
-def main() -> int:
+def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("groups", nargs="*", choices=[[], *GROUPS], metavar="GROUP", help="default: all")
-    parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--timeout", type=float, nargs="+", default=[1.0, 2.0], metavar="SECONDS")
+    parser.add_argument("groups", nargs="*", metavar="GROUP", help="name them before --timeout; default: all")
+    parser.add_argument("--rounds", type=int, default=5, help="power cuts for each product; default: 5")
+    parser.add_argument(
+        "--timeout",
+        type=float,
+        nargs="+",
+        default=[1.0, 2.0],
+        metavar="SECONDS",
+        help="how long a host may be silent before a failover, 0.5 to 60; default: 1 and 2",
+    )
     parser.add_argument("--json", type=Path, metavar="FILE", help="save every turn")
     options = parser.parse_args()
+    for group in options.groups:
+        if group not in GROUPS:
+            parser.error(f"there is no group {group!r}; choose from {', '.join(GROUPS)}")
+    if options.rounds < 1:
+        parser.error("--rounds must be at least 1")
+    if not all(0.5 <= timeout_s <= 60 for timeout_s in options.timeout):
+        parser.error("--timeout must be between 0.5 and 60")
+    if options.json and not options.json.parent.is_dir():
+        parser.error(f"--json: there is no directory {options.json.parent}")
+    return options
+
+
+def main() -> int:
+    options = parse_options()
     records = []
     for group in options.groups or GROUPS:
         if group == "zone":

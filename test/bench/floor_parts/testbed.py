@@ -43,7 +43,8 @@ class BenchHost:
         except subprocess.TimeoutExpired:
             raise BenchFailed(f"'{line}' did not end within {timeout_s} s") from None
         if done.returncode:
-            raise BenchFailed(f"'{line}' failed with status {done.returncode}: {done.stderr.strip()}")
+            problem = f"'{line}' failed with status {done.returncode} through '{' '.join(self._shell)}'"
+            raise BenchFailed(f"{problem}: {done.stderr.strip() or 'no error output'}")
         return done.stdout.strip()
 
     def find_interface(self, cidr: str) -> tuple[str, str]:
