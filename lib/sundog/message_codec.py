@@ -10,7 +10,7 @@ same English may mean something else, such as a group named "never", "keys" list
 
 from __future__ import annotations
 
-from sundog.messages import Message, join, msg_in, msg_plural
+from sundog.messages import CUT_FROM, Message, join, msg_in, msg_plural
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -124,6 +124,10 @@ def _rebuild(description: Any) -> Any:
     if arguments:
         _check_template(template, arguments)
         _check_template(plural, arguments)
+        if context.startswith(CUT_FROM):
+            from collections import defaultdict
+
+            _check_template(context, defaultdict(str, arguments))
     if plural:
         return msg_plural(template, plural, arguments.pop("count"), **arguments)
     return msg_in(context, template, **arguments)

@@ -16,6 +16,8 @@ if TYPE_CHECKING:
 
 #: The ID of the operating system's text for an error. Its context is the name of the errno, such as ENOENT.
 STRERROR = "{strerror}"
+#: Begins the context of a template that was cut (sundog.message_cuts). The whole template follows.
+CUT_FROM = "cut from: "
 
 
 class Message(str):

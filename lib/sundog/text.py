@@ -38,11 +38,15 @@ def clean(text: str | bytes, limit: int = DEFAULT_LIMIT, secrets: Iterable[str] 
     """
     if isinstance(text, Message):
         known = tuple(secrets)
-        return edit(text, lambda part: clean(part, limit, known))
+        return shorten(edit(text, lambda part: _clean_start(part, limit, known)), limit)
+    return shorten(_clean_start(text, limit, secrets), limit)
+
+
+def _clean_start(text: str | bytes, limit: int, secrets: Iterable[str]) -> str:
     start = text[: limit + _LOOKAHEAD]
     decoded = start.decode("utf-8", "replace") if isinstance(start, bytes) else start
     line = " ".join(printable(decoded).split())
-    return shorten(masked(line, secrets), limit)
+    return masked(line, secrets)
 
 
 def printable(text: str, keep: str = "") -> str:
@@ -106,22 +110,45 @@ def shorten(text: str, limit: int, ellipsis: str = ELLIPSIS) -> str:
 
     A word is cut only if it takes more than half of the room, as in a language that is written without spaces.
     """
-    if len(text) <= limit:
-        return text
-    room = limit - len(ellipsis)
-    return _first_words(text, room) + ellipsis if room > 0 else ellipsis[: max(limit, 0)]
+    return text if len(text) <= limit else _cut(text, *_find_end_cut(text, limit, ellipsis))
 
 
 def shorten_message(text: str, limit: int) -> str:
     """Like `shorten`, but leave out the middle: a message ends with its remedy, after the last semicolon."""
+    return shorten_span(text, 0, len(text), limit)
+
+
+def shorten_span(text: str, start: int, end: int, limit: int) -> str:
+    """Apply `shorten_message` to `text[start:end]`, and keep the text around it."""
+    if end - start <= limit:
+        return text
+    cut_start, cut_end, gap = _find_middle_cut(text[start:end], limit)
+    return _cut(text, start + cut_start, start + cut_end, gap)
+
+
+def _find_end_cut(text: str, limit: int, ellipsis: str) -> tuple[int, int, str]:
+    room = limit - len(ellipsis)
+    kept = len(_first_words(text, room)) if room > 0 else 0
+    return kept, len(text), ellipsis[: max(limit, 0)]
+
+
+def _find_middle_cut(text: str, limit: int) -> tuple[int, int, str]:
     gap = f" {ELLIPSIS} "
     room = limit - len(gap)
-    if len(text) <= limit or room < 4 * len(gap):
-        return shorten(text, limit)
+    if room < 4 * len(gap):
+        return _find_end_cut(text, limit, ELLIPSIS)
     remedy = text.rpartition("; ")[2]
     end_room = len(remedy) if room // 2 < len(remedy) <= room * 3 // 4 else room // 2
-    end = _first_words(text[-end_room - 1 :][::-1], end_room)[::-1]
-    return _first_words(text, room - len(end)) + gap + end
+    kept_at_end = len(_first_words(text[-end_room - 1 :][::-1], end_room))
+    return len(_first_words(text, room - kept_at_end)), len(text) - kept_at_end, gap
+
+
+def _cut(text: str, start: int, end: int, gap: str) -> str:
+    if not isinstance(text, Message):
+        return text[:start] + gap + text[end:]
+    from sundog.message_cuts import splice
+
+    return splice(text, start, end, gap)
 
 
 def _first_words(text: str, room: int) -> str:

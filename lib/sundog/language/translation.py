@@ -10,7 +10,8 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, Iterator
 
 from sundog.language import ENGLISH, LANGUAGES, PSEUDO, current_language
-from sundog.messages import Message, plain
+from sundog.messages import CUT_FROM, Message, plain
+from sundog.text import ELLIPSIS
 
 if TYPE_CHECKING:
     from gettext import NullTranslations
@@ -78,10 +79,13 @@ def _render_pieces(message: Message, translations: NullTranslations) -> Iterator
         yield template, True
         return
     formatter = Formatter()
+    is_cut = message.context.startswith(CUT_FROM)
     for literal, name, spec, conversion in formatter.parse(template):
         yield literal, True
         if name is not None:
-            argument = message.arguments[name]
+            if is_cut and not any("{" + name + mark in message.template for mark in "!:"):
+                spec = conversion = None  # what remains of the value is formatted already
+            argument = message.arguments.get(name, ELLIPSIS) if is_cut else message.arguments[name]
             if name in AUTHOR_PLACEHOLDERS and isinstance(argument, str):
                 argument = describe_author(argument)
             is_own = isinstance(argument, Message)
@@ -94,6 +98,8 @@ def _choose_template(message: Message, translations: NullTranslations) -> str:
         count = message.arguments["count"]
         # gettext's rules are for whole numbers. A fraction takes the form of 2.
         return translations.ngettext(message.template, message.plural, int(count) if count % 1 == 0 else 2)
+    if message.context.startswith(CUT_FROM):
+        return translations.gettext(message.context.removeprefix(CUT_FROM))
     if message.context:
         return translations.pgettext(message.context, message.template)
     return translations.gettext(message.template)

@@ -8,6 +8,7 @@ import socket
 import time
 from typing import Optional
 
+from sundog.quorum.witness_refusals import decode_refusal
 from sundog.core.messages.frames import Block
 from sundog.errors import SundogError
 from sundog.messages import msg, strerror
@@ -89,7 +90,7 @@ class WitnessClient(QuorumDeviceClient):
             raw = self._receive(deadline)
             if raw[:1] == witness_handshake.REFUSAL:
                 raise QuorumDeviceRefused(
-                    msg("{where} refuses: {output}", where=self.where, output=witness_handshake.printable(raw[1:]))
+                    msg("{where} refuses: {output}", where=self.where, output=decode_refusal(raw[1:]))
                 )
             return self._accept_reply(witness_messages.decode_reply(self._in.open(raw)))
         except OSError as error:
@@ -182,7 +183,7 @@ class WitnessClient(QuorumDeviceClient):
                 msg(
                     "{where} refuses: {output}",
                     where=self.where,
-                    output=witness_handshake.printable(challenge[1:]),
+                    output=decode_refusal(challenge[1:]),
                 )
             )
         key = self._select_key(hello, challenge)

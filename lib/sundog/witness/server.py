@@ -11,6 +11,7 @@ import socket
 from concurrent.futures import ThreadPoolExecutor
 from typing import Callable, Optional
 
+from sundog.quorum import witness_refusals
 from sundog.config.witness_config import WitnessConfig
 from sundog.errors import ConfigProblem, SundogError
 from sundog.net.frame import cluster_id
@@ -221,15 +222,13 @@ class WitnessConnection:
         served = self.server.clusters.get(cluster)
         if version != witness_handshake.VERSION:
             await self._refuse(
-                f"this witness speaks version {witness_handshake.VERSION}, the node version {version}; "
-                "install the same version of Sundog on both"
+                witness_refusals.OTHER_VERSION.format(version=witness_handshake.VERSION, node_version=version)
             )
         if cluster in self.server.unusable:
-            await self._refuse("this witness cannot use its files for that cluster; see the witness's log")
+            await self._refuse(witness_refusals.UNUSABLE_FILES)
         if served is None:
             await self._refuse(
-                "this witness does not serve that cluster; add it to clusters in witness.yaml, or "
-                "correct the quorum device's address"
+                witness_refusals.UNKNOWN_CLUSTER
             )
         assert served is not None
         challenge = witness_handshake.build_challenge(served.key, hello)
@@ -242,9 +241,9 @@ class WitnessConnection:
         try:
             self.name = witness_handshake.verify_response(served.key, hello, challenge, response)
         except AuthenticationFailed as error:
-            await self._refuse(f"cluster {served.name}: {error}; put the same key file on every node and here")
+            await self._refuse(witness_refusals.WRONG_PROOF.format(cluster=served.name, output=error))
         if self.name not in served.connections and len(served.connections) >= MAX_WRITERS:
-            await self._refuse(f"cluster {served.name} has {MAX_WRITERS} connections here already")
+            await self._refuse(witness_refusals.TOO_MANY_NODES.format(cluster=served.name, count=MAX_WRITERS))
         self._receive_seal, self._send_seal = witness_handshake.create_signers(served.key, hello, challenge, self.name)
         return served
 

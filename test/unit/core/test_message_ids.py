@@ -8,7 +8,7 @@ import pytest
 
 from sundog.core.cause import sentences, truncation
 from sundog.core.cause.codes import Cause
-from sundog.core.cause.message_splicing import splice
+from sundog.message_cuts import splice
 from sundog.core.lead import vote_handover
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.messages import effects, events, requests

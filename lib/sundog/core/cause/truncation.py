@@ -8,14 +8,12 @@ from dataclasses import replace
 from typing import Sequence
 
 from sundog.core.cause.codes import Causes
-from sundog.core.cause.message_splicing import splice, split_at
-from sundog.messages import Message, join, plain
-from sundog.text import ELLIPSIS, shorten_message
+from sundog.messages import join
+from sundog.text import shorten_message, shorten_span
 
 MAX_REASON_LENGTH = 300
 _MIN_PART_LENGTH = 40
 _SEPARATOR = "; "
-_GAP = f" {ELLIPSIS} "
 
 
 def truncate_reason(text: str, longest: int = MAX_REASON_LENGTH) -> str:
@@ -23,26 +21,16 @@ def truncate_reason(text: str, longest: int = MAX_REASON_LENGTH) -> str:
 
     The middle is removed, because a message ends with the problem and the remedy.
     """
-    if len(text) <= longest:
-        return text
-    short = shorten_message(plain(text), longest)
-    if not isinstance(text, Message):
-        return short
-    # The text may have a gap from an earlier truncation, before or after the new one.
-    for head, gap, tail in (short.partition(_GAP), short.rpartition(_GAP)):
-        if text.startswith(head) and text.endswith(tail):
-            return splice(text, len(head), len(text) - len(tail), gap)
-    return short
+    return shorten_message(text, longest)
 
 
 def truncate_with_remedy(text: str, longest: int) -> str:
     """Truncate the problem and the remedy that follows it to `longest` characters each."""
     if len(text) <= longest or _SEPARATOR not in text:
         return truncate_reason(text, longest)
-    clauses = split_at(text, text.index(_SEPARATOR), len(_SEPARATOR))
-    if all(len(clause) <= longest for clause in clauses):
-        return text
-    return join(_SEPARATOR, (truncate_reason(clause, longest) for clause in clauses))
+    problem_end = text.index(_SEPARATOR)
+    text = shorten_span(text, problem_end + len(_SEPARATOR), len(text), longest)
+    return shorten_span(text, 0, problem_end, longest)
 
 
 def join_reasons(texts: Sequence[str]) -> str:

@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import Iterable, Mapping, Optional
 
 from sundog.config.model import Cluster, Group
-from sundog.core.cause.message_splicing import one_line, split_at
+from sundog.core.cause.message_splicing import one_line, parenthesise
 from sundog.core.cause.truncation import join_reasons
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, GroupEntry, Ledger
 from sundog.core.ledger.maintenance import find_failover_block
@@ -65,8 +65,7 @@ def describe_verdict(nodes: Iterable[str], verdict: str) -> str:
     end = verdict.find("; ")
     while end >= 0 and verdict.count("(", 0, end) > verdict.count(")", 0, end):
         end = verdict.find("; ", end + 1)
-    problem, remedy = (verdict, "") if end < 0 else split_at(verdict, end)
-    return join("", (f"{', '.join(nodes)} (", problem, ")", remedy))
+    return join(" ", (", ".join(nodes), parenthesise(verdict, len(verdict) if end < 0 else end)))
 
 
 def with_current_owner(candidates: Iterable[Candidate], entry: GroupEntry) -> list[Candidate]:

@@ -11,6 +11,7 @@ import os
 from functools import partial
 from typing import NamedTuple, Optional
 
+from sundog.daemon.message_files import IDS_SUFFIX, load_with_ids, save_ids
 from sundog import runtime
 from sundog.atomic_files import write_atomically
 from sundog.daemon.remote_events.protocol import WAITING
@@ -43,8 +44,10 @@ class EventStore:
         self._write_lock = asyncio.Lock()
         self._records: dict[str, EventRecord] = {}
         for name in os.listdir(folder) if os.path.isdir(folder) else ():
-            with contextlib.suppress(OSError, ValueError, TypeError), open(os.path.join(folder, name), "rb") as file:
-                record = EventRecord(*json.load(file))
+            if name.endswith(IDS_SUFFIX):
+                continue
+            with contextlib.suppress(OSError, ValueError, TypeError):
+                record = EventRecord(*load_with_ids(os.path.join(folder, name)))
                 if record.key == name:
                     self._records[name] = record
 
@@ -87,7 +90,9 @@ class EventStore:
 
     def _write(self, record: EventRecord, old: list[str]) -> None:
         os.makedirs(self._directory, 0o700, exist_ok=True)
-        for key in old:
+        for name in (key + suffix for key in old for suffix in (IDS_SUFFIX, "")):
             with contextlib.suppress(FileNotFoundError):
-                os.unlink(os.path.join(self._directory, key))
-        write_atomically(os.path.join(self._directory, record.key), json.dumps(record).encode(), 0o600)
+                os.unlink(os.path.join(self._directory, name))
+        path = os.path.join(self._directory, record.key)
+        write_atomically(path, json.dumps(record).encode(), 0o600)
+        save_ids(path, record)

@@ -201,7 +201,11 @@ class EventInbox:
         )
         if result.timed_out:
             return msg("it did not finish within {action_timeout_s:g} s", action_timeout_s=ACTION_TIMEOUT_S)
-        return "" if result.ok else clean(msg("status {rc} {output}", rc=result.rc, output=result.last_line or ""), 300)
+        if result.ok:
+            return ""
+        if not result.last_line:
+            return msg("status {rc}", rc=result.rc)
+        return clean(msg("status {rc} {output}", rc=result.rc, output=result.last_line), 300)
 
     async def _restart_resource(self, record: EventRecord, resource: str) -> str:
         ended = self._daemon.requested_restarts.begin(

@@ -11,6 +11,7 @@ import os
 import re
 from typing import Any, Mapping, NamedTuple
 
+from sundog.message_codec import attach, restore
 from sundog import runtime
 from sundog.errors import SundogError
 from sundog.json_lines import MalformedLine, decode_line, encode_line
@@ -26,6 +27,7 @@ WAITING = "waiting"
 ACTION_TIMEOUT_S = 300.0
 MAX_LINE_BYTES = 16384
 ID_PATTERN = re.compile(r"[A-Za-z0-9_.:-]{1,160}")
+_MAX_BODY_BYTES = MAX_LINE_BYTES - 65  # the signature and a space come first
 _GREETING = b"sundog-link 1 "
 _CONNECT_TIMEOUT_S = 3.0
 
@@ -49,7 +51,9 @@ def make_greeting() -> bytes:
 
 def sign_message(key: bytes, before: bytes, body: Mapping[str, Any]) -> bytes:
     """Return the line that carries `body`, with a signature that also covers the previous line, `before`."""
-    text = encode_line(body)
+    text = encode_line(attach(body))
+    if len(text) > _MAX_BODY_BYTES:
+        text = encode_line(body)
     return _signature(key, before, text) + b" " + text
 
 
@@ -95,7 +99,7 @@ async def send_event(address: str, port: int, key: bytes, event: RemoteEvent) ->
                     sender=event.sender,
                 )
             )
-        body = _parse_body(reply)
+        body = restore(_parse_body(reply))
     except (OSError, ValueError, asyncio.TimeoutError) as error:
         reason = (
             strerror(OSError(error.errno, os.strerror(error.errno)))

@@ -8,6 +8,7 @@ import contextlib
 import json
 from typing import Callable, Mapping, NamedTuple, Optional
 
+from sundog.daemon.message_files import load_with_ids, save_ids
 from sundog.atomic_files import write_atomically
 from sundog.config.model import Group
 from sundog.core.ledger.ledger import truncate_reason
@@ -59,10 +60,10 @@ class StrayRegister:
         self._path = path
         self._log = log
         self.sightings: dict[Key, Sighting] = {}
-        with contextlib.suppress(OSError, ValueError, TypeError), open(path, encoding="utf-8") as file:
+        with contextlib.suppress(OSError, ValueError, TypeError):
             self.sightings = {
                 (group, name): Sighting(Activity(*activity), float(seen_at), overlapped)
-                for group, name, activity, seen_at, overlapped in json.load(file)
+                for group, name, activity, seen_at, overlapped in load_with_ids(path)
             }
         self._saved = dict(self.sightings)
 
@@ -174,3 +175,4 @@ class StrayRegister:
         with contextlib.suppress(OSError):
             rows = [(*key, *one) for key, one in self.sightings.items()]
             write_atomically(self._path, json.dumps(rows).encode(), sync=False)
+            save_ids(self._path, rows)
