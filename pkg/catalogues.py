@@ -1,7 +1,9 @@
 """Merges the templates from the source into the PO files of a language, for pkg/translations."""
 
 import re
+from codecs import BOM_UTF8
 from difflib import get_close_matches
+from io import BytesIO
 from pathlib import Path
 from typing import Mapping, Optional
 
@@ -19,8 +21,9 @@ Key = tuple[Optional[str], object]
 def read_catalogue(path: Path) -> Catalog:
     """Read the PO file, or begin one in the language that its directory names."""
     if path.exists():
-        with path.open("rb") as file:
-            return read_po(file, abort_invalid=True)
+        # Babel refuses the previous ID of an obsolete entry, which Poedit and msgmerge write.
+        content = re.sub(rb"(?m)^#~\|.*\n", b"", path.read_bytes().removeprefix(BOM_UTF8))
+        return read_po(BytesIO(content), abort_invalid=True)
     catalogue = Catalog(
         path.parent.name,
         header_comment="# Sundog's messages. pkg/translations keeps the IDs in step with the source.",
@@ -42,6 +45,7 @@ def write_catalogue(path: Path, catalogue: Catalog) -> None:
         text = " ".join(forms(entry.id))
         if placeholders(text) and not entry.pluralizable and not re.search("[{}]", re.sub(r"\{\w+\}", "", text)):
             entry.flags.add("python-brace-format")
+    catalogue.charset = "utf-8"
     with path.open("wb") as file:
         write_po(file, catalogue, width=0, sort_output=True, include_lineno=False)
 

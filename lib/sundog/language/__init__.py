@@ -25,7 +25,14 @@ def choose_language(environment: Mapping[str, str], encoding: str) -> str:
         {**LANGUAGES, PSEUDO: "ṕ"}[code].encode(encoding)
     except (LookupError, UnicodeError):
         return ENGLISH
-    return code
+    return ENGLISH if code != ENGLISH and _is_wrong_encoding(environment, encoding) else code
+
+
+def _is_wrong_encoding(environment: Mapping[str, str], encoding: str) -> bool:
+    """Python writes UTF-8 if the host lacks the locale. A terminal that is set to EUC-JP or PCK would garble that."""
+    locale = environment.get("LC_ALL") or environment.get("LC_CTYPE") or environment.get("LANG") or ""
+    codeset = locale.partition(".")[2].lower()
+    return encoding.lower() == "utf-8" and bool(codeset) and not codeset.startswith("utf")
 
 
 def current_language() -> str:

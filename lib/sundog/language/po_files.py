@@ -7,6 +7,7 @@ Python's gettext reads only compiled files. Reading the sources spares a build s
 import gettext
 import json
 import re
+from codecs import BOM_UTF8
 from pathlib import Path
 from typing import Callable, Iterable, Iterator
 
@@ -58,12 +59,12 @@ def read_entries(paths: Iterable[Path]) -> Iterator[tuple[str, list[str]]]:
     current = []
     for path in paths:
         try:
-            text = path.read_text(encoding="utf-8")
-        except (OSError, UnicodeError):
+            text = _read_text(path)
+        except (OSError, LookupError, UnicodeError):
             continue
         for block in text.split("\n\n"):
             if "#~ " in block:
-                obsolete.append(re.sub("(?m)^#~ ", "", block))
+                obsolete.append(re.sub("(?m)^#~ +", "", block))
             else:
                 current.append(block)
     unwrapped = "\n\n".join([*obsolete, *current, ""]).replace('"\n"', "")
@@ -74,6 +75,14 @@ def read_entries(paths: Iterable[Path]) -> Iterator[tuple[str, list[str]]]:
             yield _unescape(key), [""] if fuzzy else [_unescape(form) for form in forms]
         except ValueError:
             continue
+
+
+def _read_text(path: Path) -> str:
+    """Decode a file as its header says, and drop what editors add: a byte order mark, and spaces around lines."""
+    content = path.read_bytes().removeprefix(BOM_UTF8)
+    declared = re.search(rb"Content-Type: text/plain; charset=([-\w]+)", content)
+    text = content.decode(declared[1].decode() if declared else "utf-8")
+    return "\n".join(map(str.strip, text.split("\n")))
 
 
 def _unescape(text: str) -> str:

@@ -8,7 +8,6 @@ import socket
 import time
 from typing import Optional
 
-from sundog.quorum.witness_refusals import decode_refusal
 from sundog.core.messages.frames import Block
 from sundog.errors import SundogError
 from sundog.messages import msg, strerror
@@ -19,6 +18,7 @@ from sundog.net.tcp import witness_handshake
 from sundog.net.tcp.witness_handshake import LENGTH, AuthenticationFailed, MessageSigner
 from sundog.quorum import witness_messages
 from sundog.quorum.device import QuorumDeviceClient, QuorumDeviceFailed, QuorumDeviceRefused
+from sundog.quorum.witness_refusals import decode_refusal
 
 _FIRST_PAUSE_S = 0.1
 _MAX_PAUSE_S = 2.0

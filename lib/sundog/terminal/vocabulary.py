@@ -11,7 +11,7 @@ _WORDS = {
     "down": msg("down"),
     "out": msg("out"),
     "lost": msg("lost"),
-    "never": msg("never"),
+    "never": msg_in("link", "never"),
     "unknown": msg("unknown"),
     "unclean": msg("unclean"),
     "pending": msg("pending"),

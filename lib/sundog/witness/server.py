@@ -11,7 +11,6 @@ import socket
 from concurrent.futures import ThreadPoolExecutor
 from typing import Callable, Optional
 
-from sundog.quorum import witness_refusals
 from sundog.config.witness_config import WitnessConfig
 from sundog.errors import ConfigProblem, SundogError
 from sundog.net.frame import cluster_id
@@ -19,7 +18,7 @@ from sundog.net.key_files import load_key
 from sundog.net.tcp import witness_handshake
 from sundog.net.tcp.connection_limits import HandshakeLimiter, peer_address
 from sundog.net.tcp.witness_handshake import LENGTH, AuthenticationFailed, MessageSigner
-from sundog.quorum import witness_messages
+from sundog.quorum import witness_messages, witness_refusals
 from sundog.system.async_wait import wait_for
 from sundog.system.lock import SingleInstanceLock
 from sundog.witness.store import MAX_WRITERS, StoreFailed, WitnessStore
@@ -227,9 +226,7 @@ class WitnessConnection:
         if cluster in self.server.unusable:
             await self._refuse(witness_refusals.UNUSABLE_FILES)
         if served is None:
-            await self._refuse(
-                witness_refusals.UNKNOWN_CLUSTER
-            )
+            await self._refuse(witness_refusals.UNKNOWN_CLUSTER)
         assert served is not None
         challenge = witness_handshake.build_challenge(served.key, hello)
         self.writer.write(witness_handshake.prefix_length(challenge))

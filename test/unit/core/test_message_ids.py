@@ -8,7 +8,6 @@ import pytest
 
 from sundog.core.cause import sentences, truncation
 from sundog.core.cause.codes import Cause
-from sundog.message_cuts import splice
 from sundog.core.lead import vote_handover
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.messages import effects, events, requests
@@ -18,6 +17,7 @@ from sundog.kinds import MOVE
 from sundog.language import PSEUDO
 from sundog.language.translation import translate
 from sundog.message_codec import describe
+from sundog.message_cuts import splice
 from sundog.messages import join, msg, msg_plural, plain
 from sundog.net.codec import pack_body, unpack_body
 from unit.core.instant_cluster import effects_of

@@ -6,6 +6,7 @@ from sundog.config.model import Group
 from sundog.core.cause.legacy import is_unverified
 from sundog.core.messages.check_result import BAD, GOOD, UNKNOWN
 from sundog.core.recovery import failure_records
+from sundog.daemon.groups.progress import describe_unit_state
 from sundog.daemon.monitors.specs_and_status_rows import OFF, WAITING
 from sundog.messages import join, msg
 from sundog.units import FAILED, RUNNING
@@ -70,7 +71,9 @@ def evaluate_group(
         if row["state"] == BAD or row["state"] not in (GOOD, OFF) and name not in ignored
     ]
     pending: list[str] = [
-        msg("{name} is {state}", name=name, state=state) for name, state in states.items() if state != RUNNING.label
+        msg("{name} is {state}", name=name, state=describe_unit_state(state))
+        for name, state in states.items()
+        if state != RUNNING.label
     ]
     pending += [result.pending for result in results if result.pending]
     return GroupHealth(join("; ", (result.failure for result in results if result.failure)), join(", ", pending))

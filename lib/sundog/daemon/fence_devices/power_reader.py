@@ -16,12 +16,14 @@ from sundog.daemon.fence_devices.device_tests import (
 from sundog.daemon.fence_devices.device_trust import TOO_SLOW, DeviceTrust
 from sundog.daemon.fence_devices.guest_checks import GuestChecks
 from sundog.daemon.fence_devices.login_limits import LoginPurpose
-from sundog.fence.parts.device import OFF, UNKNOWN, Device, FenceFailed, LoginRefused
+from sundog.fence.parts.device import OFF, ON, UNKNOWN, Device, FenceFailed, LoginRefused
 from sundog.fence.parts.power_control import read_power_state
-from sundog.messages import msg
+from sundog.messages import msg, msg_in
 
 #: The range of the pause between two rounds of readings of the verified controllers.
 RECHECK_DELAY_S = (240.0, 300.0)
+
+_POWER_WORDS = {ON: msg_in("power", "on"), OFF: msg_in("power", "off")}
 
 
 def _read_with_cross_check(device: Device) -> tuple[str, bool]:
@@ -69,7 +71,7 @@ class PowerReader:
         except FenceFailed as error:
             reason = str(error)
         else:
-            reason = msg("{name} reports that the power is {state}", name=name, state=state)
+            reason = msg("{name} reports that the power is {state}", name=name, state=_POWER_WORDS.get(state, state))
             if state != OFF and resumes:
                 reason = msg("{name} may report a suspended host as off", name=name)
             elif state != OFF and self._trust.is_too_slow(key):

@@ -22,6 +22,19 @@ _EXCLUSIVE_LABELS = {
     "SMB folder": msg("SMB folder {name}"),
     "disk": msg("disk {name}"),
 }
+_UNIT_STATE_WORDS = {
+    "disabled": msg("disabled"),
+    "offline": msg("offline"),
+    "online": msg("online"),
+    "degraded": msg("degraded"),
+    "maintenance": msg("maintenance"),
+}
+
+
+def describe_unit_state(label: str) -> str:
+    """Return a `UnitStatus.label` as a message."""
+    state, mark, _ = label.partition("*")
+    return _UNIT_STATE_WORDS.get(state, state) + mark
 
 
 def describe_exclusive(key: str) -> str:

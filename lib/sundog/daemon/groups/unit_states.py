@@ -69,7 +69,11 @@ class GroupUnits:
         return join(
             ", ",
             (
-                msg("{name} {state}", name=self.names.get(unit, msg("the group")), state=status.state.label)
+                msg(
+                    "{name} {state}",
+                    name=self.names.get(unit, msg("the group")),
+                    state=progress.describe_unit_state(status.state.label),
+                )
                 for unit, status in self.states.items()
                 if status.state != state
             ),

@@ -11,9 +11,9 @@ import os
 from functools import partial
 from typing import NamedTuple, Optional
 
-from sundog.daemon.message_files import IDS_SUFFIX, load_with_ids, save_ids
 from sundog import runtime
 from sundog.atomic_files import write_atomically
+from sundog.daemon.message_files import IDS_SUFFIX, load_with_ids, save_ids
 from sundog.daemon.remote_events.protocol import WAITING
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError

@@ -11,10 +11,10 @@ import os
 import re
 from typing import Any, Mapping, NamedTuple
 
-from sundog.message_codec import attach, restore
 from sundog import runtime
 from sundog.errors import SundogError
 from sundog.json_lines import MalformedLine, decode_line, encode_line
+from sundog.message_codec import attach, restore
 from sundog.messages import msg, strerror
 from sundog.net.key_files import accepted_keys
 from sundog.system.async_wait import wait_for

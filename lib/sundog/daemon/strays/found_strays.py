@@ -8,12 +8,12 @@ import contextlib
 import json
 from typing import Callable, Mapping, NamedTuple, Optional
 
-from sundog.daemon.message_files import load_with_ids, save_ids
 from sundog.atomic_files import write_atomically
 from sundog.config.model import Group
 from sundog.core.ledger.ledger import truncate_reason
 from sundog.core.messages.frames import StrayReport
 from sundog.daemon.groups.state_machine_types import stop_order
+from sundog.daemon.message_files import load_with_ids, save_ids
 from sundog.kinds import Activity
 from sundog.messages import msg
 from sundog.system import host_speed
