@@ -150,3 +150,8 @@ def test_the_whole_catalogue_fits_the_older_japanese_locales(encoding):
     assert {
         character for character in set("".join(japanese_texts())) if not character.encode(encoding, "ignore")
     } == set()
+
+
+def test_fencing_is_not_translated_like_the_forced_stop_of_a_group():
+    entries = [entry for area in read_areas("ja").values() for entry in area.values() if "fenc" in str(entry.id)]
+    assert [entry.id for entry in entries if "強制停止" in str(entry.string) and "forced" not in str(entry.id)] == []

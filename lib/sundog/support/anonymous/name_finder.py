@@ -124,7 +124,7 @@ def _in_json(value: Any) -> FoundNames:
 def _in_message(message: Message) -> FoundNames:
     for name, value in (*message.arguments.items(), *(("", part) for part in message.parts)):
         if isinstance(value, str):
-            yield from _in_argument(name, value)
+            yield from _in_argument(name.rstrip("_"), value)  # a value that was cut may have this suffix
 
 
 def _in_argument(name: str, value: str) -> FoundNames:

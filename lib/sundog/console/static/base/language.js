@@ -21,7 +21,7 @@ export function preferredLanguage() {
 
 export async function setLanguage(code) {
   wanted = code;
-  const texts = code === "en" ? {} : await (await fetch(`language/${code}.json`)).json();
+  const texts = code === "en" ? {} : await (await fetch(`language/${code}.page.json`)).json();
   if (code !== wanted || code === language) return;
   catalogue = new Map(Object.entries(texts));
   recent.clear();
