@@ -17,8 +17,8 @@ if TYPE_CHECKING:
     from typing import Any, Mapping
 
 KEY = "message_ids"
-#: A part that is nested deeper travels as plain text. Readers of the journal limit the depth of an entry.
-MAX_DEPTH = 10
+#: In levels of JSON. A deeper part travels as plain text, because readers of the journal refuse 32 levels.
+MAX_DEPTH = 26
 MAX_LENGTH = 1 << 20
 
 
@@ -28,7 +28,7 @@ def describe(text: Any, depth: int = 0) -> Any:
         return text
     if text.parts:
         return [describe(part, depth + 1) for part in text.parts]
-    arguments = {name: describe(value, depth + 1) for name, value in text.arguments.items()}
+    arguments = {name: describe(value, depth + 2) for name, value in text.arguments.items()}
     if any(isinstance(value, (int, float)) and not abs(value) < 1e19 for value in arguments.values()):
         return text  # strict readers of JSON refuse NaN, infinity and very long integers
     optional = {"args": arguments, "plural": text.plural, "context": text.context}

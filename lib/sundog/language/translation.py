@@ -53,9 +53,13 @@ def page_catalogue(language: str) -> dict[str, str | list[str]]:
 def render(message: Message, translations: NullTranslations) -> str:
     """Return the translation of a message, or its English if the translation does not fit the arguments."""
     text = ""
+    previous = ""  # the last piece, if it was Sundog's own text
     try:
         for piece, is_own in _render_pieces(message, translations):
+            if is_own and _has_needless_space(previous, piece):
+                text, piece = text.removesuffix(" "), piece.removeprefix(" ")
             text += _adapt_punctuation(text[-1:], piece) if is_own else piece
+            previous = piece if is_own else ""
     except (ArithmeticError, LookupError, TypeError, ValueError):
         return plain(message)
     return text
@@ -105,9 +109,18 @@ def _choose_template(message: Message, translations: NullTranslations) -> str:
     return translations.gettext(message.template)
 
 
+def _has_needless_space(left: str, right: str) -> bool:
+    """A template has spaces around a placeholder for a value in ASCII. None belongs between Japanese words."""
+    return _is_japanese(left.removesuffix(" ")[-1:]) and _is_japanese(right.removeprefix(" ")[:1])
+
+
+def _is_japanese(character: str) -> bool:
+    return "、" <= character <= "\u9fff"
+
+
 def _adapt_punctuation(previous: str, piece: str) -> str:
     """Return the piece as it is written after the character `previous`."""
-    mark = re.match(r"([;.,])( |$)", piece, re.MULTILINE) if "、" <= previous <= "\u9fff" else None
+    mark = re.match(r"([;.,])( |$)", piece, re.MULTILINE) if _is_japanese(previous) else None
     if not mark:
         return piece
     return ("" if previous in "。、" else _JAPANESE_MARKS[mark[1]]) + piece[mark.end() :]

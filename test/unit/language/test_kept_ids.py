@@ -4,7 +4,7 @@ import asyncio
 import json
 import re
 import time
-from itertools import combinations
+from itertools import accumulate, combinations
 
 import pytest
 
@@ -14,6 +14,8 @@ from sundog.daemon.groups.progress import describe_unit_state
 from sundog.daemon.remote_events import protocol
 from sundog.daemon.remote_events.event_store import EventRecord, EventStore
 from sundog.daemon.strays.found_strays import StrayRegister
+from sundog.incident import entry_parser
+from sundog.incident.entry_messages import encode_entry, unpack_entry
 from sundog.kinds import Activity
 from sundog.language import PSEUDO
 from sundog.language.translation import translate
@@ -120,3 +122,13 @@ def test_refusal_of_a_witness_is_translated(name):
 
 def test_unknown_refusal_is_only_sanitised():
     assert witness_refusals.decode_refusal(b"\x1b[2Jnot {now}") == "not {now}"
+
+
+@pytest.mark.parametrize("layers", [8, 30])
+def test_nested_reason_keeps_its_ids_as_deep_as_the_journal_allows(layers):
+    text = msg("in use")
+    for _ in range(layers):
+        text = msg("failed: {reason}", reason=text) + "."
+    line = encode_entry({"text": text})
+    assert max(accumulate((c in "[{") - (c in "]}") for c in line)) < entry_parser.MAX_DEPTH
+    assert has_english(unpack_entry(json.loads(line))["text"]) == (layers > 8)

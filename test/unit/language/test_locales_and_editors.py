@@ -100,3 +100,7 @@ def test_japanese_question_takes_the_answers_that_it_offers_and_repeats_after_ot
 
 def test_link_that_was_never_heard_is_not_a_threshold_that_never_applies():
     assert translate(word("never"), "ja") != translate(msg("never"), "ja")
+
+
+def test_spaces_surround_a_name_but_not_a_translated_word():
+    assert translate(msg("{name} is {state}", name="表", state=word("offline")), "ja") == "表 の状態は停止済です"
