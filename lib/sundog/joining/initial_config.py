@@ -51,8 +51,8 @@ class InitialConfig:
 
     def _head(self) -> Sequence[str]:
         return (
-            f"# Cluster {self.cluster}. This file is the same on every node. To change it, edit a copy on any node:",
-            "#   sundog check COPY && sundog apply COPY",
+            f"# Cluster {self.cluster}. This file is the same on every node. To change it, run on any node:",
+            "#   sundog export new && vi new/cluster.yaml && sundog apply new/cluster.yaml",
             "",
             f"cluster: {_quote_name(self.cluster)}",
             _with_comment(f"key_file: {self.key_file}", "the cluster key: on every node, readable only by root"),
