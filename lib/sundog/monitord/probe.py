@@ -23,7 +23,6 @@ from sundog.monitord.health_state import BAD, GOOD, INSPECT, PROBE, SECONDARY, U
 from sundog.resource import module
 from sundog.solaris.host import Host
 from sundog.solaris.process_contracts import STOPPED
-from sundog.system.process_states import LocalRun
 from sundog.system.run import CommandResult, Run, run
 
 STATE_BY_CONDITION = {Condition.ONLINE: GOOD, Condition.OFFLINE: BAD, Condition.FAILED: BAD, Condition.UNKNOWN: UNKNOWN}
@@ -68,7 +67,7 @@ class CheckHost(Host):
     """The host as one check sees it: no command may exceed the check's timeout, and command results are shared."""
 
     def __init__(self, cache: CommandCache, order: CheckOrder) -> None:
-        super().__init__(LocalRun(self._run_cached))
+        super().__init__(self._run_cached)
         # A coordinator of 0.1 names no unit. Its instances have a dot in their names.
         self.fmri = order.spec.unit or fmris.resource_fmri(order.spec.type, order.group, order.resource, fmris.DOT)
         self.variables = order.spec.variables

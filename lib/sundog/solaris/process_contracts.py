@@ -8,7 +8,7 @@ zlogin(1) are found too, although svc.startd neither watches nor signals them.
 
 import signal
 from functools import lru_cache
-from typing import Callable, Collection, Mapping, NamedTuple, Optional, Sequence
+from typing import Collection, Mapping, NamedTuple, Sequence
 
 from sundog.platforms.processes import STOPPED as STOPPED
 from sundog.platforms.processes import ProcessStuck as ProcessStuck
@@ -16,7 +16,6 @@ from sundog.platforms.processes import ProcessTracker, send_signal
 from sundog.platforms.processes import describe_stopped as describe_stopped
 from sundog.platforms.processes import is_process_alive as is_process_alive
 from sundog.platforms.processes import wait_for_exit as wait_for_exit
-from sundog.system import process_states
 from sundog.system.run import CommandFailed, Run
 
 CTSTAT = "/usr/bin/ctstat"
@@ -64,36 +63,28 @@ def instances_by_pid(run: Run) -> dict[int, str]:
 
 
 def stopped_pids(run: Run, fmri: str) -> tuple[int, ...]:
-    """Return the pids of an instance if a signal or a debugger has stopped all of them. Raises SundogError."""
+    """Return the pids of an instance if a signal or a debugger has stopped all of them. Raises CommandFailed."""
     return select_if_all_stopped(run, list_members(run, fmri))
 
 
 def select_if_all_stopped(run: Run, pids: Sequence[int]) -> tuple[int, ...]:
-    """Return the pids, without zombies, if all of them are stopped. Raises SundogError."""
+    """Return the pids, without zombies, if all of them are stopped. Raises CommandFailed."""
     if not pids:
         return ()
-    read_state = _make_state_reader(run)
-    stopped = []
-    for pid in sorted(set(pids)):
-        is_stopped = read_state(pid)
-        if is_stopped:
-            stopped.append(pid)
-        elif is_stopped is not None:
-            return ()
-    return tuple(stopped)
+    rows = _read_states(run)
+    states = {pid: rows[str(pid)] for pid in pids if rows.get(str(pid), "Z")[0] != "Z"}
+    return tuple(sorted(states)) if all(state[0] in "Tt" for state in states.values()) else ()
 
 
-def _make_state_reader(run: Run) -> Callable[[int], Optional[bool]]:
-    """Return a function that tells whether a process is stopped, or None if it has exited. Raises CommandFailed."""
-    if isinstance(run, process_states.LocalRun):
-        return process_states.is_stopped
+def _read_states(run: Run) -> dict[str, str]:
+    """Return the state of every process, by pid. Raises CommandFailed."""
     result = run([PS, "-e", "-o", "pid=", "-o", "s="], timeout_s=QUERY_TIMEOUT_S)
     if not result.ok:
         raise CommandFailed(result)
-    states = _parse_states(result.out)
-    return {int(pid): state[0] in "Tt" for pid, state in states.items() if state[0] != "Z"}.get
+    return _parse_states(result.out)
 
 
+@lru_cache(2)  # a monitor parses the same output for each of hundreds of instances
 def _parse_states(text: str) -> dict[str, str]:
     return dict(line.split()[:2] for line in text.splitlines() if len(line.split()) > 1)
 
@@ -137,7 +128,7 @@ class ContractTracker(ProcessTracker):
         return stopped_pids(run, name)
 
     def is_stopped(self, run: Run, pid: int) -> bool:
-        return bool(select_if_all_stopped(run, [pid]))
+        return _read_states(run).get(str(pid), "Z")[0] in "Tt"
 
     def list_lingering(self, run: Run, names: Collection[str]) -> Mapping[str, Sequence[int]]:
         pids: dict[str, list[int]] = {name: [] for name in names}
