@@ -320,3 +320,10 @@ def test_group_assigned_alone_but_never_started_waits_for_the_peers_leases() -> 
         Fault(136.109, "targets lost", ["n2", 0.4, 0.8754]),
     )
     replay(Script(581, "pings", 2.0, 150.0, faults))
+
+
+def test_election_succeeds_while_the_peer_votes_only_in_the_new_set_of_a_change(world: World) -> None:
+    world.settle().run(5).power_off("n2").run(10).machines["n2"].lose_vote_file()
+    world.boot("n2").run(until=lambda: bool(world.machines["n1"].node.ledger.next_voters))
+    world.power_off("n1").run(5).boot("n1")
+    world.run(until=lambda: world.has_all_voters() and bool(world.online("web") and world.online("db")))

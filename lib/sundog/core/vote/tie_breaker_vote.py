@@ -85,14 +85,26 @@ class ArbiterVote:
         store_ids = self._memories.by_voter
         return other in store_ids and not voters.has_vote(self._roll.voter_sets(), other, store_ids[other])
 
+    def _has_peer_promised_without_vote(self) -> bool:
+        """Return whether the other node has promised our ballot, but lacks a vote in one of the voter sets.
+
+        This happens if a leader fails while it adds that node's new store ID.
+        """
+        other = self.arbiter.other
+        promise = self._writer.promises.get(other)
+        return promise is not None and not all(
+            voters.has_vote((voter_set,), other, promise.store_id) for voter_set in self._roll.voter_sets()
+        )
+
     def cast_vote(self, now: float, leading: bool) -> None:
         """Record the tie-breaker's promise or acknowledgement for the current write, if this node is entitled to it."""
         writer = self._writer
         if not self._roll.has_vote or not voters.has_vote(self._roll.voter_sets(), voters.ARBITER, voters.PING):
             return
         if writer.phase == PREPARING:
-            led_at = self.arbiter.try_promise(now, leading, self._is_peer_without_vote())
-            if led_at is not None and (self.has_current_timeout or self._is_peer_without_vote()):
+            voteless = self._is_peer_without_vote() or self._has_peer_promised_without_vote()
+            led_at = self.arbiter.try_promise(now, leading, voteless)
+            if led_at is not None and (self.has_current_timeout or voteless):
                 writer.record_promise(voters.ARBITER, Promise(None, led_at, voters.PING))
         elif (
             writer.phase == WRITING
