@@ -320,9 +320,12 @@ class Node:
             self._leading.lead(now)
             self._tending.reconcile(now)
         self._tending.answer_permits()
-        self._out += self._following.fetch_config_if_outdated(
-            now, self.ledger, self._state.digest, self.leader or self.name
-        )
+        # After the loss of a vote file, the ledger may be older than our configuration. Going back could remove a
+        # quorum device that the next election needs.
+        if self.voting.roll.has_complete_history or self.leader is not None:
+            self._out += self._following.fetch_config_if_outdated(
+                now, self.ledger, self._state.digest, self.leader or self.name
+            )
 
     def _discard_ledger_if_stopped(self) -> None:
         """Discard the losing ledger of a split brain, once no group is active here and the winner has acknowledged."""

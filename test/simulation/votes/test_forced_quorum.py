@@ -8,7 +8,7 @@ import pytest
 from simulation.hardware.network import LinkQuality
 from simulation.seed_run import run_seed
 from simulation.world import World
-from sundog.config.model import Timing
+from sundog.config.model import DiskHolder, Timing
 from sundog.core.lead import forced_quorum
 from sundog.core.ledger import formats
 from sundog.core.ledger.maintenance import MaintenanceRecord
@@ -286,3 +286,14 @@ def test_force_is_refused_while_a_lost_node_may_run_an_earlier_version(monkeypat
 def test_storms_of_lost_sites_break_nothing(profile: str) -> None:
     results = [run_seed(seed, storm_s=90.0, profile=profile) for seed in range(3)]
     assert all(sum(one.codes.get(code, 0) for one in results) for code in ("QUORUM-FORCED", "QUORUM-SUPERSEDED"))
+
+
+def test_node_that_lost_its_vote_file_keeps_the_disk_that_its_peer_has_not_heard_of() -> None:
+    """After a forced quorum, even a node that does not lead sends its ledger to one that has none."""
+    world = World(1).nodes("n1", "n2").disk().group("web", on="n2").settle().run(5)
+    force(lose_all_but(world, "n2"), "n2").heal().boot("n1").run(until=world.has_all_voters)
+    world.run(5).power_off("n1").run(10)
+    holders = {**world.cluster.holders, "disk2": DiskHolder("disk2", "/dev/rdsk/disk2")}
+    assert world.await_reply(world.apply(replace(world.cluster, holders=holders), "n2")).ok
+    world.run(until=lambda: "disk2" in world.voters()).run(2).power_off("n2").machines["n2"].lose_vote_file()
+    world.boot("n1").boot("n2").run(until=lambda: world.has_all_voters() and bool(world.online("web")))
