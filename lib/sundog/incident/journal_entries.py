@@ -88,17 +88,17 @@ class EntryFilter:
 
         At most `lines` entries are kept in memory.
         """
-        kept: list[tuple[float, str, int, tuple[str, ...], Entry]] = []
-        identities = set()
+        kept: list[tuple[float, str, int, tuple[str, ...]]] = []
+        entries: dict[tuple[str, ...], Entry] = {}
         fitting = (pair for journal in journals for pair in self.select(journal))
         for number, (peak_s, entry) in enumerate(fitting):
             key = entry_identity(entry)
-            if key not in identities:
-                identities.add(key)
-                heapq.heappush(kept, (peak_s, entry["time"], number, key, entry))
-                if len(kept) > lines:
-                    identities.remove(heapq.heappop(kept)[3])
-        return [one[4] for one in sorted(kept)]
+            if key not in entries:
+                heapq.heappush(kept, (peak_s, entry["time"], number, key))
+            entries[key] = _choose_original(entries.get(key, entry), entry)
+            if len(kept) > lines:
+                del entries[heapq.heappop(kept)[3]]
+        return [entries[one[3]] for one in sorted(kept)]
 
     def request(self, lines: int) -> dict[str, Any]:
         """Return the control request for these entries.
@@ -176,8 +176,14 @@ def merge_journals(journals: Iterable[Sequence[Entry]]) -> list[Entry]:
     seen: dict[tuple[str, ...], Entry] = {}
     for journal in journals:
         for entry in journal:
-            seen.setdefault(entry_identity(entry), entry)
+            key = entry_identity(entry)
+            seen[key] = _choose_original(seen.get(key, entry), entry)
     return sorted(seen.values(), key=lambda entry: str(entry["time"]))
+
+
+def _choose_original(first: Entry, second: Entry) -> Entry:
+    """Of two entries with the same identity, return the one that has kept its fields and its whole text."""
+    return max(first, second, key=lambda entry: (bool(entry.get("fields")), len(str(entry.get("text")))))
 
 
 def entry_identity(entry: Entry) -> tuple[str, ...]:

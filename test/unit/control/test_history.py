@@ -137,6 +137,9 @@ def test_merged_log_has_a_nodes_own_entry_instead_of_its_copy_among_the_final_lo
     answers = [("n1", {"ok": True, "entries": [own]}), ("n2", {"ok": True, "entries": [copy]})]
     for ordered in (answers, answers[::-1]):
         assert journal_entries.merge_node_replies(dict(ordered), 10, 10)["entries"] == [own]
+        journals = [answer["entries"] for _, answer in ordered]
+        assert journal_entries.merge_journals(journals) == [own]
+        assert journal_entries.EntryFilter().last_merged(journals, 10) == [own]
 
 
 def test_log_continues_after_the_clocks_are_set_back(tmp_path, sundog, monkeypatch):
