@@ -31,6 +31,7 @@ READ_TEXTS = """() => [document.title, ...[...document.querySelectorAll("#consol
         : [...element.childNodes].filter((node) => node.nodeType === Node.TEXT_NODE).map((node) => node.data)])]"""
 LITERALS = re.compile(
     r"""'(sundog|svc|crm|systemctl|journalctl)[^']*' | ^sundog\ .* | (crm_resource|svcs|useradd)\ [^;]*  # commands
+    | (GROUP|NAME)(?='|\ --)  # the placeholders in the commands of remedies, which no language translates
     | \S*([0-9/_=@]|[a-z][.:][a-z])\S*  # words with a digit, or with the punctuation of paths and keys
     """,
     re.VERBOSE,
