@@ -14,8 +14,8 @@ from sundog.messages import msg
 from sundog.resource import parameters
 
 TEMPLATE = """\
-# Sundog on a single host. To change this file, edit a copy:
-#   sundog check COPY && sundog apply COPY
+# Sundog on a single host. To change this file, export and edit a copy:
+#   sundog export new; vi new/cluster.yaml; sundog apply new/cluster.yaml
 
 cluster: "{name}"
 mode: single
