@@ -253,8 +253,8 @@ class HealthTracker:
         track = self._execution.tracks[group.name]
         if resource not in track.starts.suspended or resource in track.starts.withheld:
             return
-        given_up = {track.names.get(unit) for unit in track.failed_units()} - {resource}
-        outdated = with_dependents(group, resource) - given_up - track.starts.withheld.keys()
+        started = with_dependents(group, resource) - track.starts.withheld.keys()
+        outdated = {name for name in started if name == resource or not track.has_failed(name)}
         for name in sorted(outdated, key=lambda name: (len(with_dependents(group, name)), name)):
             self.record_started_again(group.name, name)
 
@@ -305,11 +305,10 @@ class HealthTracker:
         counted = check_names(group) - {name for one in group.monitors for name in one.members}
         # A resource that SMF has given up on is unhealthy without a check, and the core keeps one failure for both
         # causes.
-        given_up = {track.names.get(unit) for unit in track.failed_units()}
         for resource in group.resources:
             failure = self._failures.get((group.name, resource.name))
             checks = {resource.name, *(one.name for one in group.monitors if one.resource == resource.name)}
-            if failure is not None and failure.by not in checks & counted and resource.name not in given_up:
+            if failure is not None and failure.by not in checks & counted and not track.has_failed(resource.name):
                 self._evaluate(online, resource.name, failure.by)
 
     def _epoch(self, group: str) -> int:
