@@ -91,7 +91,9 @@ def wait_for_downtime_metric(observer, group):
             if (one.name, one.labels) == ("sundog_group_away_seconds", labels)
         )
 
-    observer.site.until("/metrics has the downtime", lambda: scraped() == pytest.approx(away_s, abs=0.1), WITHIN_S)
+    # The metric and each incident are rounded to 0.1 s separately.
+    expected = pytest.approx(away_s, abs=0.05 * (len(incidents) + 1))
+    observer.site.until("/metrics has the downtime", lambda: scraped() == expected, WITHIN_S)
     return away_s
 
 
