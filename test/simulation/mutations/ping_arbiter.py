@@ -15,13 +15,13 @@ MUTATIONS: tuple[Mutation, ...] = (
         ),
         ("return min(now, reached_at)", "return now"),
         (
-            "(ledger.chosen_alone_by == me and not removes_arbiter or 0 < ledger.version <= committed)",
-            "not removes_arbiter",
+            "(ledger.chosen_alone_by == me and not removes_arbiter(ledger) or 0 < ledger.version <= committed)",
+            "not removes_arbiter(ledger)",
             "defence in depth: the absence of the other node changes the plan, so the next ledger is marked a "
             "moment later",
         ),
         (
-            "and not removes_arbiter",
+            "and not removes_arbiter(ledger)",
             "",
             "defence in depth: the change is proposed only while the other node responds "
             "(voter_changes._check_arbiter_change)",
@@ -65,7 +65,7 @@ MUTATIONS: tuple[Mutation, ...] = (
             "defence in depth: the absence of the other node changes the plan, so the next ledger is marked a "
             "moment later",
         ),
-        ("(self.has_current_timeout or self._is_peer_without_vote())", "self.has_current_timeout"),
+        ("(self.has_current_timeout or voteless)", "self.has_current_timeout"),
         ("and (promised is None or ping_tie_breaker.is_timeout_shared(promised.begun_timeout_s, ours))", ""),
         ("return beat.vote in (ping_tie_breaker.NONE, ping_tie_breaker.GAVE_WAY)", "return False"),
         ("if self.has_diverged and self.has_yielded:", "if False:"),

@@ -65,6 +65,11 @@ def acknowledgement_time(now: float, reached_at: float) -> float:
     return min(now, reached_at)
 
 
+def removes_arbiter(ledger: Optional[Ledger]) -> bool:
+    """Return whether the ledger begins a change to a voter set without the tie-breaker."""
+    return ledger is not None and bool(ledger.next_voters) and ARBITER not in ledger.next_voters
+
+
 def may_choose(ledger: Optional[Ledger], me: str, committed: int) -> bool:
     """Return whether the tie-breaker may help to choose this ledger (rule 9).
 
@@ -72,9 +77,8 @@ def may_choose(ledger: Optional[Ledger], me: str, committed: int) -> bool:
     knows from those that both nodes know. The tie-breaker never helps to choose a voter set without itself, because the
     other node would still count on it when it returns.
     """
-    removes_arbiter = ledger is not None and bool(ledger.next_voters) and ARBITER not in ledger.next_voters
     return ledger is not None and (
-        ledger.chosen_alone_by == me and not removes_arbiter or 0 < ledger.version <= committed
+        ledger.chosen_alone_by == me and not removes_arbiter(ledger) or 0 < ledger.version <= committed
     )
 
 

@@ -102,6 +102,9 @@ class ArbiterVote:
         if not self._roll.has_vote or not voters.has_vote(self._roll.voter_sets(), voters.ARBITER, voters.PING):
             return
         if writer.phase == PREPARING:
+            newest = paxos.newest_block(self._blocks().values())
+            if newest is not None and ping_tie_breaker.removes_arbiter(newest.ledger):
+                return  # the ledger would be marked as made alone, but could not be chosen alone
             voteless = self._is_peer_without_vote() or self._has_peer_promised_without_vote()
             led_at = self.arbiter.try_promise(now, leading, voteless)
             if led_at is not None and (self.has_current_timeout or voteless):

@@ -96,6 +96,11 @@ def next_step(ledger: Ledger, wanted: tuple[str, ...], present: VoterPresence) -
         return ReconfigurationStep(
             ledger, msg("not every node has configuration {config_version} yet", config_version=ledger.config_version)
         )
+    if _check_arbiter_change(ledger.voters, goal, present.answering):
+        # A lost store never responds again, so its voter is readmitted in a change of its own.
+        readmitted = {name: goal.get(name, store_id) for name, store_id in ledger.voters.items()}
+        if readmitted != ledger.voters:
+            goal = readmitted
     reason = check_change(ledger.voters, goal, present.answering) or _check_arbiter_change(
         ledger.voters, goal, present.answering
     )
