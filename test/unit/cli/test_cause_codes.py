@@ -25,7 +25,9 @@ ABORTED = "its stop was given up: ann has a shell there"
 def test_aborted_stop_is_recognised_by_its_cause(now, is_aborted):
     end = find_outcome(GroupGoal("move", "web", "", group()), now)
     assert (end and (end.code, end.text)) == (
-        ("stop-aborted", "web stays online on n1: ann has a shell there") if is_aborted else None
+        ("stop-aborted", "the stop of web was aborted, and it remains on n1: ann has a shell there")
+        if is_aborted
+        else None
     )
 
 

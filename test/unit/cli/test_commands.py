@@ -275,7 +275,7 @@ def test_blocked_move_names_the_blocking_process_and_the_remedy(
     )
     code, out, _ = sundog("group", "move", "web", "--node", "n2", "--json")
     answer = json.loads(out)
-    assert (code, answer["error"]) == (1, f"web stays online on n1: {ANN}")
+    assert (code, answer["error"]) == (1, f"the stop of web was aborted, and it remains on n1: {ANN}")
     assert answer["remedy"].endswith("sundog group move web --node n2 --force")
 
 

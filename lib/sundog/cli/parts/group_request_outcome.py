@@ -170,7 +170,10 @@ def has_progressed(before: Optional[GroupStatus], now: Optional[GroupStatus]) ->
 
 
 def aborted_stop(goal: GroupGoal, now: Optional[GroupStatus]) -> Optional[GoalOutcome]:
-    """Return a failure if the group stayed online because blocking processes aborted its stop, else None."""
+    """Return a failure if the group's stop was aborted, else None.
+
+    The group may have had downtime: after a stop that fails halfway, the owner starts the stopped resources again.
+    """
     if now is None or now["state"] != "online" or now["epoch"] != goal.before["epoch"] or not is_in_use(now):
         return None
     # A request to bring the group online on another node is a move.
@@ -184,7 +187,7 @@ def aborted_stop(goal: GroupGoal, now: Optional[GroupStatus]) -> Optional[GoalOu
     return GoalOutcome(
         False,
         msg(
-            "{group} stays online on {owner}: {detail}",
+            "the stop of {group} was aborted, and it remains on {owner}: {detail}",
             group=goal.group,
             owner=now["owner"],
             detail=cause_of(now).get("detail", ""),
