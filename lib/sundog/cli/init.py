@@ -263,7 +263,7 @@ def describe_next_steps(draft: InitialConfig) -> str:
     steps = replicated_pair.preparation_steps(draft)
     if not steps:
         return msg(
-            "next: '{command}' starts Sundog on this host,\n      'sundog invite' adds another node",
+            "next: add the other nodes with 'sundog invite',\n      then run '{command}' on each node",
             command=start_command(),
         )
     if draft.pair is None:
