@@ -120,7 +120,9 @@ def _convert_attributes(draft: Draft, group: ImportedGroup) -> None:
         group.is_manual = True
         draft.set((*group.path, "recovery", "moves"), 0)
         text = msg("failover is manual. In Sundog no monitor moves the group, but it does fail over when its node dies")
-        action = msg("accept that, or list only one node and edit the list when the group is to move")
+        action = msg(
+            "accept that, or list the standbys in the group's manual_nodes; they then take over only on request"
+        )
         draft.add_todo("manual-failover", failover, (*group.path, "nodes"), text, action)
     else:
         text = msg("the group fails over to the first of its nodes that is ready")
