@@ -56,7 +56,7 @@ def test_init_writes_a_key_and_a_valid_configuration(
     assert run_init(tmp_path, "--name", "shop") == 0
     out, _ = read_output(capsys)
     assert f"{places.file}: cluster shop, node n1 at 10.0.0.1, 192.168.7.1" in out
-    assert START_COMMAND in out and "sundog invite" in out
+    assert out.index("sundog invite") < out.index(START_COMMAND)
     reading = validate_file(places.file, parameters())
     assert reading.cluster is not None and list(reading.cluster.links) == ["lan1", "lan2"]
     assert reading.cluster.key_file == places.key and len(load_key(places.key)) == 32
