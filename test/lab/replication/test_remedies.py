@@ -242,7 +242,13 @@ def full_source(replica):
 def delete_files(replica):
     table = replica.path("/db") / "table"
     size = table.stat().st_size
-    table.unlink()
+    try:
+        table.unlink()
+    except OSError as error:
+        # With no space at all, zfs-fuse cannot remove a file that a snapshot holds. The manual says to empty it.
+        if error.errno != errno.ENOSPC:
+            raise
+        table.write_bytes(b"")
     replica.until(lambda: replica.try_sync() and replica.zfs.read_space(replica.name()).available > size / 2)
     assert replica.source.log.count("a full copy") == 1
 
