@@ -16,8 +16,6 @@ from sundog.fence.parts import https
 from sundog.fence.parts.device import FenceFailed, NoAnswer
 from sundog.fence.parts.https import HttpsServer, Response, find_fastest
 
-pytestmark = pytest.mark.timeout(120)
-
 REPLIES = {
     "/": b"HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nhello",
     "/redirect": b"HTTP/1.1 302 Found\r\nLocation: /\r\n\r\n",

@@ -59,7 +59,6 @@ def test_an_nfs_share_is_read_and_written_in_both_versions(start, entered_zone):
             warns(server.look(version=version, **server.real.wrong), UNKNOWN, "permission denied")
 
 
-@pytest.mark.timeout(300)
 def test_tomcat_monitor_distinguishes_a_stopped_application_from_a_refused_login(start):
     """test/bench/servers.py installs Tomcat."""
     server = start(SERVERS["tomcat"])

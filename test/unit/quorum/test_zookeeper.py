@@ -21,7 +21,6 @@ from unit.quorum.zookeeper_servers import Relay, Servers, installed
 pytestmark = [
     pytest.mark.full,
     pytest.mark.slow,
-    pytest.mark.timeout(240),
     pytest.mark.xdist_group("zookeeper"),
     pytest.mark.skipif(not installed(), reason="Debian's zookeeper is not installed (bin/bootstrap test)"),
 ]

@@ -232,7 +232,6 @@ def test_newer_connection_of_a_node_closes_the_older(site: Site) -> None:
     assert new.exchange(None) == (block("n1", 2),)
 
 
-@pytest.mark.timeout(120)
 @settings(max_examples=40, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(noise=st.binary(max_size=300), head=st.sampled_from([b"", b"hello", b"proven"]))
 def test_garbage_on_the_port_does_no_harm(site: Site, noise: bytes, head: bytes) -> None:

@@ -24,7 +24,6 @@ from unit.resource.application.servers import POSTGRES, Server, public_directory
 pytestmark = [
     pytest.mark.full,
     pytest.mark.slow,
-    pytest.mark.timeout(240),
     pytest.mark.xdist_group("application-servers"),
 ]
 

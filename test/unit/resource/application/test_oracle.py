@@ -12,7 +12,7 @@ from sundog.resource import oracle
 from sundog.resource.parts.application.server_log import ServerStartFailed
 from unit.resource.application.servers import Server, is_running, send, until
 
-pytestmark = [pytest.mark.full, pytest.mark.slow, pytest.mark.timeout(240)]
+pytestmark = [pytest.mark.full, pytest.mark.slow]
 STAND_IN = Path(__file__).with_name("oracle_stand_in.py").read_text()
 STARTED = ["lsnrctl start", "startup force mount", "alter database open;"]
 

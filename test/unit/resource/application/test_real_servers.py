@@ -36,7 +36,6 @@ from unit.resource.application.servers import (
 pytestmark = [
     pytest.mark.full,
     pytest.mark.slow,
-    pytest.mark.timeout(240),
     pytest.mark.xdist_group("application-servers"),
 ]
 ALL = ["postgresql", "mysql", "apache", "nginx"]

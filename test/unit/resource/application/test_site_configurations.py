@@ -12,7 +12,6 @@ from unit.resource.application.servers import MARIADB_USER, Server
 pytestmark = [
     pytest.mark.full,
     pytest.mark.slow,
-    pytest.mark.timeout(240),
     pytest.mark.xdist_group("application-servers"),
 ]
 

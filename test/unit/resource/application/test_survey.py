@@ -17,7 +17,7 @@ from sundog.resource.parts.group_surroundings import GroupSurroundings
 from sundog.solaris.storage.mnttab import Mount
 from unit.resource.application.servers import until
 
-pytestmark = [pytest.mark.full, pytest.mark.slow, pytest.mark.timeout(240)]
+pytestmark = [pytest.mark.full, pytest.mark.slow]
 ROOT = Mount("rpool/ROOT/be", "/", "zfs")
 ADDRESS = "127.0.0.2"
 
