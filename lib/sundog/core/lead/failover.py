@@ -109,6 +109,7 @@ def _decide_recovery(
     if (
         target is not None
         and entry.is_unhealthy
+        and entry.cause.resource == finding.resource
         and view.failover_backoff.is_waiting(view.now, backoff_key(group.name, host_fault))
     ):
         target = None

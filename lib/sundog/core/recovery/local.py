@@ -272,6 +272,13 @@ class LocalRecovery:
             included = self._select_group_resources(group, chosen.restart_cause.monitor, suspended, keeps_pools)
             self._group_resources[group.name] = included
             return RecoveryDecision(chosen.restart, chosen.restart_cause, after.finding, after.action, included)
+        if not any(decision.finding.resource for decision in decisions.values()):
+            # The leader takes an empty report as recovery, so an unhealthy group reports any failure that remains.
+            decisions = {
+                name: RecoveryDecision(finding=failure.to_cause(name), action=WAIT)
+                for name, failure in failures.items()
+                if (stays or failure.is_reported) and name not in suspended
+            }
         # A fault of the host may explain the other failures, so it is reported first.
         subject = max(
             (name for name, decision in decisions.items() if decision.finding.resource),
