@@ -18,11 +18,13 @@ FIRST = 1
 SECOND = 2
 THIRD = 3
 FOURTH = 4
-NEWEST = FOURTH
+FIFTH = 5
+NEWEST = FIFTH
 #: Metadata for dataclasses.field that names the format which added the field. A field without it belongs to format 1.
 IN_SECOND: Mapping[str, int] = {"format": SECOND}
 IN_THIRD: Mapping[str, int] = {"format": THIRD}
 IN_FOURTH: Mapping[str, int] = {"format": FOURTH}
+IN_FIFTH: Mapping[str, int] = {"format": FIFTH}
 
 #: A heartbeat advertises its sender's format and release among the groups that the sender is not ready to run. No group
 #: can have these names, so a leader that knows only format 1 ignores them.
