@@ -3,6 +3,7 @@
 import pytest
 
 from lab.site import Site, layout
+from sundog.core.ledger import formats
 from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400)]
@@ -82,7 +83,7 @@ def site(tmp_path_factory):
         site.bring("n1", "n2", 60)
         for node in NODES[1:]:
             site.until_fit(node, "n2", 60)
-        site.until("all nodes know format 4", lambda: "format 4" in site.sh("n2", "sundog log -n 200", check=False), 60)
+        site.until("the format is the newest", lambda: site.control("n2").quorum()["format"] == formats.NEWEST, 60)
         yield site
 
 
