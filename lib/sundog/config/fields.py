@@ -7,7 +7,7 @@ SMF methods import this module at every start of a resource. It therefore import
 that only one type needs is imported when that type is parsed.
 """
 
-from typing import ClassVar, Sequence, TypeVar
+from typing import ClassVar, Mapping, Sequence, TypeVar
 
 from sundog.errors import ConfigProblem
 from sundog.messages import join, msg
@@ -54,6 +54,8 @@ class Field(str):
     is_dns_record: ClassVar[bool] = False
     #: The least length of a list of these values in the parameters of a type.
     min_items: ClassVar[int] = 0
+    #: The values that are newer than their key, each with the format that introduced it.
+    values_since: ClassVar[Mapping[str, int]] = {}
 
     @classmethod
     def parse(cls: type[F], text: str) -> F:
@@ -79,6 +81,11 @@ class Field(str):
     @classmethod
     def hint(cls) -> str:
         return msg("it like {example}", example=cls.example)
+
+    @property
+    def since(self) -> int:
+        """The format that introduced this value. Override it for a new range or syntax."""
+        return self.values_since.get(self, 1)
 
     @property
     def refusal(self) -> str:

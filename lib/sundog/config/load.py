@@ -7,6 +7,7 @@ The argument `types` maps the name of each resource type to its parameter class 
 the configuration references are read from its directory and become part of the `Cluster`.
 """
 
+from dataclasses import replace
 from functools import lru_cache, partial
 from pathlib import Path
 from typing import Any, Mapping, NamedTuple, Optional
@@ -176,7 +177,7 @@ def validate(
     problems = tuple(sorted(dict.fromkeys(report.problems), key=lambda problem: problem.mark))
     if top is None or report.failed:
         return ValidationResult(None, problems)
-    cluster = build_cluster(top, types, text, files)
+    cluster = replace(build_cluster(top, types, text, files), setting_formats=report.setting_formats)
     if asks_host:
         report.problems += host_review.review_resources(top, cluster, name)
         problems = tuple(sorted(dict.fromkeys(report.problems), key=lambda problem: problem.mark))

@@ -558,6 +558,8 @@ class Cluster:
     site_failover: str = "manual"  # or "automatic"
     device_sites: Mapping[str, str] = field(default_factory=dict)  # quorum device or disk link -> its site, if known
     routed_networks: Mapping[str, tuple[str, ...]] = field(default_factory=dict)  # the further subnets of `networks`
+    # each setting in `source` that the first release cannot read, as "PATH" or "PATH: VALUE" -> its format
+    setting_formats: Mapping[str, int] = field(default_factory=dict, compare=False, repr=False)
 
     @cached_property
     def subnets(self) -> Mapping[str, tuple[str, ...]]:

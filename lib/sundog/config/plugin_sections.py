@@ -6,7 +6,9 @@ these. A field with a default is optional. `Annotated[type, "description", "defa
 the console. A static method `nested_keys` may add keys of any shape, which are not passed to the class.
 """
 
+import sys
 import typing
+from dataclasses import replace
 from typing import Annotated, Any, Callable, ClassVar, Mapping, Union
 
 from sundog.config.fields import Assignment, Field, Name
@@ -33,10 +35,25 @@ class PluginSections(ByType[Section]):
         def section(name: str) -> Section:
             module = family.module(name)
             if hasattr(module, "KEYS"):
-                return Section({"type": Key(Scalar(Name), required=True), **module.KEYS, **common(name)})
-            return params_section(module.Params, common(name))
+                keys = {"type": Key(Scalar(Name), required=True), **module.KEYS, **common(name)}
+                return _with_formats(Section(keys), module)
+            return _with_formats(params_section(module.Params, common(name)), module)
 
         super().__init__(family.names(), section)
+
+
+def with_resource_formats(section: Section, type_name: str) -> Section:
+    """Add the formats that a resource type declares. Its module was imported with its parameter class."""
+    return _with_formats(section, sys.modules.get(f"sundog.resource.{type_name.replace('-', '_')}"))
+
+
+def _with_formats(section: Section, module: object) -> Section:
+    """Add the formats that a type's module declares in `SINCE` and `KEYS_SINCE`."""
+    keys = dict(section.keys)
+    for name, since in getattr(module, "KEYS_SINCE", {}).items():
+        if name in keys:
+            keys[name] = replace(keys[name], since=since)
+    return replace(section, keys=keys, since=getattr(module, "SINCE", 1))
 
 
 def params_section(params: type, own: Mapping[str, Key]) -> Section:

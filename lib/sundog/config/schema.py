@@ -7,6 +7,7 @@ from sundog.config.plugin_sections import PluginSections as PluginSections
 from sundog.config.plugin_sections import field_defaults as field_defaults
 from sundog.config.plugin_sections import params_section as params_section
 from sundog.config.plugin_sections import shape_for_annotation as shape_for_annotation
+from sundog.config.plugin_sections import with_resource_formats
 from sundog.config.schema_shapes import (
     Integer,
     Key,
@@ -84,7 +85,7 @@ TIMING = Section({"timeout": Key(Scalar(Timeout))})
 
 def cluster_shape(types: Mapping[str, type]) -> Section:
     """Return the shape of the whole file, with `types` as its resource types."""
-    resource = Typed(ByType(types, lambda name: resource_section(types[name])))
+    resource = Typed(ByType(types, lambda name: with_resource_formats(resource_section(types[name]), name)))
     monitor = Typed(PluginSections(MONITORS, lambda _: monitors.KEYS))
     group = Section(
         {

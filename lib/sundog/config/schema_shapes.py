@@ -2,6 +2,9 @@
 
 A shape's `read` returns the values that it finds, with their positions. An invalid value is reported as a `Problem` and
 omitted, so one run finds every error. Shapes do not validate the relations between values.
+
+A key, a type or a form of a value declares with `since` which format introduced it (docs/developer/formats.md). Without
+that, it is as old as the section that contains it. `read` reports the format of everything that the file uses.
 """
 
 import re
@@ -90,7 +93,7 @@ def values_split_at_comma(node: Node) -> set[Node]:
 
 
 class ProblemCollector:
-    """Collects the problems of one file.
+    """Collects the problems of one file, and the formats that its settings need.
 
     `in_force` means that the configuration is already active, and may have been accepted by an earlier version.
     """
@@ -100,6 +103,12 @@ class ProblemCollector:
         self.in_force = in_force
         self.elsewhere = elsewhere  # maps each key to its sections, to tell a misplaced key from a misspelt one
         self.problems: list[Problem] = []
+        self.setting_formats: dict[str, int] = {}
+
+    def require_format(self, since: int, path: str, value: str = "") -> None:
+        """Record that no version before format `since` reads the key at `path`, or this `value` of it."""
+        if since > 1:
+            self.setting_formats[f"{path}: {_hide_secret(value, path)}" if value else path] = since
 
     def say(self, mark: SourcePosition, text: str, remedy: str = "", severity: str = ERROR) -> None:
         self.problems.append(Problem(severity, self.file, mark, text, remedy))
@@ -138,12 +147,14 @@ class Scalar:
             )
             return None
         try:
-            return self.kind.parse(node.value)
+            value = self.kind.parse(node.value)
         except BadValue as error:
             shown = quoted(_hide_secret(node.value, path))
             what = edit(error.what, lambda text: text.replace(quoted(node.value), shown))
             report.say(mark_of(node), msg("{path}: {what}", path=path, what=what), error.remedy)
             return None
+        report.require_format(value.since, path, value)
+        return value
 
 
 class SiteValues(tuple[LocatedValue, ...]):
@@ -160,9 +171,12 @@ class SiteValues(tuple[LocatedValue, ...]):
 class ScalarBySite(Scalar):
     """A single value, or a mapping with one for each site, which is read as `SiteValues`."""
 
+    mapping_since: int = 4
+
     def read(self, node: Node, report: ProblemCollector, path: str) -> Any:
         if not isinstance(node, MappingNode):
             return super().read(node, report, path)
+        report.require_format(self.mapping_since, path, "{...}")
         section = Named(Scalar(self.kind), least=1).read(node, report, path)
         if not section:
             return None
@@ -238,9 +252,11 @@ class ListOrWord(ListOf):
     """A non-empty list, or one keyword that means "all". The keyword is read as the empty tuple."""
 
     word: str = ""
+    word_since: int = 1
 
     def read(self, node: Node, report: ProblemCollector, path: str) -> Optional[tuple[LocatedValue, ...]]:
         if isinstance(node, ScalarNode) and node.value.lower() == self.word:
+            report.require_format(self.word_since, path, self.word)
             return ()
         return super().read(node, report, path) or None
 
@@ -249,8 +265,12 @@ class ListOrWord(ListOf):
 class ScalarOrList(Scalar):
     """A single value, or a non-empty list of them. Both are read as a list, which one invalid item makes invalid."""
 
+    list_since: int = 1
+
     def read(self, node: Node, report: ProblemCollector, path: str) -> Any:
-        if not isinstance(node, SequenceNode):
+        if isinstance(node, SequenceNode):
+            report.require_format(self.list_since, path, "[...]")
+        else:
             node = SequenceNode("", [node], node.start_mark, node.end_mark)
         items = ListOf(Scalar(self.kind), least=1).read(node, report, path)
         return items if items and len(items) == len(node.value) else None
@@ -264,6 +284,7 @@ class Key:
     required: bool = False
     what: str = ""
     without: str = ""
+    since: int = 1
 
 
 #: Common synonyms, each with the key to suggest in any section that has that key.
@@ -283,12 +304,13 @@ _KEY_SYNONYMS = {
 class Section:
     """A mapping with fixed keys. `meant` maps the names that other products use to these keys.
 
-    Exactly one of the keys in `one_of` must be set.
+    Exactly one of the keys in `one_of` must be set. `since` is the format of a type, if this is the section of one.
     """
 
     keys: Mapping[str, Key]
     meant: Mapping[str, str] = field(default_factory=dict)
     one_of: tuple[str, ...] = ()
+    since: int = 1
 
     def read(self, node: Node, report: ProblemCollector, path: str) -> Optional[ParsedSection]:
         pairs = read_mapping(node, report, path, msg("with {keys}", keys=", ".join(self.keys)))
@@ -303,6 +325,7 @@ class Section:
                 remedy = QUOTE_COMMAS if child in rests else self.remedy(key, report, path)
                 report.say(key_mark, msg("unknown key {key} in {path}", key=quoted(key), path=path), remedy)
                 continue
+            report.require_format(known.since, join_key_path(path, key))
             value = known.shape.read(child, report, join_key_path(path, key))
             if value is not None:
                 record[key] = LocatedValue(value, mark_of(child), key_mark)
@@ -414,6 +437,7 @@ class Typed:
         except SundogError as error:
             report.say(mark_of(kind), msg("{path}: {what}", path=path, what=error.what), error.remedy)
             return None
+        report.require_format(section.since, join_key_path(path, "type"), kind.value)
         return section.read(node, report, path)
 
     def refuse(self, kind: Node, report: ProblemCollector, path: str) -> None:
