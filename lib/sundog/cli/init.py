@@ -11,6 +11,8 @@ from sundog.cli.parts import dialogue, replicated_pair, virtual_machine_advice
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.cli.parts.site_options import parse_site, site_option
 from sundog.config.fields import BadValue, Name, Network, RawPartition
+from sundog.config.model import NEW_CLUSTER_TIMEOUT
+from sundog.config.schema import Timeout
 from sundog.config.validation_errors import RISK
 from sundog.errors import SundogError
 from sundog.joining import host_discovery
@@ -66,6 +68,13 @@ def parse_partition_option(context: click.Context, option: click.Parameter, valu
     return value if value is None else parse_partition(value)
 
 
+def parse_timeout_option(context: click.Context, option: click.Parameter, value: Optional[str]) -> Optional[str]:
+    try:
+        return value if value is None else str(Timeout.parse(value.strip()))
+    except BadValue as error:
+        raise click.BadParameter(str(error)) from error
+
+
 def parse_cluster_name(value: str) -> str:
     try:
         return str(Name.parse(value.strip()))
@@ -97,6 +106,12 @@ def parse_cluster_name(value: str) -> str:
     help="A blank raw partition that all nodes can reach, to use as the quorum disk.",
 )
 @click.option("--witness", metavar="ADDRESS", help="A third host that runs a witness, in place of a quorum disk.")
+@click.option(
+    "--timeout",
+    callback=parse_timeout_option,
+    metavar="DURATION",
+    help=f"How long a node may be silent before its groups fail over; 500ms to 60s. Default: {NEW_CLUSTER_TIMEOUT}.",
+)
 @click.option("--replicate", metavar="DATASET", help="A dataset of this host to replicate to the standby.")
 @click.option("--standby", metavar="HOST", help="With --replicate: the name of the second host.")
 @click.option(
@@ -132,6 +147,7 @@ def command(
     standby_addresses: tuple[str, ...],
     site: str,
     standby_site: str,
+    timeout: Optional[str] = None,
 ) -> None:
     """Create a new cluster, or set up a single host or a witness.
 
@@ -153,6 +169,7 @@ def command(
       sundog init --name shop --link 10.0.0.0/24 --replicate tank/shop \\
         --standby n2 --standby-address 10.0.0.2 --witness 10.0.0.9
       sundog init --name shop --site east --link 10.0.0.0/24,172.16.1.0/24
+      sundog init --name shop --vote-disk /dev/rdsk/c0t5d0s6 --timeout 2s
       sundog init --single
       sundog init --pacemaker --console
       sundog init --as-witness --name shop --key /root/w1-key
@@ -216,6 +233,7 @@ def command(
         machine,
         site,
         standby_site or site,
+        timeout or NEW_CLUSTER_TIMEOUT,
     )
     reading, new_key = init_cluster(draft, PLACES)
     session.record_change()
@@ -248,6 +266,7 @@ def command(
             "key": PLACES.key,
             "new_key": new_key,
             **({"site": site} if site else {}),
+            "timeout_s": Timeout(draft.timeout).seconds,
             "vote_disk": disk or None,
             "vote_candidates": candidates,
             "controller": draft.controller or None,

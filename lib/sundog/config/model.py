@@ -17,6 +17,9 @@ MAX_REPLICA_NODES = 8
 #: The slot holds this many groups. One with a replica takes the room of REPLICATED_GROUP_WEIGHT others.
 LEDGER_ROOM_GROUPS = 500
 REPLICATED_GROUP_WEIGHT = 3
+#: The `timing.timeout` that `sundog init` and the builder write. A file without the key has the default of `Timing`.
+NEW_CLUSTER_TIMEOUT_S = 10.0
+NEW_CLUSTER_TIMEOUT = f"{NEW_CLUSTER_TIMEOUT_S:g}s"
 
 
 @dataclass(frozen=True)

@@ -5,6 +5,7 @@ from typing import Optional, Sequence
 from sundog.config.fence_offers import format_offers
 from sundog.config.fields import Name
 from sundog.config.hypervisors import VirtualMachine
+from sundog.config.model import NEW_CLUSTER_TIMEOUT
 from sundog.joining.host_discovery import HostAddress
 from sundog.records import dataclass
 
@@ -37,6 +38,7 @@ class InitialConfig:
     machine: Optional[VirtualMachine] = None  # None on a physical host
     site: str = ""
     standby_site: str = ""
+    timeout: str = NEW_CLUSTER_TIMEOUT
 
     @property
     def replicated_group(self) -> str:
@@ -56,7 +58,9 @@ class InitialConfig:
             "",
             f"cluster: {_quote_name(self.cluster)}",
             _with_comment(f"key_file: {self.key_file}", "the cluster key: on every node, readable only by root"),
-            _with_comment("timing: {timeout: 2s}", "the groups of a node that is silent for this long fail over"),
+            _with_comment(
+                f"timing: {{timeout: {self.timeout}}}", "the groups of a node that is silent for this long fail over"
+            ),
         )
 
     def _nodes(self) -> Sequence[str]:

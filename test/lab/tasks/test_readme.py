@@ -49,8 +49,8 @@ def start(host, p, permit):
     with open("/var/tmp/label", "w") as file:
         file.write(f"label {p.label}")
 """
-#: The later version's coordinator takes longer to start than the default lease of 2 s, as on a slow or busy host.
-SLOW_START = "import time; time.sleep(2.5); gc.disable()"
+#: The later version's coordinator takes longer to start than a new cluster's lease of 10 s, as on a slow or busy host.
+SLOW_START = "import time; time.sleep(10.5); gc.disable()"
 
 
 def blocks(page: str, heading: str) -> list[str]:

@@ -60,7 +60,6 @@ def run(site, line, status=0, node="n1", input=""):
 def create_cluster(site):
     """Return the output of `init` and `join`."""
     output = run(site, "sundog init --name shop --vote-disk /dev/rdsk/c0t2d0s0")
-    run(site, "sed -i 's/timeout: 2s/timeout: 10s/' /etc/sundog/cluster.yaml")
     invite = site.lab.popen("n1", ["sundog", "invite"], stdout=subprocess.PIPE, text=True)
     try:
         code = next(filter(None, map(CODE.match, invite.stdout)))[1]

@@ -63,6 +63,26 @@ def test_init_writes_a_key_and_a_valid_configuration(
     assert stat.S_IMODE(Path(places.key).stat().st_mode) == 0o600
 
 
+@pytest.mark.parametrize("words, seconds", [([], 10), (["--timeout", "2s"], 2), (["--timeout", " 1500ms"], 1.5)])
+def test_init_writes_the_timeout(tmp_path, places, capsys, words, seconds):
+    assert run_init(tmp_path, "--name", "shop", "--json", *words) == 0
+    assert json.loads(read_output(capsys)[0])["timeout_s"] == seconds
+    assert validate_file(places.file, parameters()).cluster.timing.timeout_s == seconds
+
+
+@pytest.mark.parametrize("words", [["10"], [""], ["61s"], ["2s}"], ["2s", "--single"]])
+def test_a_bad_timeout_is_refused_before_anything_is_written(tmp_path, places, capsys, words):
+    assert run_init(tmp_path, "--name", "shop", "--timeout", *words) == 2
+    assert "--timeout" in read_output(capsys)[1]
+    assert not Path(places.file).exists() and not Path(places.key).exists()
+
+
+def test_a_file_without_a_timeout_keeps_two_seconds(tmp_path):
+    file = tmp_path / "cluster.yaml"
+    file.write_text(InitialConfig("shop", "n1", tuple(SEATS)).text().replace("timing:", "#timing:"))
+    assert validate_file(str(file), parameters()).cluster.timing.timeout_s == 2
+
+
 def test_commented_examples_are_valid_too(tmp_path: Path) -> None:
     text = InitialConfig("shop", "n1", tuple(SEATS), controller="10.9.0.1").text()
     file = tmp_path / "cluster.yaml"
@@ -109,6 +129,7 @@ def test_result_is_printed_as_json(tmp_path: Path, places: NodePaths, capsys: py
         "file": places.file,
         "key": places.key,
         "new_key": True,
+        "timeout_s": 10,
         "vote_disk": disk,
         "vote_candidates": [disk],
         "controller": "10.9.0.1",

@@ -426,7 +426,7 @@ resource.link: Replication network
 resource.listen: Health check address
 resource.listener: Listener
 resource.mac: MAC address
-resource.max_loss: {title: Acceptable data loss, default: "`5s` at default timing"}
+resource.max_loss: {title: Acceptable data loss, default: "`15.4s` with a timeout of `10s`, `5s` with `2s`"}
 resource.mountpoint: Mount point
 resource.name: Name
 resource.oneshot: One-shot command

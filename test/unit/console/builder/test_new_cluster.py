@@ -45,6 +45,7 @@ def test_the_answers_become_a_configuration():
     device = {"type": "ipmi", "user": "sundog", "password_file": "/etc/sundog/bmc"}
     assert yaml.safe_load(result["files"][MAIN]) == {
         "cluster": "shop",
+        "timing": {"timeout": "10s"},
         "nodes": {f"n{n}": {"addresses": [f"10.0.0.{n}", f"192.168.7.{n}"]} for n in (1, 2)},
         "links": {
             "lan1": {"type": "lan", "network": "10.0.0.0/24"},
@@ -173,3 +174,15 @@ def test_hypervisor_needs_only_its_hosts_and_the_guests(kind, key):
     values = yaml.safe_load(result["files"][MAIN])
     assert values["unfenced_vms"] == "warn" and values["fence"]["n2"][0]["hosts"] == ["h1", "h2"]
     assert {"failure": "node-power", "outcome": "waits"} in result["survival"]["failures"]
+
+
+@pytest.mark.parametrize("typed", ["2s", " ２ｓ "])
+def test_another_timeout_can_be_chosen(typed):
+    result = plan_cluster(None, answers_for(3, timeout=typed))
+    assert yaml.safe_load(result["files"][MAIN])["timing"] == {"timeout": "2s"}
+
+
+@pytest.mark.parametrize("typed", ["", "10", "61s", "soon"])
+def test_a_bad_timeout_is_refused_at_its_field(typed):
+    result = plan_cluster(None, answers_for(3, timeout=typed))
+    assert [field for field, _ in errors(result)] == ["timeout"] and result["files"] is None

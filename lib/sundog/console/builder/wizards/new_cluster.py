@@ -12,6 +12,8 @@ from sundog.config.fence_offers import GUEST_KEYS, USUAL_SETTINGS
 from sundog.config.fields import Address, Name, Network, RawPartition
 from sundog.config.install import FILE
 from sundog.config.load import parse
+from sundog.config.model import NEW_CLUSTER_TIMEOUT
+from sundog.config.schema import Timeout
 from sundog.config.sections.single_mode import SINGLE
 from sundog.config.validation_errors import ConfigError
 from sundog.config.yaml_editor import Step
@@ -91,6 +93,7 @@ class _ClusterBuilder:
         if self._old.get("mode") != SINGLE:
             self._ask_for_nodes()
             self._ask_for_links()
+            self._ask_for_timeout()
             self._ask_for_tie_breaker()
             self._ask_for_fencing()
         self._ask_for_alerts()
@@ -223,6 +226,11 @@ class _ClusterBuilder:
         self._set(("links", name, "device"), device, field)
         if name in self._old.get("quorum", {}).get("holders", {}):
             self._set(("quorum", "holders", name, "device"), device, field)
+
+    def _ask_for_timeout(self) -> None:
+        default = self._old.get("timing", {}).get("timeout", NEW_CLUSTER_TIMEOUT)
+        if timeout := self.findings.require("timeout", self._take("timeout", default), Timeout):
+            self._set(("timing", "timeout"), timeout, "timeout")
 
     def _ask_for_tie_breaker(self) -> None:
         count = len(split_list(self.values["nodes"]))

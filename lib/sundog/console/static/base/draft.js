@@ -10,6 +10,7 @@ const RETRY_MS = 2000;
 const UNDO_STEPS = 50;
 const EXAMPLE = `# Replace these names and addresses with your own, or import another cluster's file.
 cluster: new
+timing: {timeout: 10s}
 nodes:
   n1: {addresses: [192.0.2.1, 198.51.100.1]}
   n2: {addresses: [192.0.2.2, 198.51.100.2]}

@@ -64,6 +64,9 @@ export function linksStep(wizard) {
     }),
     disks.map(disk),
     others.map(other),
+    textField(wizard, "timeout", t("Heartbeat timeout"), {
+      hint: t("A failover waits this long. A pause of the network that lasts as long can reset a host."),
+    }),
   ];
 }
 

@@ -48,7 +48,7 @@ function steps() {
       label: t("Heartbeat links"),
       title: t("Which networks carry heartbeats?"),
       intro: t("Use two networks that share no switch. Check each prefix length, which may be a guess."),
-      fields: /^(links|link\..*|network\..*)$/,
+      fields: /^(links|link\..*|network\..*|timeout)$/,
       manual: "reference/configuration.html",
       draw: () => linksStep(wizard),
     },
