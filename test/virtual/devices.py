@@ -16,6 +16,7 @@ class QuorumDevice:
 
     def repair(self):
         self.error = ""  # every exchange fails with it
+        self.is_hung = False  # every exchange waits until this is reset
         self.delay_s = 0.002  # before the write, and again before the read
 
     def wipe(self):
@@ -42,6 +43,8 @@ class VirtualDeviceClient(QuorumDeviceClient):
 
     def _travel(self, sender, receiver):
         threads.sleep(self._device.delay_s)
+        while self._device.is_hung:
+            threads.sleep(0.1)
         if self._device.error or self._machine.network.is_cut(sender, receiver):
             raise QuorumDeviceFailed(self._device.error or "it cannot be reached")
 

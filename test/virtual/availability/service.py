@@ -1,0 +1,123 @@
+"""One service on a new cluster with default settings, and a client that knows only the machines."""
+
+import asyncio
+from functools import partial
+
+from sundog.config.model import NEW_CLUSTER_TIMEOUT_S
+from sundog.kinds import MOVE
+from sundog.monitord.health_state import BAD, ProbeResult
+from virtual.cluster import VirtualCluster, run_cluster
+from virtual.shapes import DISK, WITNESS, build_nodes
+from virtual.two_sites import SiteCluster
+
+GROUP = "db"
+BOOT_S = 120.0
+_POLL_S = 0.25
+_SETTLE_S = 40.0  # the monitor's `start_wait`, and one check
+_GROUPS = """
+groups:
+  db:
+    resources:
+      data: {type: zpool, pool: tank}
+      ip: {type: floating-ip, address: 192.0.2.100/24}
+      app: {type: exec, start: /opt/db start, stop: /opt/db stop, needs: [data, ip]}
+    monitors:
+      query: {type: command, run: /opt/check, resource: app}
+"""
+
+
+def _build_source(size, quorum="", has_fencing=False):
+    nodes = ", ".join(f"n{number + 1}" for number in range(size))
+    return build_nodes(size, quorum, has_fencing, NEW_CLUSTER_TIMEOUT_S) + _GROUPS + f"    nodes: [{nodes}]\n"
+
+
+SHAPES = {
+    "single": "cluster: shop\nmode: single\n" + _GROUPS,
+    "disk": _build_source(2, DISK),
+    "fencing": _build_source(2, DISK, has_fencing=True),
+    "witness": _build_source(2, WITNESS),
+    "replica": _build_source(2, WITNESS).replace("zpool, pool: tank", "zfs-replica, dataset: tank/db"),
+    "three": _build_source(3),
+}
+
+
+class _ReplicaCluster(SiteCluster):
+    has_monitord = True
+
+
+class Service:
+    def __init__(self, cluster):
+        self.cluster = cluster
+        self.machines = cluster.machines
+        self.has_backend = True  # without it, the application runs but does not answer
+        self.has_public_network = True
+        self.owner = None  # the machine that answered last
+        self.unanswered_at = 0.0
+        self.resets = []  # the names of the hosts that Sundog has reset or fenced
+        for machine in self.machines:
+            machine.reboot_s = BOOT_S
+            machine.run_check = partial(self._run_check, machine.run_check)
+            machine.power_off = partial(self._record_reset, machine)
+
+    @property
+    def now(self):
+        return self.cluster.scheduler.now
+
+    @property
+    def standbys(self):
+        return [one for one in self.machines if one is not self.owner]
+
+    def cut_power(self, *machines):
+        """Switch hosts off as a fault, which does not count as a reset."""
+        for machine in machines:
+            type(machine).power_off(machine)
+
+    def _record_reset(self, machine):
+        if machine.is_on and (machine.is_running or not machine.is_shutting_down):
+            self.resets.append(machine.name)
+        self.cut_power(machine)
+
+    def _run_check(self, run_check, order):
+        if order.resource == "ip" and not self.has_public_network:
+            return ProbeResult(BAD, "net0 has no link", MOVE)
+        if order.resource == "query" and not self.has_backend:
+            return ProbeResult(BAD, "the backend does not answer")
+        return run_check(order)
+
+    def find_server(self):
+        """Return the machine that answers a request now, or None."""
+        if not (self.has_backend and self.has_public_network):
+            return None
+        for machine in self.machines:
+            resources = [machine.resource(GROUP, name) for name in ("data", "ip", "app")]
+            if not machine.is_paused and all(one.is_active and one.has_started for one in resources):
+                return machine
+        return None
+
+    def poll(self):
+        """Send a request now, and from then on."""
+        server = self.find_server()
+        if server is None:
+            self.unanswered_at = self.now
+        else:
+            self.owner = server
+        self.cluster.scheduler.call_later(_POLL_S, self.poll)
+
+    async def settle(self):
+        await self.cluster.until(self.find_server, 60)
+        await asyncio.sleep(_SETTLE_S)
+        assert self.find_server()
+
+
+def run_service(tmp_path, shape, scene):
+    """Return the result of `await scene(service)`, which begins when the service has settled."""
+
+    async def play(cluster):
+        service = Service(cluster)
+        cluster.boot()
+        service.poll()
+        await service.settle()
+        return await scene(service)
+
+    kind = _ReplicaCluster if shape == "replica" else VirtualCluster
+    return run_cluster(tmp_path, SHAPES[shape], play, boots=False, kind=kind)
