@@ -8,6 +8,7 @@ defines:
   optional.
 * `EXAMPLE`, a sample entry for cluster.yaml, and `TITLE`, a description in a few words.
 * `NEEDS`, if it needs more than the standard library: the packages that its functions import when they are called.
+* `SINCE`, the format that introduced the type, and `KEYS_SINCE`, that of each later key (docs/developer/formats.md).
 * The functions of its plugin category (for a resource, see sundog/resource/__init__.py).
 
 To add a category, create a `Family` here, use `schema.params_section` for its section of the configuration (which need

@@ -58,12 +58,13 @@ NODE = Section(
     {
         "addresses": Key(ListOf(Scalar(Address), least=1), required=True),
         "votes": Key(Integer(0, 1)),
-        "site": Key(Scalar(sites.SiteName)),
+        "site": Key(Scalar(sites.SiteName), since=4),
         "capacity": Key(
             placement.AMOUNTS,
             False,
             msg("the total that groups may use on the node: memory, cpu, custom units"),
             msg("no limit"),
+            since=2,
         ),
     }
 )
@@ -90,10 +91,10 @@ def cluster_shape(types: Mapping[str, type]) -> Section:
     group = Section(
         {
             **placement.KEYS,
-            "recovery": Key(recovery.RECOVERY),
+            "recovery": Key(recovery.RECOVERY, since=2),
             "resources": Key(Named(resource, least=1), required=True),
-            "monitors": Key(Named(monitor)),
-            "drill": Key(drills.SECTION),
+            "monitors": Key(Named(monitor), since=2),
+            "drill": Key(drills.SECTION, since=4),
         }
     )
     return Section(
@@ -103,7 +104,7 @@ def cluster_shape(types: Mapping[str, type]) -> Section:
             "timing": Key(TIMING),
             "nodes": Key(Named(NODE, least=1), required=True),
             "links": Key(Named(heartbeat_links.LINK, least=1), required=True),
-            "networks": Key(Named(ScalarOrList(Network))),
+            "networks": Key(Named(ScalarOrList(Network, list_since=4))),
             "quorum": Key(QUORUM),
             "recovery": Key(RECOVERY),
             "protection": Key(host_protection.SECTION),
@@ -112,14 +113,14 @@ def cluster_shape(types: Mapping[str, type]) -> Section:
             "zookeeper": Key(ZOOKEEPER),
             "fence": Key(Named(ListOf(Typed(PluginSections(FENCES, fencing.common_keys)), least=1))),
             "on_double_owner": Key(Scalar(ping_tie_breaker.OnDoubleOwner)),
-            "unfenced_vms": Key(Scalar(fencing.UnfencedVms)),
-            "site_failover": Key(Scalar(sites.SiteFailover)),
-            "mode": Key(Scalar(single_mode.Mode)),
-            "monitors": Key(Named(monitor)),
-            "cluster_links": Key(cluster_links.SECTION),
-            "alerts": Key(Named(Typed(PluginSections(ALERTS, lambda _: alerts.KEYS)))),
-            "scripts": Key(scripts.SECTION),
-            "clusterpro": Key(clusterpro_names.SECTION),
+            "unfenced_vms": Key(Scalar(fencing.UnfencedVms), since=4),
+            "site_failover": Key(Scalar(sites.SiteFailover), since=4),
+            "mode": Key(Scalar(single_mode.Mode), since=2),
+            "monitors": Key(Named(monitor), since=2),
+            "cluster_links": Key(cluster_links.SECTION, since=2),
+            "alerts": Key(Named(Typed(PluginSections(ALERTS, lambda _: alerts.KEYS))), since=2),
+            "scripts": Key(scripts.SECTION, since=3),
+            "clusterpro": Key(clusterpro_names.SECTION, since=3),
         }
     )
 
@@ -127,7 +128,12 @@ def cluster_shape(types: Mapping[str, type]) -> Section:
 def resource_section(params: type) -> Section:
     """Return the section of a resource type."""
     return params_section(
-        params, {"needs": Key(ListOf(Scalar(Name))), "watch": Key(recovery.WATCH), "recovery": Key(recovery.RECOVERY)}
+        params,
+        {
+            "needs": Key(ListOf(Scalar(Name))),
+            "watch": Key(recovery.WATCH, since=2),
+            "recovery": Key(recovery.RECOVERY, since=2),
+        },
     )
 
 

@@ -108,7 +108,8 @@ class ProblemCollector:
     def require_format(self, since: int, path: str, value: str = "") -> None:
         """Record that no version before format `since` reads the key at `path`, or this `value` of it."""
         if since > 1:
-            self.setting_formats[f"{path}: {_hide_secret(value, path)}" if value else path] = since
+            shown = _hide_secret(value, path).partition(" ")[0]  # the arguments of a command may contain secrets
+            self.setting_formats[f"{path}: {shown}" if value else path] = since
 
     def say(self, mark: SourcePosition, text: str, remedy: str = "", severity: str = ERROR) -> None:
         self.problems.append(Problem(severity, self.file, mark, text, remedy))
@@ -187,10 +188,11 @@ class ScalarBySite(Scalar):
 
 @dataclass(frozen=True)
 class Integer:
-    """A whole number within bounds."""
+    """A whole number within bounds. `since_above` has each earlier `high`, with the format that raised it."""
 
     low: int = 0
     high: int = 2**31 - 1
+    since_above: tuple[tuple[int, int], ...] = ()
 
     def read(self, node: Node, report: ProblemCollector, path: str) -> Optional[int]:
         text = node.value if isinstance(node, ScalarNode) and node.style is None else ""
@@ -209,6 +211,9 @@ class Integer:
                 msg("write {bounds}", bounds=self.bounds),
             )
             return None
+        for earlier_high, since in self.since_above:
+            if int(text) > earlier_high:
+                report.require_format(since, path, text)
         return int(text)
 
     @property
@@ -386,7 +391,7 @@ class Named:
             report.say(record.mark, msg("{path} is empty", path=path), msg("add at least one entry"))
         for key, key_mark, child in pairs:
             try:
-                self.names.parse(key)
+                report.require_format(self.names.parse(key).since, join_key_path(path, key))
             except BadValue as error:
                 report.say(key_mark, msg("{path}: {what}", path=path, what=error.what), error.remedy)
                 continue

@@ -22,8 +22,6 @@ A type that runs an operator's command sets RUNS_COMMANDS, and finds the command
 A type whose timeouts say nothing about the resource's processes sets HAS_NO_SERVER (monitord/hang_inspection.py).
 A type that only some platforms have names them in PLATFORMS. One that reads other sources on Linux also defines
 `ask_on_linux(p, call)`. SOLARIS_KEYS lists its keys that only Solaris has.
-NEWER_KEYS lists the settings that a node of an earlier version would refuse, as "key" or "key: value".
-FORMAT_4_KEYS lists the keys that 0.2.0 would refuse too.
 """
 
 from typing import TYPE_CHECKING, Any, Callable, Mapping, Optional, Sequence

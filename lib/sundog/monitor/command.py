@@ -15,9 +15,9 @@ from sundog.scripts.shell_line import shell_line
 
 TITLE = "custom command"
 EXAMPLE = "{type: command, run: /opt/app/bin/ask --deep, user: app}"
+KEYS_SINCE = {"good_statuses": 3, "background": 3, "environment": 3}
 SHELL = "/bin/sh"
 RUNS_COMMANDS = True
-NEWER_KEYS = ("good_statuses", "background", "environment")
 #: Gives a killed command the status 128 + signal. Otherwise ksh93 and bash replace themselves with their last command,
 #: and its crash looks like the end of the shell. In a zone, zone_shell.py does this.
 _REPORT_STATUS = "\nexit $(($? < 256 ? $? : $? % 128 + 128))"

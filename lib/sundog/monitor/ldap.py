@@ -18,7 +18,6 @@ from sundog.net.key_files import read_password
 
 TITLE = "directory (LDAP)"
 EXAMPLE = "{type: ldap, host: 10.0.0.100, entry: 'dc=example,dc=com'}"
-NEWER_KEYS = ("tls: starttls",)
 _BIND = 0x60
 _BIND_RESPONSE = 0x61
 _SEARCH = 0x63
@@ -48,10 +47,14 @@ _MISSING = (32, 10)
 _WANTS_TLS = (8, 13)
 
 
+class LdapTlsMode(TlsMode):
+    values_since = {"starttls": 3}
+
+
 class Params(NamedTuple):
     host: Annotated[ServerHost, "the server's address"] = ServerHost("127.0.0.1")
     port: Annotated[Optional[Port], "the server's port", "389; 636 with `tls: direct`"] = None
-    tls: Annotated[Optional[TlsMode], "use TLS, from the start or through StartTLS", "no TLS"] = None
+    tls: Annotated[Optional[LdapTlsMode], "use TLS, from the start or through StartTLS", "no TLS"] = None
     certificate: Annotated[CertificatePolicy, "`trusted`: warn if clients would not trust the certificate"] = (
         CertificatePolicy("any")
     )

@@ -32,8 +32,8 @@ from sundog.monitor.parts.sql.in_process_driver import InProcessDatabase
 
 TITLE = "database (MySQL, MariaDB)"
 EXAMPLE = "{type: mysql, user: monitor, password_file: /etc/sundog/db-password, database: shop, level: write}"
+KEYS_SINCE = {"socket": 3}
 NEEDS = ("pymysql",)
-NEWER_KEYS = ("socket",)
 #: Error numbers by cause. Any other error is a setup problem for an operator to correct.
 CAUSES = {
     SqlErrorKind.FULL: (1040, 1135, 1203, 1226),

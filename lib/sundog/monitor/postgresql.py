@@ -31,9 +31,8 @@ from sundog.monitor.parts.sql.in_process_driver import InProcessDatabase
 
 TITLE = "database (PostgreSQL)"
 EXAMPLE = "{type: postgresql, user: monitor, password_file: /etc/sundog/db-password, database: shop, level: write}"
+KEYS_SINCE = {"socket": 3, "starting_is_bad": 4}
 NEEDS = ("pg8000",)
-NEWER_KEYS = ("socket",)
-FORMAT_4_KEYS = ("starting_is_bad",)
 #: The SQLSTATE of a login to a server that is starting up or shutting down.
 CANNOT_CONNECT_NOW = "57P03"
 #: SQLSTATEs or their classes, by cause. The first match wins, and any other error is a failure.

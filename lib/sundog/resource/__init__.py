@@ -24,8 +24,7 @@ These optional hooks must not change anything:
   `recovery.restarts`.
 * `is_oneshot(params) -> bool`: whether the start is not meant to leave a process that SMF monitors.
 * `stands_for(params) -> str`: the host's own SMF instance that contains the resource's processes.
-* `newer_keys(params) -> list[str]`: the settings that a version without ledger format 3 cannot read.
-* `format_4_keys(params) -> list[str]`: the same for format 4.
+* `newer_keys(params)` and `format_4_keys(params)`: called only for a type without `SINCE` and `KEYS_SINCE`.
 * `lacks(params, files) -> list[Problem]`: the missing prerequisites that follow from the configuration alone.
 * `prerequisites(host, params, known, files) -> list[Problem]`: the part of `preflight` that also applies while the
   resource is active here under the previous configuration, or while its file exists only in `files`. This hook and the

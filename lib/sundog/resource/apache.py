@@ -16,6 +16,7 @@ from sundog.resource.parts.application.web_server import WebServer, WebServerPar
 TITLE = "Apache HTTP Server"
 DRILL_ROLE = "web-server"
 EXAMPLE = "{type: apache, config: /shop/web/httpd.conf}"
+SINCE = 3
 PLATFORMS = ("solaris", "linux")
 IN_CONTRACT = ASKS_ALONE = IS_SURVEYED = True
 

@@ -21,6 +21,7 @@ from sundog.system.run import CommandFailed
 TITLE = "ZFS dataset"
 DRILL_ROLE = "dataset"
 EXAMPLE = "{type: dataset, dataset: shopweb/orders, quota: 200G}"
+SINCE = 2
 STARTING = msg("is being mounted")
 STOPPING = msg("is being unmounted")
 CARRIES = True

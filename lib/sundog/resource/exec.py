@@ -60,6 +60,7 @@ if TYPE_CHECKING:
 TITLE = "command"
 DRILL_ROLE = "command"
 EXAMPLE = "{type: exec, start: '/opt/app/bin/app --daemon', stop: /opt/app/bin/stop, user: app}"
+KEYS_SINCE = {"stop_timeout": 2, "pidfile": 3, "oneshot": 3, "background": 3, "environment": 3, "zone": 4, "drill": 4}
 PLATFORMS = ("solaris", "linux")
 IN_CONTRACT = ASKS_ALONE = RUNS_COMMANDS = True
 
@@ -91,6 +92,10 @@ class CommandTimeout(Duration):
     def objection(cls, text: str) -> str:
         problem = super().objection(text)
         return problem or (msg("it is longer than 12h") if Duration(text).seconds > MAX_TIMEOUT_S else "")
+
+    @property
+    def since(self) -> int:
+        return 3 if self.seconds > LEGACY_MAX_TIMEOUT_S else 1
 
 
 class LeftNoProcess(ConfigProblem):
@@ -161,7 +166,11 @@ def can_die(params: Params) -> bool:
 
 
 def format_4_keys(params: Params) -> list[str]:
-    return [key for key in ("zone", "drill") if getattr(params, key, None)]
+    return _list_keys_of_format(params, 4)
+
+
+def _list_keys_of_format(params: Params, since: int) -> list[str]:
+    return [key for key in KEYS_SINCE if KEYS_SINCE[key] == since and getattr(params, key, None) is not None]
 
 
 def _in_zone(host: Host, params: Params, fmri: str) -> "ZoneCommands":
@@ -173,7 +182,7 @@ def _in_zone(host: Host, params: Params, fmri: str) -> "ZoneCommands":
 def newer_keys(params: Params) -> list[str]:
     limits = {"timeout": params.timeout, "stop_timeout": params.stop_timeout}
     return [
-        *(key for key in ("oneshot", "pidfile", "background", "environment") if getattr(params, key) is not None),
+        *_list_keys_of_format(params, 3),
         *(
             msg("{key} above 9m", key=key)
             for key, limit in limits.items()

@@ -22,6 +22,7 @@ from sundog.system.run import Run
 TITLE = "floating IP address"
 DRILL_ROLE = "address"
 EXAMPLE = "{type: floating-ip, address: 10.0.0.100/24}"
+KEYS_SINCE = {"zone": 2}
 METHODS_S = (120, 120)
 STARTING = msg("is being configured")
 STOPPING = msg("is being removed")

@@ -23,6 +23,7 @@ from sundog.system.run import CommandFailed, CommandResult
 
 TITLE = "iSCSI target"
 EXAMPLE = "{type: iscsi-target, target: 'iqn.2026-01.com.example:shop', volumes: [shopweb/disk1]}"
+SINCE = 2
 METHODS_S = (300, 300)
 STARTING = msg("is being brought online")
 STOPPING = msg("is being taken offline")

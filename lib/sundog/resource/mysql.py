@@ -38,6 +38,7 @@ from sundog.resource.parts.application.server_log import explain_from_output, qu
 TITLE = "MySQL or MariaDB server"
 DRILL_ROLE = "database"
 EXAMPLE = "{type: mysql, data: /shop/mysql}"
+SINCE = 3
 PLATFORMS = ("solaris", "linux")
 IN_CONTRACT = ASKS_ALONE = IS_SURVEYED = True
 

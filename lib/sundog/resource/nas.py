@@ -19,6 +19,7 @@ from sundog.system.run import CommandFailed
 TITLE = "NFS mount"
 DRILL_ROLE = "other-storage"
 EXAMPLE = "{type: nas, source: 'filer:/export/shop', mountpoint: /shop}"
+SINCE = 2
 METHODS_S = (120, 300)
 STARTING = msg("is being mounted")
 STOPPING = msg("is being unmounted")

@@ -28,6 +28,7 @@ from sundog.system.log import log
 
 TITLE = "NFS share"
 EXAMPLE = "{type: nfs-share, path: /shop/files, options: 'rw=@10.0.0.0/24'}"
+SINCE = 2
 STARTING = msg("is being shared")
 STOPPING = msg("is being unshared")
 

@@ -14,6 +14,7 @@ from sundog.resource.parts.application.web_server import NGINX_TOKEN, WebServer,
 TITLE = "nginx server"
 DRILL_ROLE = "web-server"
 EXAMPLE = "{type: nginx, config: /shop/web/nginx.conf}"
+SINCE = 3
 PLATFORMS = ("solaris", "linux")
 IN_CONTRACT = ASKS_ALONE = IS_SURVEYED = True
 

@@ -28,6 +28,8 @@ from sundog.solaris.host import Host
 
 TITLE = "OCF resource agent"
 EXAMPLE = "{type: ocf, agent: 'heartbeat:symlink', params: {link: /etc/shop.conf, target: /shop/shop.conf}}"
+SINCE = 3
+KEYS_SINCE = {"shell": 4}
 PLATFORMS = ("solaris", "linux")
 ASKS_ALONE = True
 MAY_RUN_SERVER = True

@@ -38,6 +38,7 @@ from sundog.system.run import CommandResult
 TITLE = "Oracle instance and listener"
 DRILL_ROLE = "database"
 EXAMPLE = "{type: oracle, home: /u01/app/oracle/product/19c, sid: SHOP, listener: LISTENER}"
+SINCE = 3
 PLATFORMS = ("solaris", "linux")
 IN_CONTRACT = ASKS_ALONE = IS_SURVEYED = True
 

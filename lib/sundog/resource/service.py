@@ -24,6 +24,7 @@ from sundog.system.run import CommandFailed, Run
 TITLE = "SMF service or systemd unit"
 DRILL_ROLE = "service"
 EXAMPLE = "{type: service, fmri: 'svc:/network/http:apache24'}"
+KEYS_SINCE = {"unit": 3, "zone": 4}
 PLATFORMS = ("solaris", "linux")
 
 #: Longer than any method of the service should take; the resource's own method has 600 s.

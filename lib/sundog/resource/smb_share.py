@@ -18,6 +18,7 @@ from sundog.solaris.storage import shares
 
 TITLE = "SMB share"
 EXAMPLE = "{type: smb-share, path: /shop/files, name: files}"
+SINCE = 2
 STARTING = msg("is being shared")
 STOPPING = msg("is being unshared")
 

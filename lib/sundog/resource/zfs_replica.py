@@ -31,6 +31,8 @@ from sundog.system.run import CommandFailed, run
 TITLE = "replicated ZFS dataset"
 DRILL_ROLE = "dataset"
 EXAMPLE = "{type: zfs-replica, dataset: tank/shop}"
+SINCE = 3
+KEYS_SINCE = {"standbys": 4}
 METHODS_S = (1800, 1800)
 STARTING = msg("is being taken over")
 STOPPING = msg("is being unmounted")

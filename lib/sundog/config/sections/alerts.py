@@ -14,6 +14,7 @@ class AlertCondition(Word):
 
     kind = msg("an alert condition")
     allowed = ("moved", "down", "well", "host-lost", "no-host", "warning", "degraded", "unknown")
+    values_since = {"degraded": 3, "unknown": 3}
 
 
 class PingInterval(Duration):
@@ -28,7 +29,7 @@ class PingInterval(Duration):
 KEYS: Mapping[str, Key] = {
     "when": Key(ListOf(Scalar(AlertCondition), least=1)),
     "groups": Key(ListOf(Scalar(Name), least=1)),
-    "ping": Key(Scalar(PingInterval)),
+    "ping": Key(Scalar(PingInterval), since=3),
 }
 
 
@@ -83,7 +84,7 @@ def keys_needing_format_3(alerts: Mapping[str, Alert]) -> Iterator[str]:
     for name, alert in alerts.items():
         if alert.ping_s:
             yield f"alerts.{name}.ping"
-        yield from (f"alerts.{name}.when: {kind}" for kind in ("degraded", "unknown") if kind in alert.when)
+        yield from (f"alerts.{name}.when: {kind}" for kind in alert.when if AlertCondition(kind).since == 3)
 
 
 def build(given: ParsedSection) -> dict[str, Alert]:

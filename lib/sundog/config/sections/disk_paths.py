@@ -14,7 +14,10 @@ from sundog.messages import join, msg
 #: A node, and the path of a device on that node.
 NodeDevice = tuple[str, str]
 
-KEYS: Mapping[str, Key] = {"device": Key(Scalar(RawPartition)), "devices": Key(Named(Scalar(RawPartition), least=1))}
+KEYS: Mapping[str, Key] = {
+    "device": Key(Scalar(RawPartition)),
+    "devices": Key(Named(Scalar(RawPartition), least=1), since=2),
+}
 
 
 def check(

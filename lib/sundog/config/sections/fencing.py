@@ -60,7 +60,7 @@ def common_keys(kind: str) -> dict[str, Key]:
     if FENCES.trait(kind, "BARS"):
         return keys
     keys["after"] = Key(Scalar(After))
-    return keys if FENCES.trait(kind, "HYPERVISOR") else {**keys, "early_failover": Key(Scalar(Boolean))}
+    return keys if FENCES.trait(kind, "HYPERVISOR") else {**keys, "early_failover": Key(Scalar(Boolean), since=3)}
 
 
 def check(top: ParsedSection, report: ProblemCollector) -> None:

@@ -46,7 +46,7 @@ LINK = Typed(
         "lan": Section(
             {
                 "type": Key(Scalar(Name), required=True),
-                "network": Key(ScalarOrList(Network), required=True),
+                "network": Key(ScalarOrList(Network, list_since=4), required=True),
                 "port": Key(Integer(1, 65535)),
             }
         ),
@@ -60,7 +60,7 @@ LINK = Typed(
             }
         ),
         "disk": Section(
-            {"type": Key(Scalar(Name), required=True), **disk_paths.KEYS, "site": Key(Scalar(sites.SiteName))}
+            {"type": Key(Scalar(Name), required=True), **disk_paths.KEYS, "site": Key(Scalar(sites.SiteName), since=4)}
         ),
     }
 )

@@ -63,14 +63,14 @@ class ZnodePath(AbsPath):
 QUORUM_DEVICE = Typed(
     {
         "disk": Section(
-            {"type": Key(Scalar(Name), required=True), **disk_paths.KEYS, "site": Key(Scalar(sites.SiteName))}
+            {"type": Key(Scalar(Name), required=True), **disk_paths.KEYS, "site": Key(Scalar(sites.SiteName), since=4)}
         ),
         "witness": Section(
             {
                 "type": Key(Scalar(Name), required=True),
                 "address": Key(Scalar(Address), required=True),
                 "port": Key(Integer(1, 65535)),
-                "site": Key(Scalar(sites.SiteName)),
+                "site": Key(Scalar(sites.SiteName), since=4),
             }
         ),
     }
@@ -81,7 +81,9 @@ ZOOKEEPER = Section(
         "path": Key(Scalar(ZnodePath)),
         "user": Key(Scalar(Name)),
         "password_file": Key(Scalar(AbsPath)),
-        "tls": Key(Section({"certificate": Key(Scalar(AbsPath), required=True), "client": Key(Scalar(AbsPath))})),
+        "tls": Key(
+            Section({"certificate": Key(Scalar(AbsPath), required=True), "client": Key(Scalar(AbsPath))}), since=2
+        ),
     }
 )
 

@@ -6,9 +6,7 @@ from typing import Optional
 from sundog.config import shared_pools, size_limits
 from sundog.config.diff import ConfigDiff
 from sundog.config.model import Cluster
-from sundog.config.sections.placement import uses_placement_rules
 from sundog.config.smf_values import length_problem
-from sundog.core.lead.maintenance import VERSION_REFUSAL
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.config.heartbeat_change_checks import LinkStates, check_heartbeat_change
@@ -63,7 +61,6 @@ def validate_change(
     check_readable_by_all_nodes(new, ledger, active)
     shared_pools.check_change(active, new)
     check_heartbeat_change(active, new, change, ledger, link_states)
-    _check_ledger_format(new, ledger)
     _check_quorum_device_names(active, new, ledger)
 
 
@@ -92,34 +89,6 @@ def _check_members(node: str, active: Cluster, new: Cluster, ledger: Ledger) -> 
                 node=unknown[0],
             ),
         )
-
-
-def _check_ledger_format(new: Cluster, ledger: Ledger) -> None:
-    feature = _second_format_feature(new)
-    if feature and ledger.format < formats.SECOND:
-        raise ConfigProblem(
-            msg("{feature}, and not every node is known to run a version that has them", feature=feature),
-            VERSION_REFUSAL[1],
-        )
-    if ledger.format < formats.THIRD and any(
-        not resource.watch.standby for group in new.groups.values() for resource in group.resources
-    ):
-        raise ConfigProblem(
-            msg("watch.standby is set, and not every node is known to run a version that has it"), VERSION_REFUSAL[1]
-        )
-
-
-def _second_format_feature(cluster: Cluster) -> str:
-    """Describe the first feature of the configuration that needs ledger format 2, or return ""."""
-    if cluster.alerts:
-        return msg("there are alerts")
-    if any(group.monitors for group in cluster.groups.values()):
-        return msg("groups have monitors")
-    if cluster.monitors:
-        return msg("hosts have monitors")
-    if cluster.cluster_links:
-        return msg("there are cluster links")
-    return msg("there are placement rules") if uses_placement_rules(cluster) else ""
 
 
 def _check_quorum_device_names(active: Cluster, new: Cluster, ledger: Ledger) -> None:

@@ -469,9 +469,9 @@ def test_monitors_wait_until_every_node_can_read_them(tmp_path: Path) -> None:
     async def scene() -> None:
         (tmp_path / "etc").mkdir()
         one = RolloutFixture(tmp_path)
-        with pytest.raises(SundogError, match="monitors, and not every node is known to run a version that has them"):
+        with pytest.raises(SundogError, match="monitors: not every node is known to run a version that has this"):
             await one.apply(watched)
-        with pytest.raises(SundogError, match="there are alerts, and not every node.*just after a start, wait a few"):
+        with pytest.raises(SundogError, match="alerts: not every node.*just after a start, wait a few"):
             await one.apply(NEW + "alerts: {ops: {type: syslog}}\n")
         one.settlement.ledger = lambda: Ledger(format=2)
         assert (await one.apply(watched))["ok"]
