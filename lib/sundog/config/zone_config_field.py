@@ -32,6 +32,11 @@ class ZoneDescription(FileName):
         return ()
 
     @classmethod
+    def network_values(cls, text: str, *properties: str) -> Sequence[str]:
+        """Return the values that the zone's network interfaces have for these properties."""
+        return ()
+
+    @classmethod
     def paths(cls, text: str) -> Sequence[str]:
         """Return the host's paths that the zone uses: its zone path, and the paths that it is given."""
         return ()

@@ -1,7 +1,8 @@
-"""netstat(8): prints the IPv4 routing table for -rn. Any other use fails as not modelled."""
+"""netstat(8): prints the routing tables for -rn. Any other use fails as not modelled."""
 
 from __future__ import annotations
 
+import ipaddress
 import sys
 
 from sunlab.net import address_objects, netlink, routes
@@ -10,32 +11,50 @@ HEADER = (
     "\nRouting Table: IPv4\n  Destination           Gateway           Flags  Ref     Use     Interface\n"
     "-------------------- -------------------- ----- ----- ---------- ---------\n"
 )
+IPV6_HEADER = (
+    "\nRouting Table: IPv6\n  Destination/Mask            Gateway                   Flags Ref   Use    If\n"
+    "--------------------------- --------------------------- ----- --- ------- -----\n"
+)
+
+
+def describe_next_hop(route: routes.Route) -> tuple[str, str, str]:
+    """Return the gateway, flags and interface. The gateway of a connected network is the host's address in it."""
+    network = ipaddress.ip_network((route.network, route.prefix))
+    host_flag = "H" if network.num_addresses == 1 else ""
+    if route.gateway:
+        # A route through a router has an interface only if it was bound to one, as for a link-local router.
+        return route.gateway, f"UG{host_flag}", route.interface if route.gateway.startswith("fe80:") else ""
+    link = address_objects.links().get(route.interface)
+    own = (assigned.address for assigned in netlink.addresses() if link and assigned.index == link.index)
+    gateway = next((address for address in own if ipaddress.ip_address(address) in network), "--")
+    return gateway, f"U{host_flag}", route.interface
+
+
+def print_ipv4_table() -> None:
+    rows = [(route.destination, *describe_next_hop(route)) for route in routes.read_routes()]
+    sys.stdout.write(HEADER)
+    for destination, gateway, flags, interface in [*rows, ("127.0.0.1", "127.0.0.1", "UH", "lo0")]:
+        sys.stdout.write(f"{destination:<20} {gateway:<20} {flags:<5} {2:>5} {0:>10} {interface:<9} \n")
+
+
+def print_ipv6_table() -> None:
+    rows = [
+        (f"{route.network}/{route.prefix}" if route.prefix else "default", *describe_next_hop(route))
+        for route in routes.read_ipv6_routes()
+    ]
+    sys.stdout.write(IPV6_HEADER)
+    for destination, gateway, flags, interface in [("::1", "::1", "UH", "lo0"), *rows]:
+        sys.stdout.write(f"{destination:<27} {gateway:<27} {flags:<5} {2:>3} {0:>7} {interface:<5} \n")
 
 
 def main(argv: list[str]) -> int:
     letters = "".join(sorted(word[1:] for word in argv if word.startswith("-")))
     operands = [word for word in argv if word[:1] != "-"]
-    if sorted(letters.replace("f", "")) != ["n", "r"] or operands not in ([], ["inet"]):
-        sys.stderr.write("netstat: sunlab: only -rn [-f inet] is modelled in this lab\n")
+    if sorted(letters.replace("f", "")) != ["n", "r"] or operands not in ([], ["inet"], ["inet6"]):
+        sys.stderr.write("netstat: sunlab: only -rn [-f inet|inet6] is modelled in this lab\n")
         return 1
-    by_index = {link.index: name for name, link in address_objects.links().items()}
-    first_address = {
-        by_index[assigned.index]: assigned.address
-        for assigned in reversed(netlink.addresses())
-        if ":" not in assigned.address
-    }
-    sys.stdout.write(HEADER)
-    rows = [
-        (
-            route.destination,
-            route.gateway or first_address.get(route.interface, "--"),
-            ("UG" if route.gateway else "U") + ("H" if route.prefix == 32 else ""),
-            "" if route.gateway else route.interface,
-        )
-        for route in routes.read_routes()
-    ]
-    rows.append(("127.0.0.1", "127.0.0.1", "UH", "lo0"))
-    for destination, gateway, flags, interface in rows:
-        line = f"{destination:<20} {gateway:<20} {flags:<5} {2:>5} {0:>10} {interface}"
-        sys.stdout.write(line.rstrip() + "\n")
+    if operands != ["inet6"]:
+        print_ipv4_table()
+    if operands != ["inet"]:
+        print_ipv6_table()
     return 0

@@ -10,11 +10,13 @@ from sunlab.net.interfaces import ROUTES as KEPT
 UP = 0x1
 GATEWAY = 0x2
 HOST = 0x4
+LOCAL = 0x80000000
+IPV6_TABLE = "/proc/net/ipv6_route"
 IP = "/usr/sbin/ip"
 
 
 class Route:
-    """An IPv4 route. `gateway` is "" for a directly connected network."""
+    """A route. `gateway` is "" for a directly connected network."""
 
     __slots__ = ("network", "prefix", "gateway", "interface")
 
@@ -52,6 +54,24 @@ def read_routes() -> list[Route]:
                     )
                 )
     return sorted(rows, key=lambda route: route.prefix != 0)
+
+
+def read_ipv6_routes() -> list[Route]:
+    """Return the kernel's IPv6 routes to other hosts, without those for multicast."""
+    from ipaddress import IPv6Address  # imported late: it would slow down the start of every network command
+
+    if not os.path.exists(IPV6_TABLE):
+        return []
+    rows = []
+    with open(IPV6_TABLE) as file:
+        for line in file:
+            destination, prefix, _, _, next_hop, _, _, _, flags, device = line.split()
+            bits = int(flags, 16)
+            network = IPv6Address(int(destination, 16))
+            if bits & UP and not bits & LOCAL and not network.is_multicast and device != "lo":
+                gateway = str(IPv6Address(int(next_hop, 16))) if bits & GATEWAY else ""
+                rows.append(Route(str(network), int(prefix, 16), gateway, address_objects.solaris_name(device)))
+    return rows
 
 
 def find_route(address: str) -> Route | None:

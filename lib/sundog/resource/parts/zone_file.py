@@ -141,6 +141,12 @@ class ZoneFile(ZoneDescription):
         return [address.strip() for entry in allowed for address in entry.split(",")] if all(allowed) else ()
 
     @classmethod
+    def network_values(cls, text: str, *properties: str) -> Sequence[str]:
+        interfaces = [entry for kind, entry in zone_resources(text) if kind in ("net", "anet")]
+        lists = [entry[name] for entry in interfaces for name in properties if name in entry]
+        return [value.strip() for values in lists for value in values.split(",")]
+
+    @classmethod
     def paths(cls, text: str) -> Sequence[str]:
         zonepath = global_properties(text).get("zonepath", "")
         return [*([zonepath] if zonepath.startswith("/") else []), *host_paths(text)]

@@ -1,7 +1,7 @@
 """Lists this host's addresses with ipadm(8). netifaces has no wheel for Solaris, and knows nothing of IPMP."""
 
-from sundog.platforms.addresses import AddressSource, OwnAddress
-from sundog.solaris.net import ipadm
+from sundog.platforms.addresses import AddressSource, NextHop, OwnAddress
+from sundog.solaris.net import ipadm, netstat
 from sundog.system.run import Run
 
 
@@ -24,3 +24,6 @@ class IpadmAddresses(AddressSource):
 
     def list_working_addresses(self, run: Run) -> list[str]:
         return [entry.address for entry in ipadm.list_addresses(run) if entry.state == "ok"]
+
+    def list_next_hops(self, run: Run) -> list[NextHop]:
+        return netstat.list_next_hops(run)

@@ -18,6 +18,7 @@ from sundog.core.messages.events import PingTargetsReached
 from sundog.core.messages.frames import GroupReport
 from sundog.core.vote import ping_tie_breaker
 from sundog.daemon.quorum import pinger as pings
+from sundog.net import echo
 
 
 class Ip(NamedTuple):
@@ -165,14 +166,14 @@ def test_double_owners_are_the_groups_that_both_nodes_report_as_running() -> Non
 
 
 def test_an_echo_message_has_the_checksum_of_the_rfc() -> None:
-    raw = pings.build_echo(8, 0x1234, 7, b"\1" * 8)
+    raw = echo.build_echo(8, 0x1234, 7, b"\1" * 8)
     assert sum(struct.unpack(">8H", raw)) % 0xFFFF == 0
     head = b"\x46" + b"\0" * 23  # an IPv4 header of 24 bytes
-    reply = pings.build_echo(0, 0x1234, 7, b"\1" * 8)
-    assert pings.parse_echo_reply(socket.AF_INET, head + reply) == (0x1234, 7, b"\1" * 8)
-    assert pings.parse_echo_reply(socket.AF_INET, head + raw) is None
-    assert pings.parse_echo_reply(socket.AF_INET, b"") is None
-    assert pings.parse_echo_reply(socket.AF_INET6, b"\x81" + reply[1:]) == (0x1234, 7, b"\1" * 8)
+    reply = echo.build_echo(0, 0x1234, 7, b"\1" * 8)
+    assert echo.parse_echo_reply(socket.AF_INET, head + reply) == (0x1234, 7, b"\1" * 8)
+    assert echo.parse_echo_reply(socket.AF_INET, head + raw) is None
+    assert echo.parse_echo_reply(socket.AF_INET, b"") is None
+    assert echo.parse_echo_reply(socket.AF_INET6, b"\x81" + reply[1:]) == (0x1234, 7, b"\1" * 8)
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="raw sockets are root's")
