@@ -63,6 +63,22 @@ CLUSTER: dict[str, JournalCode] = {
         "the receiving node",
         "heartbeats arrive over this link again, or the node's disk heartbeat has resumed",
     ),
+    "NETWORK-LOST": JournalCode(
+        860,
+        WARNING,
+        "the node",
+        "the node gets no answers in the network of a group's address, although another node does. Its groups "
+        "with an address there fail over",
+        msg("check the node's switch port, its VLAN, the switch's uplink and the packet filter"),
+    ),
+    "NETWORK-BACK": JournalCode(861, NOTICE, "the node", "the node no longer counts as cut off from that network"),
+    "NETWORK-UNCHECKED": JournalCode(
+        862,
+        WARNING,
+        "the node",
+        "the node cannot read its routes or send pings, so it may not notice that it is cut off. It keeps trying",
+        msg("check that 'netstat -rn' and 'ping' work on the node"),
+    ),
     "CONFIG-VERSION": JournalCode(10, NOTICE, "leader", "a new version of the configuration is active"),
     "CONFIG-IN-CLEAR": JournalCode(
         11,

@@ -688,6 +688,12 @@ OPERATIONS: dict[str, Operation] = {
         "Searches now for resources that are active on this node without a permit. Sent by the node that "
         "ends maintenance",
     ),
+    "network-contacts": Operation(
+        COMMAND,
+        ROOT,
+        {},
+        "Between nodes: returns when this node last heard its neighbours in the networks of its groups",
+    ),
     "probe-facts": Operation(
         COMMAND,
         ROOT,

@@ -7,7 +7,7 @@ from sundog.core.ledger import formats
 from sundog.core.ledger.failure_causes import Recheck
 from sundog.core.member import join
 from sundog.core.messages.effects import Send, SendEmptyFrame
-from sundog.core.messages.frames import SHUTDOWN_MARK, Heartbeat, StrayReport
+from sundog.core.messages.frames import SHUTDOWN_MARK, Heartbeat, LostNetwork, StrayReport
 from sundog.core.node_state import NodeState
 from sundog.core.replica_handlers import ReplicaHandlers
 from sundog.core.vote import leader_sites
@@ -35,6 +35,7 @@ class HeartbeatSender:
         self.unfit: Mapping[str, str] = formats.SHOWN
         self.rechecks: Mapping[str, Recheck] = {}
         self.strays: Optional[tuple[StrayReport, ...]] = None
+        self.lost_networks: tuple[LostNetwork, ...] = ()
         self._seq = 0
         self._had_lease = False  # whether the node held a lease at the previous interval
 
@@ -143,6 +144,7 @@ class HeartbeatSender:
             strays=self.strays if self._state.ledger.format >= formats.THIRD else None,
             generation=self._state.ledger.generation,
             replicas=self.replicas.build_beats(now),
+            lost_networks=self.lost_networks if self._state.ledger.format >= formats.FIFTH else (),
         )
 
     def _groups_without_config(self, now: float) -> dict[str, str]:

@@ -311,6 +311,7 @@ class Node:
             self._agent.reports,
             self._heartbeats.unfit,
             self._heartbeats.strays,
+            self._heartbeats.lost_networks,
             self._replicas.final_progress,
             self._state.digest,
         )
@@ -383,6 +384,9 @@ class Node:
 
     def on_rechecked(self, now: float, event: events.Rechecked) -> None:
         self._heartbeats.rechecks = event.results
+
+    def on_networks_checked(self, now: float, event: events.NetworksChecked) -> None:
+        self._heartbeats.lost_networks = event.lost
 
     def on_strays_found(self, now: float, event: events.StraysFound) -> None:
         self._heartbeats.strays = event.reports

@@ -59,6 +59,7 @@ from sundog.daemon.protection.host_health import HostHealth
 from sundog.daemon.protection.log_transfer_before_reset import FinalLog
 from sundog.daemon.quorum.pinger import Pinger
 from sundog.daemon.quorum.worker_manager import QuorumDevices
+from sundog.daemon.reachability.network_watch import NetworkWatch
 from sundog.daemon.remote_events.service import RemoteEventService
 from sundog.daemon.replication.component import ReplicationComponent
 from sundog.daemon.scsi_reservations import ScsiReservations
@@ -101,6 +102,7 @@ class Daemon(LocalNode):
     replication: ReplicationComponent
     drills: DrillController
     monitor_queries: MonitorQueries
+    network_watch: NetworkWatch
     host_shutdown: HostShutdown
     timeout_multipliers: TimeoutMultipliers
     strays: StrayScanner

@@ -65,6 +65,7 @@ from sundog.daemon.quorum.device_locations_file import QuorumDeviceRegistry
 from sundog.daemon.quorum.duplicate_devices import DuplicateDeviceGuard
 from sundog.daemon.quorum.pinger import Pinger
 from sundog.daemon.quorum.worker_manager import QuorumDevices, worker_factory
+from sundog.daemon.reachability.network_watch import NetworkWatch
 from sundog.daemon.remote_events.service import RemoteEventService
 from sundog.daemon.replication.component import ReplicationComponent
 from sundog.daemon.reset_announcement import announce_and_reset
@@ -276,6 +277,7 @@ class DaemonRun:
         self._record_reset_reasons()
         self.daemon.host_health.start()
         self.readiness.start()
+        self.daemon.network_watch.start()
         self.daemon.start_task(preflight.run_nightly(self.daemon))
         self.daemon.start_task(self.daemon.secrets.run())
         self.daemon.start_task(self.daemon.history.run())
@@ -499,6 +501,7 @@ class DaemonRun:
         daemon.peers = PeerClient(lambda: rollout.cluster, self.name, self.key, daemon.members)
         run_replication = functools.partial(self.host.manager.set_daemon_running, "replication")
         daemon.replication = ReplicationComponent(daemon, daemon.peers, run_replication, paths.var)
+        daemon.network_watch = NetworkWatch(daemon, self.host.list_next_hops, paths.var)
         daemon.drills = DrillController(daemon, self.host.has_drill_leftovers, paths.var)
         daemon.host_shutdown = HostShutdown(daemon, daemon.peers, self.host.shut_down, paths.run, paths.var)
         daemon.layouts = LayoutReports(rollout, daemon.peers, str(self.boot.incarnation), daemon.start_task)

@@ -25,6 +25,7 @@ from sundog.daemon.groups.standby_warnings import StandbyWarnings
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.daemon.protection.host_health import HostHealth
+from sundog.daemon.reachability.network_watch import NetworkWatch
 from sundog.daemon.strays.local_scan import StrayScanner
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
@@ -46,6 +47,7 @@ class ReadinessContext(Coordinator, Protocol):
     health_tracker: HealthTracker
     host_health: HostHealth
     identity_problem: str
+    network_watch: NetworkWatch
     rollout: ConfigRollout
     strays: StrayScanner
 
@@ -104,9 +106,9 @@ class Readiness:
     def _find_failing_groups(
         self, cluster: Cluster, resources: Mapping[str, Sequence[Resource]], identities: Mapping[str, Mapping[str, str]]
     ) -> set[str]:
-        return self.host.find_failing_groups(cluster, resources, identities) | (
-            resources.keys() & self.daemon.rollout.layout_errors.keys()
-        )
+        failing = self.host.find_failing_groups(cluster, resources, identities)
+        cut_off = filter(self.daemon.network_watch.is_cut_off, resources)
+        return failing.union(cut_off, resources.keys() & self.daemon.rollout.layout_errors.keys())
 
     def _bad_monitors(self) -> tuple[str, ...]:
         """Return the names of the failing host monitors and of the failing probes of `protection`."""

@@ -8,7 +8,7 @@ from sundog.core.lead import ledger_planner, link_health, vote_handover
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, Ledger
 from sundog.core.member.membership import NEVER
 from sundog.core.node import Node
-from sundog.core.placement import group_placement
+from sundog.core.placement import cut_off_nodes, group_placement
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.vote import device_polling, voters
 from sundog.health.evidence import DISTRUSTED, NOT_ADMITTED, REINITIALISED, SILENT, ClusterView, NodeReport
@@ -77,7 +77,10 @@ def _find_unready_standbys(cluster: Cluster, nodes: NodeConditions, ledger: Ledg
     """Return the reasons by group and node. A node that is down, drained or shutting down is no standby."""
     unready: dict[str, dict[str, str]] = {}
     count = 0
-    for node, reasons in sorted(nodes.not_ready.items()):
+    for node, not_ready in sorted(nodes.not_ready.items()):
+        lost = nodes.lost_networks.get(node, ())
+        reasons = {name: cut_off_nodes.describe_loss(loss) for loss in lost for name in loss.groups}
+        reasons.update(not_ready)
         if node in nodes.down or vote_handover.MARK in reasons:
             continue
         for name in sorted(reasons.keys() & cluster.groups.keys()):

@@ -18,6 +18,7 @@ REQUESTS = (
     {"op": "layout-report", "node": "n2", "run": "0"},
     {"op": "probe-facts", "group": "web", "probe": "none"},
     {"op": "fence-test"},
+    {"op": "network-contacts"},
 )
 
 

@@ -101,6 +101,21 @@ class CheckStraysReply(Reply):
     failed: Annotated[list[str], "GROUP.RESOURCE for each probe that failed."]
 
 
+class NeighbourContact(TypedDict):
+    """The answers of a router, node or tie-breaker."""
+
+    last_s: Annotated[float, "Seconds since the last answer, or since the wait for the first began."]
+    first_s: Annotated[float, "Seconds since the first answer after the previous silence."]
+    is_router: Annotated[bool, "True for a router."]
+    silent_after_s: Annotated[float, "The neighbour counts as silent after this many seconds."]
+
+
+class NetworkContactsReply(Reply):
+    """The neighbours from which a node expects answers."""
+
+    contacts: Annotated[dict[str, dict[str, NeighbourContact]], "By subnet and address."]
+
+
 class ProbeFactsReply(Reply):
     """The owner's knowledge of a probe command, for a standby."""
 

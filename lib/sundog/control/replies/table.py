@@ -116,6 +116,7 @@ REPLY_TYPES: dict[str, type] = {
     "preview-drain": forecasts.PreviewDrainReply,
     "drain-status": nodes.DrainStatusReply,
     "check-strays": peers.CheckStraysReply,
+    "network-contacts": peers.NetworkContactsReply,
     "probe-facts": peers.ProbeFactsReply,
     "obstacles": forecasts.ObstaclesReply,
     "preflight": forecasts.PreflightReply,

@@ -48,6 +48,7 @@ from sundog.core.messages.frames import Refused, Told
 from sundog.core.messages.query_replies import Findings
 from sundog.core.messages.requests import RequestEnvelope
 from sundog.core.placement import (
+    constraints,
     dependent_stops,
     group_placement,
     manual_standbys,
@@ -265,6 +266,11 @@ def node_availability(view: LeaderView, ledger: Ledger) -> group_placement.NodeC
         view.load or LoadIndex(view.cluster),
         copies,
         tuple(node for node in emptied if node not in down),
+        lost_networks={
+            node: peer.beat.lost_networks
+            for node, peer in view.peers.peers.items()
+            if peer.beat is not None and peer.beat.lost_networks
+        },
         newcomers=tuple(
             node
             for node in (view.peers.peers if copies else ())
@@ -502,7 +508,7 @@ def _move_groups(view: LeaderView, draft: PlanDraft, nodes: group_placement.Node
         before = draft.ledger
         if before.maintenance and find_suspension(before.maintenance, group.name) is not None:
             continue
-        failover.recover_group(view, draft, group, nodes)
+        failover.recover_group(view, draft, group, constraints.assume_failover(group, nodes, before, view.cluster))
         entry = draft.entry(group.name)
         if entry.state == STARTING and entry.cause.code != codes.FINAL_ROUND_FAILED:
             view.in_use_backoff.forget([group.name])  # the group did stop, so it is no longer in use

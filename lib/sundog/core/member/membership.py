@@ -8,7 +8,7 @@ from typing import Iterable, Mapping, NamedTuple, Optional
 
 from sundog.core.ledger.failure_causes import Recheck
 from sundog.core.ledger.ledger import Ledger, Member
-from sundog.core.messages.frames import SHUTDOWN_MARK, GroupReport, Heartbeat, StrayReport
+from sundog.core.messages.frames import SHUTDOWN_MARK, GroupReport, Heartbeat, LostNetwork, StrayReport
 from sundog.core.messages.replicas import ReplicaBeat
 
 NEVER = float("-inf")
@@ -35,6 +35,7 @@ class LastHeartbeat(NamedTuple):
     strays: Optional[tuple[StrayReport, ...]] = None
     replicas: Mapping[str, ReplicaBeat] = {}
     sent_at: float = NEVER  # by the sender's clock
+    lost_networks: tuple[LostNetwork, ...] = ()
 
     def has_same_content(self, other: "LastHeartbeat") -> bool:
         return (
@@ -47,6 +48,7 @@ class LastHeartbeat(NamedTuple):
             and self.vote == other.vote
             and self.rechecks == other.rechecks
             and self.strays == other.strays
+            and self.lost_networks == other.lost_networks
             and (not (self.replicas or other.replicas) or self._replica_summaries() == other._replica_summaries())
         )
 
@@ -132,6 +134,7 @@ class Membership:
             strays=body.strays,
             replicas={beat.group: beat for beat in body.replicas},
             sent_at=body.sent_at,
+            lost_networks=body.lost_networks,
         )
         peer.beat = new
         peer.leaving_run = (boot_id, incarnation) if SHUTDOWN_MARK in new.unfit else None

@@ -8,7 +8,7 @@ from sundog.core.ledger.failure_causes import Recheck
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.pool_devices import PoolDevices
 from sundog.core.messages.check_result import CheckResult
-from sundog.core.messages.frames import Block, Body, StrayReport
+from sundog.core.messages.frames import Block, Body, LostNetwork, StrayReport
 from sundog.core.messages.replicas import ReplicaStatus
 from sundog.core.messages.requests import LeaderRequest
 from sundog.records import dataclass
@@ -252,6 +252,13 @@ class Rechecked:
 
 
 @dataclass(frozen=True)
+class NetworksChecked:
+    """All networks from which this node is cut off. Replaces the previous list."""
+
+    lost: tuple[LostNetwork, ...]
+
+
+@dataclass(frozen=True)
 class StraysFound:
     """All groups that have resources active on this node without a permit. Replaces the previous list."""
 
@@ -317,6 +324,7 @@ Event = Union[
     OwnControllerFound,
     PreflightChecked,
     Rechecked,
+    NetworksChecked,
     StraysFound,
     ClockJumped,
     PingTargetsReached,

@@ -121,6 +121,15 @@ class StrayReport:
 
 
 @dataclass(frozen=True)
+class LostNetwork:
+    """Reports that the sender is cut off from a network of these groups (core/member/reachability.py)."""
+
+    subnet: str
+    groups: tuple[str, ...]
+    better_nodes: tuple[str, ...] = ()  # the nodes that are known to reach the network now
+
+
+@dataclass(frozen=True)
 class Heartbeat:
     """A node's periodic message to the leader, which requests a lease and reports the node's state."""
 
@@ -145,6 +154,7 @@ class Heartbeat:
         default=0, metadata=formats.IN_THIRD
     )  # of the sender's ledger (forced_quorum_generations.py)
     replicas: tuple[ReplicaBeat, ...] = field(default=(), metadata=formats.IN_THIRD)
+    lost_networks: tuple[LostNetwork, ...] = field(default=(), metadata=formats.IN_FIFTH)
 
 
 @dataclass(frozen=True)

@@ -8,12 +8,12 @@ anti-affinity allow it; the node has enough capacity.
 from dataclasses import field, replace
 from typing import Mapping, Optional, Sequence
 
-from sundog.config.model import Group
+from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger
 from sundog.core.ledger.maintenance import find_suspension
-from sundog.core.placement import manual_standbys, pool_ties
+from sundog.core.placement import cut_off_nodes, manual_standbys, pool_ties
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.recovery import failure_records
 from sundog.core.replica import data_placement
@@ -41,6 +41,18 @@ class NodeConditions:
     drained: tuple[str, ...] = ()  # the nodes in `down` that are up, and only being emptied
     newcomers: tuple[str, ...] = ()  # the nodes that have just come up, so that their reports on copies may be due
     named: str = ""  # the manual standby that the request under consideration names
+    lost_networks: cut_off_nodes.LostNetworks = field(default_factory=dict)
+
+
+def assume_failover(group: Group, nodes: NodeConditions, ledger: Ledger, cluster: Cluster) -> NodeConditions:
+    """Return the conditions under which an automatic failover of the running group is judged."""
+    if not nodes.lost_networks:
+        return nodes
+    owner = ledger.groups.get(group.name, NEW_ENTRY).owner
+    not_ready = dict(nodes.not_ready)
+    for node, reason in cut_off_nodes.find_unproven_targets(group, owner, nodes.lost_networks, cluster.sites).items():
+        not_ready[node] = {group.name: reason, **not_ready.get(node, _NONE)}
+    return replace(nodes, not_ready=not_ready)
 
 
 def assume_request(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> NodeConditions:
@@ -88,6 +100,7 @@ def _host_objection(group: Group, node: str, nodes: NodeConditions, entry: Group
         or nodes.blocked_groups.get(group.name)
         or stray_objection(entry, node)
         or nodes.not_ready.get(node, _NONE).get(group.name)
+        or (cut_off_nodes.move_objection(group, node, entry, nodes.lost_networks) if nodes.lost_networks else None)
     )
 
 

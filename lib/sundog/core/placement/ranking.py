@@ -14,7 +14,7 @@ from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, Ledger
 from sundog.core.ledger.maintenance import find_suspension
-from sundog.core.placement import constraints, manual_standbys, pool_ties
+from sundog.core.placement import constraints, cut_off_nodes, manual_standbys, pool_ties
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.recovery import failure_records
@@ -40,6 +40,14 @@ class NodeChoice:
 
 
 def rank_nodes(group: Group, nodes: NodeConditions, ledger: Ledger) -> Sequence[str]:
+    """Return the group's nodes, best first. Those that are cut off from its network come last."""
+    order = _rank_by_policy(group, nodes, ledger)
+    if not nodes.lost_networks:
+        return order
+    return sorted(order, key=lambda node: cut_off_nodes.find_loss(group, node, nodes.lost_networks) is not None)
+
+
+def _rank_by_policy(group: Group, nodes: NodeConditions, ledger: Ledger) -> Sequence[str]:
     """Return the group's nodes, best first according to its `place` policy. Ties keep the configured order."""
     if group.rules.place == "order" or nodes.load is None:
         return group.nodes

@@ -15,6 +15,7 @@ from sundog.drill import leftovers
 from sundog.errors import SundogError
 from sundog.kinds import Activity, Problem, defect
 from sundog.messages import join, msg, strerror
+from sundog.platforms.addresses import NextHop
 from sundog.resource.parts import activity_checks
 from sundog.resource.parts.config_change_checks import PlannedResource, PrecheckProblem, check_planned_resources
 from sundog.resource.parts.preflight import cache_commands, find_standby_warnings, run_preflight, tidy_standby
@@ -47,6 +48,10 @@ class HostOperations(GroupHost):
 
     def use_variables(self, of_command: CommandVariables, of_probe: ProbeVariables) -> None:
         """Take the sources of the variables for the commands that the coordinator itself runs."""
+
+    def list_next_hops(self) -> list[NextHop]:
+        """Return the next hops of this host's routes."""
+        return []
 
     def file_system_id(self, path: str) -> str:
         """Return a value that distinguishes the file system of `path` from its clones, or "" if none is known."""
@@ -132,6 +137,9 @@ class LocalHostOperations(HostOperations):
 
     def hostid(self) -> str:
         return self.platform.host_control.read_hostid(self.host.run)
+
+    def list_next_hops(self) -> list[NextHop]:
+        return self.platform.addresses.list_next_hops(self.host.run)
 
     def file_system_id(self, path: str) -> str:
         try:

@@ -84,6 +84,14 @@ class ReportedFailure(NamedTuple):
         return (other.result.message, other.result.action) == (self.result.message, self.result.action)
 
 
+class NetworkFault(NamedTuple):
+    """The result that replaces a resource's own while this node is cut off from the network of its address."""
+
+    result: CheckResult
+    found_at: float
+    good_at: float
+
+
 class HealthTracker:
     """The health of the resources that are online on this node.
 
@@ -126,6 +134,7 @@ class HealthTracker:
         ] = {}  # run, result, and when the state began
         self._failures: dict[tuple[str, str], ReportedFailure] = {}
         self.good_at: dict[tuple[str, str], float] = {}  # when each check was last good, as far as reported
+        self._network_faults: Mapping[tuple[str, str], NetworkFault] = {}
         self._warned: dict[tuple[str, str], str] = {}
         self._unrecorded_format: Optional[int] = None  # the ledger format that keeps monitord from recording paths
         self._subscribers: list[asyncio.Event] = []
@@ -466,6 +475,26 @@ class HealthTracker:
             if is_first and not has_passed:
                 self.on_bad_start(group, check)
 
+    def set_network_faults(self, faults: Mapping[tuple[str, str], NetworkFault]) -> None:
+        """Replace the faults that daemon/reachability has found, by group and resource."""
+        earlier = self._network_faults
+        self._network_faults = faults
+        for key in {**earlier, **faults}:
+            group, resource = key
+            online = self._online.get(group)
+            if online is None or resource not in check_names(online.group):
+                continue
+            if key not in faults and key in self._results:
+                run, result, _ = self._results[key]
+                self._results[key] = run, result, self._loop.time()  # it has not been good all along
+            self._evaluate(online, resource, resource)
+            self.on_result(group)
+
+    def _last_good_at(self, online: OnlineRun, check: str, default: float) -> float:
+        key = online.group.name, check
+        fault = self._network_faults.get(key)
+        return self.good_at.get(key, default) if fault is None else max(fault.good_at, online.since)
+
     def _accept_result(self, group: str, run: int, name: str, result: CheckResult) -> bool:
         """Store a result. Return False if it is obsolete, because its resource no longer runs here or is being
         restarted.
@@ -591,7 +620,7 @@ class HealthTracker:
         own, _ = self._last_result(online, resource)
         failing_since = float("inf")
         if own is not None and own.state == BAD:
-            failing_since = self.good_at.get((group.name, resource), failing_since)
+            failing_since = self._last_good_at(online, resource, failing_since)
             yield Cause(RESOURCE_FAILED, resource=resource, detail=own.message)
         for monitor in actionable_monitors(group.monitors, self._maintenance, group.name):
             result, since = self._last_result(online, monitor.name)
@@ -628,7 +657,7 @@ class HealthTracker:
             if (self._last_result(online, name)[0] or CheckResult("", "")).state == BAD
         ]
         now = self._loop.time()
-        return min((now - self.good_at.get((group, name), now) for name in failing), default=0.0)
+        return min((now - self._last_good_at(online, name, now) for name in failing), default=0.0)
 
     def _is_deferred(self, online: OnlineRun, resource: str, check: str) -> bool:
         """Return whether SMF is stopping or starting the resource or one of its dependencies, as after `svcadm
@@ -665,6 +694,9 @@ class HealthTracker:
     def _last_result(self, online: OnlineRun, resource: str) -> tuple[Optional[CheckResult], float]:
         """Return the last result of a check in the current run, and the time at which the check entered that state."""
         run, result, since = self._results.get((online.group.name, resource), (0, None, 0.0))
+        fault = self._network_faults.get((online.group.name, resource))
+        if fault is not None and (run != online.run or result is None or result.state != BAD):
+            return fault.result, fault.found_at
         return (result, since) if run == online.run else (None, 0.0)
 
     def _warn(self, key: tuple[str, str], result: CheckResult) -> None:

@@ -12,4 +12,16 @@ async def exchange_health(call: ClientCall, node: str, message: str) -> Answer:
     return {"ok": True, "message": call.daemon.exchange.handle_message(node, message)}
 
 
-HANDLERS = {"monitor-alive": receive_liveness, "health-exchange": exchange_health}
+async def list_network_contacts(call: ClientCall) -> Answer:
+    contacts = {
+        subnet: {address: contact._asdict() for address, contact in by_address.items()}
+        for subnet, by_address in call.daemon.network_watch.list_contacts().items()
+    }
+    return {"ok": True, "contacts": contacts}
+
+
+HANDLERS = {
+    "monitor-alive": receive_liveness,
+    "health-exchange": exchange_health,
+    "network-contacts": list_network_contacts,
+}

@@ -1,0 +1,119 @@
+"""Keeps in touch with this node's neighbours, by pings and by the heartbeats that arrive anyway.
+
+Replies are expected only from a neighbour that has once replied to this host, because a firewall may drop pings. A file
+lists those neighbours, so that a fault that outlasts the coordinator is still noticed. Times are on the loop's clock.
+"""
+
+import contextlib
+from functools import partial
+from typing import Mapping, NamedTuple, Optional
+
+from sundog.atomic_files import write_atomically
+from sundog.core.member.membership import NEVER
+from sundog.core.member.reachability import SILENT_AFTER_S, Contact
+from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.reachability.client_networks import ClientNetwork, Neighbour
+from sundog.daemon.tasks import in_thread
+from sundog.errors import SundogError
+from sundog.net.echo import EchoSockets
+
+
+class _AnswerRun(NamedTuple):
+    """Answers without a silence between them. Before the first answer, both times are the start of the wait."""
+
+    first_at: float
+    last_at: float
+
+    def with_answer(self, at: float, silent_after_s: float) -> "_AnswerRun":
+        return _AnswerRun(at if at - self.last_at > silent_after_s else self.first_at, max(at, self.last_at))
+
+
+def _key(subnet: str, neighbour: Neighbour) -> str:
+    return f"{subnet} {neighbour.address}"
+
+
+class ContactTracker:
+    def __init__(self, daemon: Coordinator, path: str) -> None:
+        self._daemon = daemon
+        self._path = path
+        self._echo = EchoSockets(daemon.loop, self._record_reply)
+        self._sequence = 0
+        self._requests: dict[tuple[str, int], str] = {}  # of the current round: address and sequence -> key
+        self._replies: dict[str, _AnswerRun] = {}
+        self._heartbeats: dict[str, _AnswerRun] = {}
+        self._round_at = NEVER
+        self._saved: set[str] = set()
+        with contextlib.suppress(OSError, ValueError), open(path, encoding="ascii") as file:
+            self._saved = set(file.read().splitlines())
+        self._responders = set(self._saved)
+        self.socket_error: Optional[OSError] = None
+
+    def close(self) -> None:
+        self._echo.close()
+
+    @property
+    def is_current(self) -> bool:
+        """False after a stall of this coordinator, which explains any silence."""
+        return self._daemon.loop.time() - self._round_at < SILENT_AFTER_S
+
+    @property
+    def _heartbeat_gap_s(self) -> float:
+        return max(SILENT_AFTER_S, self._daemon.node.links.patience_s / 2)
+
+    def run_round(self, networks: Mapping[str, ClientNetwork]) -> None:
+        """Ping the neighbours, and note their latest heartbeats."""
+        replies = self._replies if self.is_current else {}
+        heartbeats = self._heartbeats if self.is_current else {}
+        self._round_at = self._daemon.loop.time()
+        waiting = _AnswerRun(self._round_at, self._round_at)
+        self._replies = {}
+        self._heartbeats = {}
+        self._requests = {}
+        self.socket_error = None
+        for subnet, network in networks.items():
+            for neighbour in network.neighbours:
+                key = _key(subnet, neighbour)
+                if neighbour.is_pinged and self._ping(key, neighbour):
+                    self._replies[key] = replies.get(key, waiting)
+                if neighbour.node in self._daemon.cluster.nodes:
+                    heard_at = self._daemon.node.last_heard_by_link(neighbour.node).get(neighbour.link, NEVER)
+                    self._heartbeats[key] = heartbeats.get(key, waiting).with_answer(heard_at, self._heartbeat_gap_s)
+
+    def _ping(self, key: str, neighbour: Neighbour) -> bool:
+        """Send an echo request, and return whether there is a socket for it."""
+        self._sequence = (self._sequence + 1) & 0xFFFF
+        self._requests[neighbour.address, self._sequence] = key
+        try:
+            self._echo.send(neighbour.address, self._sequence, neighbour.interface)
+        except OSError as error:
+            self.socket_error = error
+            return False
+        return True
+
+    def _record_reply(self, address: str, sequence: int) -> None:
+        key = self._requests.get((address, sequence), "")
+        if key in self._replies:
+            self._replies[key] = self._replies[key].with_answer(self._round_at, SILENT_AFTER_S)
+            self._responders.add(key)
+
+    def list_contacts(self, subnet: str, network: ClientNetwork) -> dict[str, Contact]:
+        """Return the contacts in one network. Pings count before heartbeats, because they test both directions."""
+        now = self._daemon.loop.time()
+        contacts = {}
+        for neighbour in network.neighbours:
+            key = _key(subnet, neighbour)
+            is_pinged = key in self._replies and key in self._responders
+            run = self._replies[key] if is_pinged else self._heartbeats.get(key)
+            gap_s = SILENT_AFTER_S if is_pinged else self._heartbeat_gap_s
+            if run is not None:
+                contacts[neighbour.address] = Contact(now - run.last_at, now - run.first_at, neighbour.is_router, gap_s)
+        return contacts
+
+    async def save_responders(self) -> None:
+        """Write the file if a neighbour has replied for the first time. A failed write is repeated at the next call."""
+        responders = set(self._responders)
+        if responders != self._saved:
+            text = "".join(f"{key}\n" for key in sorted(responders))
+            with contextlib.suppress(OSError, SundogError):
+                await in_thread(self._daemon.loop, partial(write_atomically, self._path, text.encode()))
+                self._saved = responders
