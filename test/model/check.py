@@ -3,7 +3,7 @@
     python test/model/check.py [--deep] [--record] [--jobs N] [GUARD ...]
 
 sundog.pml models the ledger, authority and leases; forced.pml models forced quorum; proof.pml models power readings and
-announced resets. Debian's spin and gcc are needed.
+announced resets; long_lease.pml models the long lease of a lone owner. Debian's spin and gcc are needed.
 
 With all guards, no assertion may fail. With any one guard left out, an assertion must fail. Otherwise the exit status
 is 1, and the trail of an unexpected failure is printed. --deep explores larger instances, which takes minutes and
@@ -28,6 +28,8 @@ MODEL = Path(__file__).with_name("sundog.pml")
 FORCED_MODEL = Path(__file__).with_name("forced.pml")
 #: Instances that define BOOTS use this model.
 PROOF_MODEL = Path(__file__).with_name("proof.pml")
+#: Instances that define ENDINGS use this model.
+LONG_LEASE_MODEL = Path(__file__).with_name("long_lease.pml")
 SMALL = {"L": 3, "A": 1, "DELAY": 1}
 LARGE = {"L": 4, "A": 2, "DELAY": 2}
 #: One line for each explored instance: its digest, "holds" or "fails", its number of states, and its description.
@@ -44,6 +46,7 @@ WHOLE: list[dict[str, int]] = [
     {"FORCES": 1, "BALLOTS": 2, "CHANGES": 3},
     {"FORCES": 2, "BALLOTS": 1, "CHANGES": 1},
     {"BOOTS": 3},
+    {"ENDINGS": 3},
 ]
 DEEP: list[dict[str, int]] = [
     {**SMALL, "VERSIONS": 2, "CRASHES": 1, "BALLOTS": 2},
@@ -55,6 +58,7 @@ _CRASH = {**SMALL, "VERSIONS": 1, "CRASHES": 1, "BALLOTS": 2}
 _SLOW = {**LARGE, "VERSIONS": 1, "CRASHES": 0, "BALLOTS": 2}
 _FORCED = {"FORCES": 1, "BALLOTS": 2, "CHANGES": 3}
 _PROOF = {"BOOTS": 2}
+_LONG = {"ENDINGS": 2}
 
 #: For each guard: its rule, and an instance that is large enough to fail without it.
 GUARDS: dict[str, tuple[str, dict[str, int]]] = {
@@ -70,6 +74,12 @@ GUARDS: dict[str, tuple[str, dict[str, int]]] = {
     "SILENCE": ("rule 5: a node must have been silent for L", _MOVE),
     "PREDECESSORS": ("rule 5: leases of earlier leaders must have expired", _MOVE),
     "DEPOSED": ("rule 5: a node that is being evicted gets no lease", _MOVE),
+    "LONG_WAIT": ("rule 5: the wait stays long while a long lease may be valid", _LONG),
+    "LATER_HEARTBEAT": ("rule 5: only the lease for a later heartbeat replaces a long lease", _LONG),
+    "SHORT_DEADLINE": ("rule 5: failfast has acknowledged the deadline of that lease", _LONG),
+    "DEADLINE_AHEAD": ("rule 5: failfast has done so before that deadline", _LONG),
+    "SAME_ENDING": ("rule 5: a confirmation counts only for the ending that it names", _LONG),
+    "WHOLE_WAIT": ("rule 5: without a confirmation, the long wait lasts for its own length", _LONG),
     "CONFIRMED_STOP": ("rule 6: the owner has confirmed the stop", _MOVE),
     "PERMIT": ("rule 7: only the owner by the ledger may start", _MOVE),
     "BOOT_ID": ("rule 7: a permit is for one boot of the owner", _CRASH),
@@ -103,6 +113,8 @@ class Exploration:
 
 
 def model_of(defines: dict[str, int]) -> Path:
+    if "ENDINGS" in defines:
+        return LONG_LEASE_MODEL
     if "BOOTS" in defines:
         return PROOF_MODEL
     return FORCED_MODEL if "FORCES" in defines else MODEL

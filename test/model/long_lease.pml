@@ -1,0 +1,95 @@
+/*
+ * The long lease of an owner that no node could succeed, and its end (docs/developer/timing.md, claims 108 to 113).
+ *
+ * sundog.pml shows that there is one chain of ledgers, and that a leader waits for the leases of its predecessors. This
+ * model therefore has a single leader, whose changes are chosen at once. It begins and ends long leases at any time, so
+ * safety does not depend on the policy.
+ *
+ * Grants, ledgers, deadlines for failfast and confirmations arrive after any delay, or never. The coordinator restarts
+ * at any time, and failfast then keeps its deadline. Leaving out a guard with -DWITHOUT_X must make the assertion fail.
+ */
+#ifndef ENDINGS
+#define ENDINGS 2
+#endif
+#define L 2
+#define W 4
+#define GUARD 1
+
+/* The ledger and the leader. `ending` numbers the changes that have ended a long lease. */
+#define USUAL 0
+#define LONG 1
+#define ENDING 2
+byte phase, ending, ending_age, heard_age;
+bit evicted;
+
+/* One heartbeat, and then its grant. It is fresh if the owner sent it after it learned of the ending `known`. */
+#define NONE 0
+#define SENT 1
+#define GRANTED 2
+byte beat, beat_age, granted;
+bit is_beat_fresh;
+
+/* The owner. `lease` and `deadline` count down, and the reset takes the whole guard. */
+byte lease = L - GUARD, deadline = L - GUARD, known, confirmed;
+bit runs = 1, is_lease_fresh, is_acknowledged;
+
+#ifdef WITHOUT_LONG_WAIT                /* rule 5: the wait stays long while a long lease may be valid */
+#define WAIT (phase == LONG -> W : L)
+#else
+#define WAIT (phase == USUAL -> L : W)
+#endif
+#ifdef WITHOUT_LATER_HEARTBEAT          /* rule 5: the owner's lease is from a heartbeat that followed the ending */
+#define REPLACED (lease <= L - GUARD)
+#else
+#define REPLACED is_lease_fresh
+#endif
+#ifdef WITHOUT_SHORT_DEADLINE           /* rule 5: failfast has acknowledged the deadline of that lease */
+#define ENFORCED true
+#else
+#define ENFORCED is_acknowledged
+#endif
+#ifdef WITHOUT_DEADLINE_AHEAD           /* rule 5: it has done so before that deadline, so the reset has its guard */
+#define IN_TIME true
+#else
+#define IN_TIME (lease > 0)
+#endif
+#ifdef WITHOUT_SAME_ENDING              /* rule 5: a confirmation counts only for the ending that it names */
+#define CONFIRMED (confirmed > 0)
+#else
+#define CONFIRMED (confirmed == ending)
+#endif
+#ifdef WITHOUT_WHOLE_WAIT               /* rule 5: without a confirmation, the long wait lasts for its own length */
+#define EXPIRED (ending_age >= L)
+#else
+#define EXPIRED (ending_age >= W)
+#endif
+
+#define OLDER(age) age = (age < W -> age + 1 : W)
+#define SOONER(rest) rest = (rest > 0 -> rest - 1 : 0)
+
+active proctype World() {
+end:
+    do
+    /* A tick. A reset that began at the last one is complete. */
+    :: d_step { runs = runs && deadline > 0; SOONER(deadline); SOONER(lease);
+        OLDER(heard_age); OLDER(beat_age); OLDER(ending_age) }
+
+    /* A heartbeat earns a lease, whose length is that of the ledger at the time of the grant. */
+    :: d_step { runs -> beat = SENT; beat_age = 0; granted = 0; is_beat_fresh = 1 }
+    :: d_step { beat == SENT && !evicted -> beat = GRANTED; heard_age = 0; granted = (phase == LONG -> W : L) - GUARD }
+    :: d_step { beat == GRANTED -> beat = NONE; lease = (granted > beat_age -> granted - beat_age : 0);
+        is_lease_fresh = is_beat_fresh; is_acknowledged = 0 }
+    :: d_step { deadline > 0 -> deadline = lease; is_acknowledged = IN_TIME }
+
+    /* The owner learns of an ending, and confirms it. A restart loses everything but the frames already sent. */
+    :: d_step { known < ending -> known++; is_beat_fresh = 0; is_lease_fresh = 0 }
+    :: d_step { known > 0 && REPLACED && ENFORCED -> confirmed = known }
+    :: d_step { beat = NONE; lease = 0; known = 0; is_lease_fresh = 0; is_acknowledged = 0 }
+
+    /* The leader. */
+    :: d_step { phase != LONG -> phase = LONG }
+    :: d_step { phase == LONG && ending < ENDINGS -> phase = ENDING; ending++; ending_age = 0 }
+    :: d_step { phase == ENDING && (CONFIRMED || EXPIRED) -> phase = USUAL }
+    :: d_step { heard_age >= WAIT -> evicted = 1; assert(!runs) /* never active twice */ }
+    od
+}
