@@ -7,7 +7,7 @@ from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_s
 from sundog.cli.parts.maintenance import parse_duration_option
 from sundog.cli.parts.timeout_multiplier import FACTOR, find_multiplier, set_multiplier, timeouts_of
 from sundog.messages import join, msg
-from sundog.terminal.status_overview import describe_records
+from sundog.terminal.status_overview import describe_records, long_lease_lines
 
 
 @click.group(epilog=EXITS)
@@ -107,7 +107,9 @@ def show(session: Session) -> None:
     if now["wait_s"] > now["lease_s"]:
         head = msg("{text}, until the last long lease has expired", text=head)
     session.print_result(
-        join("\n", [head, *(describe_records(rows) or [msg("no timeout multiplier is set")])]),
+        join(
+            "\n", [head, *long_lease_lines(status), *(describe_records(rows) or [msg("no timeout multiplier is set")])]
+        ),
         {**now, "stretches": rows},
     )
 

@@ -49,7 +49,16 @@ class GroupHandlers:
             announcement = self._proofs.build_announcement()
             self._out += [] if announcement is None else [announcement]
         self._out += self._standing.update(now, self._agent, self._following.lease_until, self.detached)
+        if self._state.ledger.long_leases:
+            self._confirm_short_lease(now)
         self._out += orders
+
+    def _confirm_short_lease(self, now: float) -> None:
+        state = self._state
+        probed_at = self._voting.acknowledged_at if self._voting.is_leading(now) else None
+        request_id = state.shortening.next_request_id(now, state.ledger, state.timing, probed_at)
+        if request_id:
+            self._out += self._standing.request_acknowledgement(request_id)
 
     def _is_detached(self) -> bool:
         """Return whether every future leader will know that the groups here run without a lease (rule 4)."""

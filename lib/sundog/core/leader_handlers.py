@@ -137,6 +137,20 @@ class LeaderHandlers:
                 msg("they are being stopped"),
             )
 
+    def yield_to_cut_off_owner(self, now: float) -> None:
+        """Let the owner of all groups win a split of a pair, unless it is to be fenced (vote/owner_priority.py)."""
+        leadership = self._state.leadership
+        if leadership is None or not self._voting.is_leading(now):
+            return
+        owner = self._voting.owner_priority.find_cut_off_owner(now, self._state.timing)
+        if owner is None:
+            return
+        boot = fence_status.boot_key(owner, self._state.ledger.members[owner].boot_id)
+        proofs = leadership.proofs
+        status = proofs.status_of(*boot)
+        if not (status.running or status.is_fenced or boot in proofs.ordered or boot in proofs.ends):
+            self._voting.yield_to_owner(now, owner)
+
     # ---- leases
 
     def renew_after_delay(self, now: float) -> None:
@@ -160,7 +174,8 @@ class LeaderHandlers:
         if not self._is_own_loss_bounded(now):
             return
         if self._state.is_member(self.name, self.boot.boot_id):
-            self._following.renew_lease(self._voting.acknowledged_at, self._state.ledger.lease_s(self._state.timing))
+            lease_s = self._state.ledger.lease_s(self._state.timing, self.name)
+            self._following.renew_lease(self._voting.acknowledged_at, lease_s)
 
     def _is_own_loss_bounded(self, now: float) -> bool:
         if self._voting.acknowledged_at <= self._following.leased_from:
@@ -173,7 +188,7 @@ class LeaderHandlers:
         """
         chosen = self._state.ledger
         proposed = self._voting.writer.own.ledger or chosen
-        lease_s = chosen.lease_s(self._state.timing)
+        lease_s = chosen.lease_s(self._state.timing, node)
         listed = (self._state.bounded_groups.of_owner(node, chosen), self._proposed_groups.of_owner(node, proposed))
         return all(lag_bound.allows_lease(groups, beats, reports, lease_s) for groups in listed if groups)
 
@@ -197,5 +212,5 @@ class LeaderHandlers:
                     continue
                 self._peers.record_lease(now, node, boot_id, beat.sent_at)
                 ledger = self._state.ledger
-                lease_s = ledger.lease_s(self._state.timing) if ledger.format >= formats.SECOND else 0.0
+                lease_s = ledger.lease_s(self._state.timing, node) if ledger.format >= formats.SECOND else 0.0
                 leadership.grant(node, beat, ledger.version, lease_s)

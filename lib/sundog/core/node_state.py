@@ -12,6 +12,7 @@ from sundog.core.ledger import incarnation
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member import eviction, join
 from sundog.core.member.follower import FollowerState
+from sundog.core.member.lease_shortening import LeaseShortening
 from sundog.core.member.membership import Membership
 from sundog.core.member.pending_operator_requests import OpenRequests
 from sundog.core.messages import events
@@ -55,6 +56,7 @@ class NodeState:
         )
         self.asking = OpenRequests(name, f"{boot.incarnation}.{boot.boot_id}")
         self.following = FollowerState(stored.ledger.version, cluster.timing)
+        self.shortening = LeaseShortening(name, self.following)
         self.bounded_groups = lag_bound.BoundedGroups()
         self._update_timing()
 
@@ -95,7 +97,7 @@ class NodeState:
         groups = self.bounded_groups.of_owner(node, self.ledger)
         if not groups:
             return False
-        lease_s = lag_bound.lease_with_margin_s(self.ledger.wait_s(self.timing), self.timing.timeout_s)
+        lease_s = lag_bound.lease_with_margin_s(self.ledger.wait_s(self.timing, node), self.timing.timeout_s)
         return not lag_bound.allows_lease(groups, body.replicas, body.groups, lease_s)
 
     def learn_ledger(self, ledger: Ledger) -> None:

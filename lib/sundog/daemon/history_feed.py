@@ -50,15 +50,15 @@ class HistoryFeed:
         leads = daemon.node.leader == daemon.name
         self._group_timestamps.update(now, daemon.node.ledger.groups, self._recorder.is_late(leads))
         leaving = {**dict.fromkeys(before.detached, now), **daemon.node.nodes_shutting_down}
-        wait_s = before.wait_s(daemon.cluster.timing)
+        timing = daemon.cluster.timing
         with self._defects.suppress(HISTORY):
             self._recorder.record_ledger_change(
                 before,
                 daemon.node.ledger,
                 leads,
                 leaving,
-                lambda node: self._silent_s(node, now, before, wait_s),
-                lambda entry: self._describe_loss(entry, now, before, wait_s),
+                lambda node: self._silent_s(node, now, before, before.wait_s(timing, node)),
+                lambda entry: self._describe_loss(entry, now, before, before.wait_s(timing, entry.owner)),
             )
 
     def _silent_s(self, node: str, now: float, before: Ledger, wait_s: float) -> float:

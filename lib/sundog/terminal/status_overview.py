@@ -70,7 +70,7 @@ def render_overview(
     lines += ["", *formatting.table(formatting.NODE_COLUMNS, node_table_rows(status, page), page).split("\n")]
     end = [
         line
-        for text in (*version_lines(status), *notes, *tie_breaker_lines(status))
+        for text in (*version_lines(status), *notes, *long_lease_lines(status), *tie_breaker_lines(status))
         for line in formatting.wrap_text(text, page.width, "  ")
     ]
     end = ["", *end] if end else []
@@ -468,6 +468,19 @@ def untrusted_probe_lines(status: ClusterStatus) -> list[str]:
         for name, group in status["groups"].items()
         for resource in group.get("untrusted_probes") or ()
     ]
+
+
+def long_lease_lines(status: ClusterStatus) -> list[str]:
+    """Return a line for each node that has, or may still have, the long lease of a lone owner."""
+    if "timeouts" not in status:
+        return []
+    timeouts = status["timeouts"]
+    template = (
+        msg("{node} may still have a long lease: its groups fail over only after {wait_s:g} s of silence")
+        if timeouts["lease_s"] < timeouts["wait_s"]
+        else msg("{node} has a long lease of {wait_s:g} s, because no other node can take over")
+    )
+    return [template.format(node=node, wait_s=timeouts["wait_s"]) for node in timeouts.get("long_leases", ())]
 
 
 def tie_breaker_lines(status: ClusterStatus) -> list[str]:

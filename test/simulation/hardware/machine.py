@@ -335,6 +335,8 @@ class Machine(SimulatedHost):
             self.record_lease(effect.at)
         self.world.invariants.check_deadline(self)
         self._apply_final_deadline()
+        if effect.request_id:
+            self.daemon_later(0.001, self.handle_event, events.DeadlineAcknowledged(effect.request_id))
 
     def _apply_final_deadline(self) -> None:
         if self.final_deadline is not None and (self.deadline is None or self.deadline > self.final_deadline):

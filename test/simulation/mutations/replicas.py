@@ -16,7 +16,7 @@ MUTATIONS: tuple[Mutation, ...] = (
     *of(
         "lead/replica_standbys",
         ("if draft.ledger.is_detached(record.source, entry.boot_id):", "if False:"),
-        ("ledger.wait_s(timing), timing.timeout_s)", "timing.timeout_s, timing.timeout_s)"),
+        ("ledger.wait_s(timing, record.source)", "timing.timeout_s"),
     ),
     *of(
         "replica/data_placement",

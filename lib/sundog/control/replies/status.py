@@ -63,8 +63,11 @@ class ActiveTimeouts(TypedDict):
     """The timeouts that apply now, in seconds."""
 
     timeout_s: Annotated[float, "The configured `timing.timeout`."]
-    lease_s: Annotated[float, "The length of a lease."]
-    wait_s: Annotated[float, "The wait before the groups of a silent node start elsewhere."]
+    lease_s: Annotated[float, "The length of a lease; the longest, if they differ."]
+    wait_s: Annotated[float, "The wait before the groups of a silent node start elsewhere; the longest."]
+    long_leases: NotRequired[
+        Annotated[list[str], "The nodes that may hold a long lease, because no other node could take over from them."]
+    ]
 
 
 class ArbiterTarget(TypedDict):

@@ -29,3 +29,7 @@ class FailfastDeadline:
         self.at = at
         self._has_sent = True
         return [SetDeadline(at)]
+
+    def request_acknowledgement(self, request_id: int) -> list[Effect]:
+        """Return the effect that repeats the deadline, unless failfast still keeps that of an earlier run."""
+        return [SetDeadline(self.at, request_id)] if self._has_sent else []

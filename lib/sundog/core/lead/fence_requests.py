@@ -82,7 +82,7 @@ def check_confirmation(view: LeaderView, ledger: Ledger, node: str, member: Memb
     if fencing.is_own_boot(view, node, member) or (node != view.me and is_heard(view, node)):
         return msg("{node} is still sending heartbeats: it is not off", node=node)
     # No group is freed before the leases expire, and an earlier confirmation would be lost if this leader failed.
-    early = member.joined or not view.have_earlier_leases_expired(ledger)
+    early = member.joined or not view.have_earlier_leases_expired(ledger, node)
     return msg("{node} may still hold a lease for a few seconds", node=node) if early else None
 
 

@@ -236,7 +236,7 @@ def _plan_for_evicted(
             continue  # a later boot reports the group as active
         if waits is not None:
             draft.put(group, entry.with_causes(waits))
-        elif has_ended or view.have_earlier_leases_expired(draft.ledger):
+        elif has_ended or view.have_earlier_leases_expired(draft.ledger, node):
             # Until then, a later boot may have reported it to another leader.
             draft.put(group, state_transitions.release_from_owner(entry, ended))
     ordered = fence_status.boot_key(node, member.boot_id) in view.proofs.ordered
@@ -267,7 +267,7 @@ def _loss_cause(view: LeaderView, ledger: Ledger, node: str) -> Cause:
     """Return why a node that no device has confirmed as off counts as lost."""
     if view.proofs.end_of(node, ledger.members[node].boot_id) is not None:
         return Cause(codes.NODE_RESET, node)
-    return Cause(codes.NODE_SILENT, node, detail=msg("{seconds:g} s", seconds=ledger.wait_s(view.cluster.timing)))
+    return Cause(codes.NODE_SILENT, node, detail=msg("{seconds:g} s", seconds=ledger.wait_s(view.cluster.timing, node)))
 
 
 def _request_fence(view: LeaderView, draft: PlanDraft, node: str, member: Member, reason: str) -> None:

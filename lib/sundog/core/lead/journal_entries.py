@@ -288,6 +288,21 @@ def _timeout_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
                 ),
             )
         )
+    return entries + _long_lease_entries(old, new)
+
+
+def _long_lease_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
+    entries = []
+    for node in sorted(old.long_leases.keys() ^ new.long_leases.keys()):
+        if node in new.long_leases:
+            text = msg(
+                "{node} has a long lease of {wait_s:g} s, because no other node can take over",
+                node=node,
+                wait_s=new.long_leases[node].wait_s,
+            )
+        else:
+            text = msg("the long lease of {node} has ended", node=node)
+        entries.append(JournalMessage("TIMEOUT-CHANGED", "notice", text, "", node))
     return entries
 
 

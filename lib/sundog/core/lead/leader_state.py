@@ -264,7 +264,7 @@ class Leadership:
     def handle_chosen_ledger(self, now: float, before: Ledger, after: Ledger, others: Iterable[str]) -> None:
         """Log a chosen change, reply to the requests that caused it, and send the ledger to all nodes."""
         self.dirty = True
-        if after.timeouts != before.timeouts:
+        if after.timeouts != before.timeouts or after.long_leases != before.long_leases:
             self._retimed_at = now
         pending = self._pending
         self._pending = None

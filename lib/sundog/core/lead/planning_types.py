@@ -55,7 +55,7 @@ class LeaderView:
     #: Groups that an operator has placed: the epoch, and when this leader first saw it.
     operator_placed: dict[str, tuple[int, float]] = field(default_factory=dict)
     configured_s: float = 0.0  # `timing.timeout` as configured; `cluster` has the active value
-    retimed_at: float = 0.0  # when this leader learned that the ledger's timeouts were chosen
+    retimed_at: float = 0.0  # when this leader learned that the ledger's timeouts and long leases were chosen
     cold_start: ColdStart = field(default_factory=ColdStart)
     #: The inputs of the last placement that changed nothing.
     unchanged_inputs: list[object] = field(default_factory=list)
@@ -74,9 +74,9 @@ class LeaderView:
             for node, peer in self.peers.peers.items()
         }
 
-    def have_earlier_leases_expired(self, ledger: Ledger) -> bool:
-        """Return whether every lease that an earlier leader granted has expired."""
-        return self.now >= lease_expiry.leases_expire_at(NEVER, self.led_at, ledger.wait_s(self.cluster.timing))
+    def have_earlier_leases_expired(self, ledger: Ledger, node: Optional[str] = None) -> bool:
+        """Return whether every lease that an earlier leader granted, to this node or to any, has expired."""
+        return self.now >= lease_expiry.leases_expire_at(NEVER, self.led_at, ledger.wait_s(self.cluster.timing, node))
 
 
 @dataclass

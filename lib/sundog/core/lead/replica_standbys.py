@@ -51,6 +51,7 @@ def _judge_standbys(
     entry = ledger.groups[name]
     timing = view.cluster.timing
     group = view.cluster.groups.get(name)
+    wait_s = ledger.wait_s(timing, record.source)
     in_step = []
     following = []
     for node in sorted({*record.following, *record.in_step, *(group.nodes if group else ())} - {record.source}):
@@ -59,7 +60,7 @@ def _judge_standbys(
         lag_s = lag_bound.current_lag_s(entry, node, beat.replicas.get(name), beat.groups.get(name))
         joining_s = _lag_for_joining_s(view, ledger, name, entry, node, beat)
         judged_s = lag_s if node in record.in_step else joining_s
-        if lag_bound.is_safely_within(record.max_loss_of(node), judged_s, ledger.wait_s(timing), timing.timeout_s):
+        if lag_bound.is_safely_within(record.max_loss_of(node), judged_s, wait_s, timing.timeout_s):
             in_step.append(node)
         if node in in_step or (lag_s if node in record.following else joining_s) <= following_s:
             following.append(node)

@@ -61,7 +61,7 @@ def current_reports(view: LeaderView, ledger: Ledger, node: str) -> Optional[tup
 def has_expired(view: LeaderView, ledger: Ledger, node: str) -> bool:
     """Return whether the node has been silent for too long. A new leader counts from its election."""
     heard_at = max(view.peers.last_frame_at(node, ledger.members[node].boot_id), view.elected_at)
-    return view.now >= heard_at + EXPIRES_AFTER * ledger.wait_s(view.cluster.timing)
+    return view.now >= heard_at + EXPIRES_AFTER * ledger.wait_s(view.cluster.timing, node)
 
 
 def is_kept(view: LeaderView, draft: PlanDraft, chosen: Ledger, group: str, stray: Stray) -> bool:

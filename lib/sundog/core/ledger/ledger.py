@@ -18,7 +18,7 @@ from sundog.core.ledger.forced_quorum_generations import ForcedQuorum
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.ledger.pool_devices import PoolDevices, without_accepted
 from sundog.core.ledger.replicas import RemovedReplica, ReplicaRecord
-from sundog.core.ledger.timeouts import TimeoutMultiplier, Timeouts
+from sundog.core.ledger.timeouts import LongLease, TimeoutMultiplier, Timeouts
 from sundog.messages import msg
 from sundog.records import dataclass
 
@@ -262,6 +262,7 @@ class Ledger:
     stretches: Mapping[str, TimeoutMultiplier] = field(default_factory=dict, metadata=formats.IN_SECOND)
     detached: Mapping[str, Detached] = field(default_factory=dict, metadata=formats.IN_SECOND)  # by node
     forced: Optional[ForcedQuorum] = field(default=None, metadata=formats.IN_THIRD)  # the last `sundog quorum force`
+    long_leases: Mapping[str, LongLease] = field(default_factory=dict, metadata=formats.IN_FIFTH)  # by node
 
     @property
     def generation(self) -> int:
@@ -280,15 +281,24 @@ class Ledger:
         own_s = 0.0 if configured.digest == self.config_digest else configured.timing.timeout_s
         return Timing(max(self.timeouts.timeout_s, own_s))
 
-    def lease_s(self, timing: Timing) -> float:
-        """Return the length of the leases that a leader grants under this ledger, before the guard time is
-        subtracted.
-        """
-        return timing.timeout_s if self.timeouts is None else self.timeouts.lease_s
+    def lease_s(self, timing: Timing, node: Optional[str] = None) -> float:
+        """Return the length of the leases that a leader grants to the node, before the guard time is subtracted.
 
-    def wait_s(self, timing: Timing) -> float:
-        """Return how long a node must be silent before all its leases have expired."""
-        return timing.timeout_s if self.timeouts is None else self.timeouts.wait_s
+        Without a node, return the longest.
+        """
+        lease_s = timing.timeout_s if self.timeouts is None else self.timeouts.lease_s
+        for name, long_lease in self.long_leases.items():
+            if node in (None, name):
+                lease_s = max(lease_s, long_lease.lease_s)
+        return lease_s
+
+    def wait_s(self, timing: Timing, node: Optional[str] = None) -> float:
+        """Return how long the node, or else any node, must be silent before all its leases have expired."""
+        wait_s = timing.timeout_s if self.timeouts is None else self.timeouts.wait_s
+        for name, long_lease in self.long_leases.items():
+            if node in (None, name):
+                wait_s = max(wait_s, long_lease.wait_s)
+        return wait_s
 
     def active_owners(self) -> set[Optional[str]]:
         """Return the nodes that have a group which is not offline."""

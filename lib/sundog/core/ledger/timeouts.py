@@ -1,7 +1,8 @@
 """The ledger's timeouts while a timeout multiplier is active or a configuration is being rolled out.
 
 At all other times the ledger has no such record, and every node uses its configured `timing.timeout` for all three
-values. docs/safety.md explains why the changes are safe.
+values. An owner that no node could succeed has a longer lease and wait of its own. docs/safety.md explains why the
+changes are safe.
 """
 
 from typing import Mapping
@@ -10,6 +11,9 @@ from sundog.messages import msg
 from sundog.records import dataclass
 
 MAX_MULTIPLIER = 100
+#: A long lease is this much longer than the timeout. Less its guard, it covers a voter's absence of one minute, the
+#: reconnection and an election. A node that returns to a dead owner waits as long, so it is no longer than that.
+LONG_LEASE_EXTRA_S = 75.0
 
 
 @dataclass(frozen=True)
@@ -19,6 +23,19 @@ class Timeouts:
     timeout_s: float  # paces heartbeats, the voters' promises and the leader's authority
     lease_s: float  # the length of the leases that are granted now
     wait_s: float  # the silence required before a failover; no lease that may still be valid is longer
+
+
+@dataclass(frozen=True)
+class LongLease:
+    """The lease and the wait of one boot, in place of the shorter ones of the cluster."""
+
+    boot_id: str
+    wait_s: float
+    ended_in: int = 0  # the version of the ledger from which the boot gets the usual leases again; 0 until then
+
+    @property
+    def lease_s(self) -> float:
+        return 0.0 if self.ended_in else self.wait_s
 
 
 @dataclass(frozen=True)

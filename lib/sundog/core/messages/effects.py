@@ -148,6 +148,7 @@ class SetDeadline:
     """Set the time at which failfast resets the host unless the deadline is extended. None disarms failfast."""
 
     at: Optional[float]
+    request_id: int = 0  # unless 0, a DeadlineAcknowledged follows when failfast has this deadline or a later one
 
 
 @dataclass(frozen=True)

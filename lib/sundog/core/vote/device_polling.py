@@ -5,7 +5,7 @@ the network carries no heartbeat, because it would add nothing to the network li
 read, so that the leader's counter is known to within one interval (WATCH). The first candidates
 (`election_staggering.WATCHERS`) read a ZooKeeper ensemble in the same way, so that they need not begin to watch it when
 the leader has died. The other nodes of a large cluster read it once at the start, and then only while they hear no
-leader (WAIT).
+leader (WAIT). Only the owner in a pair writes to these devices too, once it misses its leader (owner_priority.py).
 
 Reading late is safe. A candidate writes before it reads. If the leader's counter differs from the last value seen,
 however long ago, it counts as having advanced at the time of the read. The leader then cannot be challenged for another
@@ -23,4 +23,8 @@ WAIT = "wait"
 
 def should_read(idle: str, now: float, read_at: Optional[float], leader_seen_at: float, beat_s: float) -> bool:
     """Return whether an idle node should read the device now. `idle` is the device's polling mode (config/model.py)."""
-    return idle != WAIT or read_at is None or now > leader_seen_at + _HEARD_FOR_BEATS * beat_s
+    return idle != WAIT or read_at is None or is_leader_missed(now, leader_seen_at, beat_s)
+
+
+def is_leader_missed(now: float, leader_seen_at: float, beat_s: float) -> bool:
+    return now > leader_seen_at + _HEARD_FOR_BEATS * beat_s

@@ -24,6 +24,7 @@ from sundog.records import dataclass
 IDLE = "idle"
 PREPARING = "preparing"
 WRITING = "writing"
+NUMBERS_PER_INCARNATION = 100_000_000  # request numbers and counter values reserved for one run of the coordinator
 _MAX_PENDING_WRITES = 64
 
 

@@ -13,7 +13,14 @@ from sundog.version import VERSION
 
 
 def active_timeouts(ledger: Ledger, timing: Timing) -> ActiveTimeouts:
-    return {"timeout_s": timing.timeout_s, "lease_s": ledger.lease_s(timing), "wait_s": ledger.wait_s(timing)}
+    timeouts: ActiveTimeouts = {
+        "timeout_s": timing.timeout_s,
+        "lease_s": ledger.lease_s(timing),
+        "wait_s": ledger.wait_s(timing),
+    }
+    if ledger.long_leases:
+        timeouts["long_leases"] = sorted(ledger.long_leases)
+    return timeouts
 
 
 def maintenance_rows(ledger: Ledger) -> list[MaintenanceEntry]:

@@ -69,7 +69,7 @@ def _seen_by_leader(view: LeaderView, ledger: Ledger) -> list[Silence]:
         if not owned and not member.joined:
             continue
         nodes = nodes or ledger_planner.node_availability(view, ledger)
-        expires_at = lease_expiry.leases_expire_at(heard_at, view.led_at, ledger.wait_s(timing))
+        expires_at = lease_expiry.leases_expire_at(heard_at, view.led_at, ledger.wait_s(timing, name))
         outlooks = {group: _outlook(view, ledger, nodes, name, group) for group in owned}
         silences.append(Silence(name, heard_at, expires_at, outlooks))
     return silences
