@@ -107,6 +107,7 @@ class Spec:
     python_packages: tuple[str, ...] = ()  # distributions for the site-packages of the nodes' Python
     file_servers: bool = False  # the nodes serve their shares by NFS and SMB
     routers: Mapping[str, RouterSpec] = field(default_factory=dict)
+    iscsi_disks: tuple[str, ...] = ()  # disks that a node has only while its iSCSI initiator service runs
 
     @property
     def hosts(self) -> dict[str, Mapping[str, str]]:
@@ -158,6 +159,7 @@ class Spec:
                 "nodes": nodes,
                 "files": files,
                 "faulty": tuple(data["faulty"]),
+                "iscsi_disks": tuple(data.get("iscsi_disks", ())),
                 "nas": nas,
                 "routers": {name: RouterSpec(**router) for name, router in data.get("routers", {}).items()},
                 "serial": tuple(data["serial"]),
@@ -292,7 +294,7 @@ def _parse_spec(reader: YamlReader, tree: Any, folder: Path) -> Spec:
             top["lab"], "a lab name must start with a letter and have at most 11 characters from a-z, 0-9 and -"
         )
     networks, switches = _parse_networks(reader, _section(reader, top, "networks"))
-    disks, faulty, arrays = _parse_disks(reader, _section(reader, top, "disks"))
+    disks, faulty, iscsi_disks, arrays = _parse_disks(reader, _section(reader, top, "disks"))
     nodes = {
         key: _parse_node(reader, key, value, networks, disks, number)
         for number, (key, value) in enumerate(_section(reader, top, "nodes").items(), 1)
@@ -337,6 +339,7 @@ def _parse_spec(reader: YamlReader, tree: Any, folder: Path) -> Spec:
         python_packages,
         file_servers == "true",
         routers,
+        iscsi_disks,
     )
 
 
@@ -372,15 +375,16 @@ def _parse_serial(reader: YamlReader, section: Any, nodes: Mapping[str, NodeSpec
 
 def _parse_disks(
     reader: YamlReader, section: Mapping[str, Any]
-) -> tuple[dict[str, int], tuple[str, ...], dict[str, tuple[Any, str]]]:
-    """Return each disk's size, the disks that support faults, and for each array disk the YAML node and name of its
-    array.
+) -> tuple[dict[str, int], tuple[str, ...], tuple[str, ...], dict[str, tuple[Any, str]]]:
+    """Return each disk's size, the disks that support faults, those behind the iSCSI initiator, and for each array
+    disk the YAML node and name of its array.
     """
     sizes: dict[str, int] = {}
     faulty: list[str] = []
+    iscsi_disks: list[str] = []
     arrays: dict[str, tuple[Any, str]] = {}
     for key, value in section.items():
-        fields = reader.mapping(value, ("size", "faults", "array"))
+        fields = reader.mapping(value, ("size", "faults", "array", "iscsi"))
         if "array" in fields:
             arrays[key] = fields["array"], reader.text(fields["array"])
         if not DISK.match(key):
@@ -389,9 +393,14 @@ def _parse_disks(
         faults = reader.text(fields["faults"]) if "faults" in fields else "false"
         if faults not in ("true", "false"):
             reader.add_error(fields["faults"], "faults must be true or false")
-        if faults == "true" or key in arrays:
+        iscsi = reader.text(fields["iscsi"]) if "iscsi" in fields else "false"
+        if iscsi not in ("true", "false"):
+            reader.add_error(fields["iscsi"], "iscsi must be true or false")
+        if iscsi == "true":
+            iscsi_disks.append(key)
+        if "true" in (faults, iscsi) or key in arrays:
             faulty.append(key)
-    return sizes, tuple(faulty), arrays
+    return sizes, tuple(faulty), tuple(iscsi_disks), arrays
 
 
 def _parse_networks(reader: YamlReader, section: Mapping[str, Any]) -> tuple[dict[str, str], dict[str, str]]:

@@ -27,9 +27,11 @@ from sunlab.disks import lun as luns
 from sunlab.disks.fault import OK, Fault, parse_fault
 from sunlab.disks.iscsi import IscsiSession, ScsiResult
 
-#: The path of the control socket in the node. A message is `fault DISK FAULT`, or `serve DISK` with a descriptor of
-#: /dev/fuse. The reply is empty, or an error message.
+#: The path of the control socket in the node. A message is `fault DISK FAULT`, `login DISK`, `logout DISK`, or
+#: `serve DISK` with a descriptor of /dev/fuse. The reply is empty, or an error message.
 SOCKET = "/run/sunlab-disks"
+#: A file in the node that lists the disks of its iSCSI initiator.
+ISCSI_DISKS = "/run/sunlab-iscsi-disks"
 PR_SET_NAME = 15
 FLAGS = fuse_protocol.ASYNC_READ | fuse_protocol.BIG_WRITES | fuse_protocol.ASYNC_DIO
 OPEN_REPLY = struct.pack("<QII", 0, fuse_protocol.FOPEN_DIRECT_IO | fuse_protocol.FOPEN_PARALLEL_DIRECT_WRITES, 0)
@@ -53,6 +55,11 @@ class Disk:
         self.fault = fault
         self.unit = unit
         self.cached: list[tuple[int, bytes]] = []
+        self.is_logged_out = False
+
+    @property
+    def is_failing(self) -> bool:
+        return self.fault.fails or self.is_logged_out
 
     def write(self, data: memoryview, offset: int) -> int:
         if self.fault.volatile:
@@ -208,6 +215,9 @@ class DiskDriver:
         if fields[0] == "serve" and descriptors:
             self.serve(fields[1], descriptors[0])
             return ""
+        if fields[0] in ("login", "logout"):
+            self.disks[fields[1]].is_logged_out = fields[0] == "logout"
+            return ""
         try:
             self.set_fault(self.disks[fields[1]], parse_fault(" ".join(fields[2:])))
         except ValueError as error:
@@ -243,10 +253,10 @@ def execute_request(disk: Disk, mount: fuse_protocol.FuseMount, request: fuse_pr
     if request.opcode == fuse_protocol.INIT:
         mount.reply_to_init(request, FLAGS)
         return
-    if disk.fault.fails and disk.unit is not None and is_intent_log_write(request):
+    if disk.is_failing and disk.unit is not None and is_intent_log_write(request):
         disk.unit.execute(request, lambda body, error: mount.answer(request, error=errno.EIO))
         return
-    if request.opcode in MEDIA_OPCODES and disk.unit is not None and not disk.fault.fails:
+    if request.opcode in MEDIA_OPCODES and disk.unit is not None and not disk.is_failing:
         disk.unit.execute(request, lambda body, error: mount.answer(request, body, error))
         return
     try:
@@ -258,7 +268,7 @@ def execute_request(disk: Disk, mount: fuse_protocol.FuseMount, request: fuse_pr
 def forward_scsi_command(disk: Disk, caller: luns.SgioClient, cdb: bytes, out: bytes, read_length: int) -> None:
     """Forward a SCSI command to the disk's array."""
     assert disk.unit is not None
-    if disk.fault.fails:
+    if disk.is_failing:
         caller.send_result(ScsiResult(None))
     else:
         disk.unit.session.submit(disk.unit.number, cdb, out, read_length, caller.send_result)
@@ -267,7 +277,7 @@ def forward_scsi_command(disk: Disk, caller: luns.SgioClient, cdb: bytes, out: b
 def execute_on_image(disk: Disk, request: fuse_protocol.FuseRequest) -> bytes:
     """Execute a request against the disk's image. Return the body of the reply, or raise OSError."""
     if request.opcode in MEDIA_OPCODES:
-        if disk.fault.fails:
+        if disk.is_failing:
             if is_intent_log_write(request):
                 transfer_data(disk, request)
             raise OSError(errno.EIO, "the lab says so")
@@ -318,11 +328,12 @@ def start(
     shimmed: tuple[str, ...],
     group: Path,
     units: dict[str, luns.Lun],
+    iscsi_disks: tuple[str, ...] = (),
 ) -> None:
     """Fork the driver of a node. `root` is the node's root directory, which the caller has not entered yet.
 
     The driver serves the disks in `shimmed` at /dev/dsk/NAME. `faults` gives the initial fault of each disk. `units`
-    gives the logical units of those disks in `shimmed` that are on an array.
+    gives the logical units of those disks in `shimmed` that are on an array. `iscsi_disks` fail until their login.
     """
     control_socket = listen_on(f"{root}{SOCKET}")
     commands = listen_on(f"{root}{luns.SOCKET}") if units else None
@@ -335,6 +346,9 @@ def start(
         name: Disk(image, parse_fault(faults.get(name, "ok")), unit_of(name, image, units, sessions))
         for name, image in images.items()
     }
+    for name in iscsi_disks:
+        disks[name].is_logged_out = True
+    Path(f"{root}{ISCSI_DISKS}").write_text(" ".join(iscsi_disks))
     server = DiskDriver(disks, control_socket, poll, commands, tuple(sessions.values()))
     if os.fork() == 0:
         try:
@@ -400,6 +414,12 @@ def close_all_except(wanted: set[int]) -> None:
                 os.close(int(name))
             except OSError:
                 pass  # the descriptor that listed the directory is closed already
+
+
+def set_logged_in(is_logged_in: bool) -> None:
+    """Give this node its iSCSI disks, or take them away. Raise OSError on failure."""
+    for name in Path(ISCSI_DISKS).read_text().split():
+        send_message(SOCKET, f"{'login' if is_logged_in else 'logout'} {name}")
 
 
 def send_message(path: str, message: str, descriptor: int | None = None, within_s: float = 10.0) -> str:

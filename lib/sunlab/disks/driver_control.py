@@ -30,6 +30,7 @@ def start(spec: Spec, places: LabPaths, node: NodeSpec, root: str) -> None:
             tuple(node.local_disk_name(name) for name in node.disks if name in spec.faulty),
             places.driver_cgroup(node.name),
             {node.local_disk_name(name): unit for name, unit in array.luns_of_node(spec, node.name).items()},
+            tuple(node.local_disk_name(name) for name in node.disks if name in spec.iscsi_disks),
         )
 
 

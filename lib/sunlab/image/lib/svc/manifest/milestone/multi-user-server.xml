@@ -11,7 +11,7 @@
 		<service_fmri value='svc:/milestone/multi-user'/>
 	</dependency>
 
-	<exec_method type='method' name='start' exec=':true' timeout_seconds='0'/>
+	<exec_method type='method' name='start' exec='/sbin/rc3' timeout_seconds='1800'/>
 	<exec_method type='method' name='stop' exec=':true' timeout_seconds='0'/>
 
 	<property_group name='startd' type='framework'>
