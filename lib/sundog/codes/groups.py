@@ -76,6 +76,7 @@ GROUPS: dict[str, JournalCode] = {
         ),
     ),
     "GROUP-STARTING": JournalCode(31, NOTICE, "owner", "the SMF instances of a group are being enabled"),
+    "HOST-SERVICE-AWAITED": JournalCode(830, NOTICE, "owner", "the start of a group waits for a service of the host"),
     "GROUP-ONLINE": JournalCode(32, NOTICE, "owner", "all SMF instances of a group are online"),
     "GROUP-ANSWERS": JournalCode(
         331, NOTICE, "owner", "every monitor of a group has passed its first health check since the group started"

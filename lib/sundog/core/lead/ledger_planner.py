@@ -32,6 +32,7 @@ from sundog.core.lead import (
     replica_standbys,
     request_handlers,
     split_brain,
+    stalled_starts,
     start_and_retry_groups,
     strays,
     takeover_requests,
@@ -508,6 +509,7 @@ def _move_groups(view: LeaderView, draft: PlanDraft, nodes: group_placement.Node
         before = draft.ledger
         if before.maintenance and find_suspension(before.maintenance, group.name) is not None:
             continue
+        stalled_starts.move_if_stalled(draft, group, nodes)
         failover.recover_group(view, draft, group, constraints.assume_failover(group, nodes, before, view.cluster))
         entry = draft.entry(group.name)
         if entry.state == STARTING and entry.cause.code != codes.FINAL_ROUND_FAILED:

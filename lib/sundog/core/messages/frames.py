@@ -21,6 +21,8 @@ Ballot = tuple[int, str]  # (number, node and store ID); ballots are ordered, an
 NO_BALLOT: Ballot = (0, "")
 #: The key in `Heartbeat.not_ready` with which a node announces that its coordinator shuts down.
 SHUTDOWN_MARK = "/leaves"
+#: Followed by a group's name, the key in `Heartbeat.not_ready` for a start that has long waited for a host service.
+STALLED_PREFIX = "/stalled/"
 #: "kept" means that a graceful stop was aborted; the group is online, and the report's `reason` says why.
 ReportedState = Literal["starting", "online", "stopping", "stopped", "failed", "stop-failed", "kept"]
 
