@@ -31,6 +31,7 @@ _PROBING_MODULES = (
     "importlib._bootstrap",
     "sundog.config.plugin_sections",
     "sundog.config.sections.monitors",
+    "sundog.daemon.config.version_compatibility",
     "sundog.daemon.operations",
     "sundog.kinds",
     "sundog.method",

@@ -5,10 +5,12 @@ nothing about it. It is translated where it is displayed (sundog.language). An a
 `Message` itself, so names and the output of other programs stay as they are.
 
 `+`, `str()`, `join` and `Message.format` keep the ID. An f-string, `str.join`, a slice and the other methods of `str`
-return plain text. SMF methods import this module, so it imports nothing.
+return plain text. SMF methods import this module, so it imports nothing but `sys`.
 """
 
 from __future__ import annotations
+
+import sys
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -51,6 +53,10 @@ class Message(str):
 
     def __deepcopy__(self, memo: object) -> Message:
         return self
+
+    def __reduce__(self) -> tuple[object, ...]:
+        # Pickle's protocols 0 and 1 would store `str(self)`, which is this object again.
+        return type(self), (plain(self),), vars(self)
 
 
 def msg(template: str, /, **arguments: object) -> str:
@@ -136,6 +142,13 @@ def plain(text: str) -> str:
     return str.__str__(text)
 
 
+def register_with_yaml() -> None:
+    """Let PyYAML, if it is loaded, write a message as its English. By itself it refuses a subclass of `str`."""
+    module = sys.modules.get("yaml.representer")
+    for representer in (module.SafeRepresenter, module.Representer) if module else ():
+        representer.add_representer(Message, lambda dumper, text: dumper.represent_data(plain(text)))
+
+
 def _create(wording: str, template: str, arguments: dict[str, object]) -> Message:
     message = Message(wording.format_map(arguments) if arguments else wording)
     message.template = template
@@ -148,3 +161,6 @@ def _create(wording: str, template: str, arguments: dict[str, object]) -> Messag
 
 def _has_placeholder(template: str, name: str, ends: str = "}:!") -> bool:
     return any("{" + name + end in template for end in ends)
+
+
+register_with_yaml()

@@ -17,7 +17,7 @@ from typing import Any, Callable, Iterable, Mapping, Optional
 from sundog.config.model import Cluster
 from sundog.config.sections import heartbeat_links
 from sundog.config.size_limits import MAX_MESSAGE_BYTES
-from sundog.control.client import CLUSTER_FILE, Refused
+from sundog.control.client import CLUSTER_FILE, Refused, error_texts
 from sundog.control.connection import ask_for_ids
 from sundog.control.message_transport import encode_document, encode_with_ids, restore_ids
 from sundog.errors import SundogError
@@ -94,7 +94,10 @@ class IdleConnections:
 
 
 class PeerClient:
-    """Sends requests to the nodes other than `name`. `members` returns the nodes that the ledger lists as joined."""
+    """Sends requests to the nodes other than `name`. `members` returns the nodes that the ledger lists as joined.
+
+    `message_ids` is as for `Control`.
+    """
 
     def __init__(
         self,
@@ -102,11 +105,14 @@ class PeerClient:
         name: str,
         key: bytes,
         members: Optional[Callable[[], Iterable[str]]] = None,
+        *,
+        message_ids: bool = False,
     ) -> None:
         self.cluster = cluster
         self.name = name
         self._key = key
         self._members = members
+        self._message_ids = message_ids
         self._idle: dict[tuple[object, ...], IdleConnections] = {}  # by event loop and addresses of the node
 
     def others(self) -> list[str]:
@@ -164,6 +170,10 @@ class PeerClient:
             return node, {**error.answer(), "unreachable": True, "older": isinstance(error, PeerTooOld)}
 
     async def _exchange(self, node: str, request: Mapping[str, Any], within_s: float) -> Answer:
+        with error_texts(self._message_ids):
+            return await self._send(node, ask_for_ids(request) if self._message_ids else request, within_s)
+
+    async def _send(self, node: str, request: Mapping[str, Any], within_s: float) -> Answer:
         cluster = self.cluster()
         if node not in cluster.nodes:
             raise Unreachable(msg("there is no node {node}", node=node), msg("sundog status lists the nodes"))
@@ -173,7 +183,7 @@ class PeerClient:
         return await exchange(node, addresses, self._key, request, within_s, idle)
 
 
-def load_peer_client(path: str = CLUSTER_FILE) -> PeerClient:
+def load_peer_client(path: str = CLUSTER_FILE, *, message_ids: bool = False) -> PeerClient:
     """Build a client from the local configuration, for root's commands when no coordinator answers.
 
     Raises ConfigProblem.
@@ -184,7 +194,10 @@ def load_peer_client(path: str = CLUSTER_FILE) -> PeerClient:
     cluster = load(path, parameters())
     host = os.uname().nodename
     return PeerClient(
-        lambda: cluster, host if host in cluster.nodes else host.split(".")[0], load_key(cluster.key_file)
+        lambda: cluster,
+        host if host in cluster.nodes else host.split(".")[0],
+        load_key(cluster.key_file),
+        message_ids=message_ids,
     )
 
 
@@ -207,7 +220,7 @@ async def exchange(
             connection = await wait_for(_connect_first(peer_name, addresses, key), _CONNECT_TIMEOUT_S)
         stream, writer = connection
         try:
-            await _write_encoded(stream, await encode_with_ids(ask_for_ids(request)))
+            await _write_encoded(stream, await encode_with_ids(request))
             reply = await read(stream)
         except BaseException:
             writer.close()

@@ -64,7 +64,7 @@ def send_cluster_tests(cluster: Cluster, file: str, wanted: str, folder: str, co
 def _fetch_alertd_states(control: str) -> Optional[Mapping[str, str]]:
     """Return the state of each node's alertd, or None if no coordinator responds."""
     try:
-        return dict(Control(control).ask(op="alerts", fresh=True).get("senders", {}))
+        return dict(Control(control, message_ids=True).ask(op="alerts", fresh=True).get("senders", {}))
     except SundogError:
         return None
 
@@ -117,7 +117,7 @@ def _current_state_message(cluster: Cluster, config: Alert, folder: str, control
     status: Mapping[str, Any] = {}
     with contextlib.suppress(SundogError):  # An alert may be tested before the cluster runs.
         all_incidents = build_incidents(history_files.read_history(folder), time.time())
-        status = Control(control).status()
+        status = Control(control, message_ids=True).status()
     return build_state_message(cluster.name, all_incidents, status, config.groups)
 
 

@@ -78,7 +78,7 @@ def run_alertd(
             sys.exit(1)  # The alertd of an earlier monitord is about to exit, and monitord retries.
         except OSError:
             pass  # The disk is full. Continue, because that needs an alert too.
-        dispatcher = AlertDispatcher(var, in_force, Control(control, ANSWER_S))
+        dispatcher = AlertDispatcher(var, in_force, Control(control, ANSWER_S, message_ids=True))
         while (cluster := in_force()) is not None and cluster.alerts and os.getppid() == parent:
             _prepare_spawner(cluster)
             dispatcher.woken.clear()

@@ -110,7 +110,7 @@ def test(session: Session, alert: Optional[str], file: str) -> int:
     """
     is_agent = os.path.exists(PACEMAKER_FILE) and not os.path.exists(ACTIVE_CONFIG)
     if file == ACTIVE_CONFIG and (os.geteuid() != 0 or is_agent):
-        answer = Control(session.path, FENCE_TEST_TIMEOUT_S).ask(
+        answer = Control(session.path, FENCE_TEST_TIMEOUT_S, message_ids=True).ask(
             op="alert-test", alert=alert or "", by=current_user_label()
         )
     else:

@@ -107,7 +107,7 @@ def command(session: Session, every: bool, timeout: float) -> int:
 
 def fetch_status(path: str, timeout: float) -> ClusterStatus:
     """Return a status that includes the health. Raises SundogError."""
-    status = Control(path, timeout).status()
+    status = Control(path, timeout, message_ids=True).status()
     if "health" not in status:
         raise SundogError(
             msg("the coordinator is of an earlier version, which reports no health"),

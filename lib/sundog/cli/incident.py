@@ -163,7 +163,7 @@ def show_availability(session: Session, groups: tuple[str, ...]) -> None:
 def _fetch_history(session: Session) -> None:
     """Let the coordinator complete its history, if it can. Raises Refused if the cluster keeps no history."""
     try:
-        Control(session.path, _FETCH_S).ask(op="history-fetch")
+        Control(session.path, _FETCH_S, message_ids=True).ask(op="history-fetch")
     except SundogError as error:
         if error.code == UNSUPPORTED:
             require_supported(session.control.status(), "incidents")

@@ -411,7 +411,7 @@ def find_kept(answer: ReplicasReply, dataset: str, node: str) -> tuple[str, Kept
 def run_task(session: Session, task: str, group: str, node: str, wait_s: float, **fields: str) -> ReplicaTaskReply:
     """Request a task, and show the progress of full copies while it runs."""
     display = FullCopyDisplay(session, group, node, msg("{group}: waiting for the replication service", group=group))
-    control = Control(session.path, wait_s + REPLY_TIMEOUT_S, display.refresh)
+    control = Control(session.path, wait_s + REPLY_TIMEOUT_S, display.refresh, message_ids=True)
     request = {"group": group, "node": node, "wait_s": math.ceil(wait_s), **fields}
     begin = runtime.current().monotonic()
     try:

@@ -149,7 +149,7 @@ def format_status(session: Session, status: ClusterStatus, every: bool) -> str:
     without_standby: Mapping[str, str] = {}
     if status.get("leader") and "problems" not in status:
         try:
-            without_standby = Control(session.path, STANDBYS_TIMEOUT_S).standbys()
+            without_standby = Control(session.path, STANDBYS_TIMEOUT_S, message_ids=True).standbys()
         except SundogError:  # a coordinator of an earlier version, or one that has just lost its leader
             pass
     without_standby = {name: reason for name, reason in without_standby.items() if name in status["groups"]}

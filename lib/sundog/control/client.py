@@ -7,14 +7,15 @@ from __future__ import annotations
 
 import os
 from _socket import timeout
-from typing import TYPE_CHECKING, Any, Callable, Iterator, Mapping, Optional
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Any, Callable, Iterator, Mapping, NoReturn, Optional
 
-from sundog import platforms, runtime
+from sundog import message_codec, platforms, runtime
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.connection import CONTROL as CONTROL
 from sundog.control.connection import Connection, ConnectionClosed, MalformedReply, ask_for_ids
 from sundog.errors import SundogError
-from sundog.messages import msg, strerror
+from sundog.messages import msg, plain, strerror
 
 if TYPE_CHECKING:
     from sundog.control.replies.common import FenceDeviceStatus
@@ -74,15 +75,33 @@ class Refused(SundogError):
         )
 
 
+@contextmanager
+def error_texts(message_ids: bool) -> Iterator[None]:
+    """Give a client's own errors message IDs only if its replies have them."""
+    try:
+        yield
+    except SundogError as error:
+        if not message_ids:
+            error.what = plain(error.what)
+            error.remedy = plain(error.remedy)
+            error.args = (error.what,)
+        raise
+
+
 class ReplyStream:
     """The replies to one request, as they arrive. Closing the stream ends the request."""
 
     def __init__(self, path: str, request: dict[str, Any], answer_s: float = REPLY_TIMEOUT_S) -> None:
         self.path = path
         self._connection: Optional[Connection] = None
+        self._message_ids = message_codec.KEY in request
+        with error_texts(self._message_ids):
+            self._send(path, request, answer_s)
+
+    def _send(self, path: str, request: dict[str, Any], answer_s: float) -> None:
         try:
             self._connection = Connection(path, answer_s)
-            self._connection.say(ask_for_ids(request))
+            self._connection.say(request)
         except BrokenPipeError:
             pass  # the coordinator refused and closed before all was sent; `next` reads the reason
         except (FileNotFoundError, ConnectionRefusedError) as error:
@@ -101,6 +120,10 @@ class ReplyStream:
 
         Raise `NoDaemon` if the connection is lost, and `Refused` if the reply is an error.
         """
+        with error_texts(self._message_ids):
+            return self._receive(within_s)
+
+    def _receive(self, within_s: Optional[float]) -> Optional[dict[str, Any]]:
         assert self._connection is not None
         try:
             answer = self._connection.hear(within_s)
@@ -137,16 +160,25 @@ class Control:
     """The client of the coordinator at `path`. Every request may raise `NoDaemon` or `Refused`."""
 
     def __init__(
-        self, path: str = CONTROL, answer_s: float = REPLY_TIMEOUT_S, waits: Callable[[], object] = int
+        self,
+        path: str = CONTROL,
+        answer_s: float = REPLY_TIMEOUT_S,
+        waits: Callable[[], object] = int,
+        *,
+        message_ids: bool = False,
     ) -> None:
-        """`waits` is called once a second while a reply is outstanding."""
+        """`waits` is called once a second while a reply is outstanding.
+
+        Texts are plain strings. With `message_ids` they are of the subclass `Message`, and can be translated.
+        """
         self.path = path
         self.answer_s = answer_s
         self.waits = waits
+        self.message_ids = message_ids
 
     def open(self, **request: Any) -> ReplyStream:
         """Send a request, and return the stream of its replies."""
-        return ReplyStream(self.path, request, self.answer_s)
+        return ReplyStream(self.path, ask_for_ids(request) if self.message_ids else request, self.answer_s)
 
     @typed_by_operation
     def ask(self, **request: Any) -> dict[str, Any]:
@@ -158,10 +190,14 @@ class Control:
                 self.waits()
                 reply = lines.next(min(PROGRESS_INTERVAL_S, max(deadline - runtime.current().monotonic(), 0.001)))
         if reply is None:
+            self._raise_timeout()
+        return reply
+
+    def _raise_timeout(self) -> NoReturn:
+        with error_texts(self.message_ids):
             raise NoDaemon(
                 msg("the coordinator on this host did not answer within {answer_s:g} s", answer_s=self.answer_s)
             )
-        return reply
 
     def status(self) -> ClusterStatus:
         return self.ask(op="status")["status"]
@@ -216,7 +252,7 @@ class Control:
         The call lasts as long as the slowest device takes.
         """
         return dict(
-            Control(self.path, FENCE_TEST_TIMEOUT_S, self.waits).ask(
+            Control(self.path, FENCE_TEST_TIMEOUT_S, self.waits, message_ids=self.message_ids).ask(
                 op="fence-test", node=node, by=current_user_label()
             )["fence"]
         )
@@ -224,7 +260,7 @@ class Control:
     def apply(self, source: str, files: dict[str, str], comment: str = "") -> tuple[str, int]:
         """Apply a configuration. Return the coordinator's message and the new configuration version."""
         optional = {"comment": comment} if comment else {}
-        client = Control(self.path, max(self.answer_s, APPLY_TIMEOUT_S), self.waits)
+        client = Control(self.path, max(self.answer_s, APPLY_TIMEOUT_S), self.waits, message_ids=self.message_ids)
         reply = client.ask(op="apply", source=source, files=files, by=current_user_label(), **optional)
         return str(reply.get("text", "")), reply.get("version") or 0
 
@@ -242,9 +278,7 @@ class Control:
             while True:
                 answer = open_lines.next(None if follow else self.answer_s)
                 if answer is None:
-                    raise NoDaemon(
-                        msg("the coordinator on this host did not answer within {answer_s:g} s", answer_s=self.answer_s)
-                    )
+                    self._raise_timeout()
                 if "entry" in answer:
                     yield answer["entry"]
                 elif answer.get("ok"):

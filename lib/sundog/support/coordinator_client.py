@@ -28,7 +28,7 @@ class SilentClient:
 
     @property
     def control(self) -> Control:
-        return Control(self.path)
+        return Control(self.path, message_ids=True)
 
     def step(self, text: str) -> None:
         pass

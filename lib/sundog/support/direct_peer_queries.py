@@ -25,7 +25,7 @@ def fetch_status(node: str = "") -> Answer:
 
     from sundog.peer_requests import load_peer_client
 
-    peers = load_peer_client(CLUSTER_FILE)
+    peers = load_peer_client(CLUSTER_FILE, message_ids=True)
     request = {"op": "status"}
     if node:
         return dict(runtime.current().run_loop(peers.ask(node, request, TIMEOUT_S))["status"])
@@ -56,6 +56,8 @@ def query_all_peers(control: str, request: Mapping[str, Any]) -> dict[str, Answe
     from sundog.peer_requests import load_peer_client
 
     try:
-        return runtime.current().run_loop(load_peer_client(CLUSTER_FILE).ask_all(request, within_s=TIMEOUT_S))
+        return runtime.current().run_loop(
+            load_peer_client(CLUSTER_FILE, message_ids=True).ask_all(request, within_s=TIMEOUT_S)
+        )
     except SundogError as error:
         return {msg("the other hosts"): {**error.answer(), "error": str(error)}}

@@ -75,7 +75,7 @@ def test_any_node_shows_the_merged_journal_even_without_its_coordinator(tmp_path
         three.kill()
         monkeypatch.setattr(direct_peer_queries, "can_query_peers", lambda control: True)
         monkeypatch.setattr(direct_peer_queries, "TIMEOUT_S", 20)
-        monkeypatch.setattr(peer_requests, "load_peer_client", lambda path: three.run.daemon.peers)
+        monkeypatch.setattr(peer_requests, "load_peer_client", lambda path, message_ids: three.run.daemon.peers)
         monkeypatch.setattr(journal_entries, "JOURNAL", os.path.join(three.paths.var, "journal"))
         assert (await sundog(three, "log", "--grep", "backup"))[1].count("Backup") == 3
         assert "lines of n3 are missing" in (await sundog(one, "log"))[2]

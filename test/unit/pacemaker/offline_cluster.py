@@ -135,7 +135,7 @@ class RunningAgent:
         self.cluster = cluster
         self.settings = cluster.directory / "pacemaker.yaml"
         self.settings.write_text(settings)
-        self.control = Control(str(cluster.directory / "control"), 120.0)
+        self.control = Control(str(cluster.directory / "control"), 120.0, message_ids=True)
         self._ready = threading.Event()
         self._thread = threading.Thread(target=lambda: asyncio.run(self._serve()), daemon=True)
         self._thread.start()

@@ -30,7 +30,7 @@ class DataLoss(NamedTuple):
 
 def accept(session: Session, group: str, node: str, dry_run: bool) -> DataLoss:
     """Ask the cluster to accept the data loss for the group's next start. Raises Refused."""
-    answer = Control(session.path, REPLY_TIMEOUT_S).ask(
+    answer = Control(session.path, REPLY_TIMEOUT_S, message_ids=True).ask(
         op="accept-loss", group=group, node=node, dry_run=dry_run, by=current_user_label()
     )
     return DataLoss(answer["node"] or "", answer["stale"], answer.get("replica"))

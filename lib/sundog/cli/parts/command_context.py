@@ -44,7 +44,7 @@ class Session:
 
     @property
     def control(self) -> Control:
-        return Control(self.path, waits=self._show_waiting)
+        return Control(self.path, waits=self._show_waiting, message_ids=True)
 
     @typed_by_operation
     def ask(self, within_s: float, **request: Any) -> Any:

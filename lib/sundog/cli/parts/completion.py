@@ -78,7 +78,7 @@ def _fetch_nodes(context: click.Context) -> dict[str, NodeStatus]:
 
 def _fetch_status(context: click.Context) -> Optional[ClusterStatus]:
     try:
-        return Control(str(context.find_root().params.get("control") or CONTROL), TIMEOUT_S).status()
+        return Control(str(context.find_root().params.get("control") or CONTROL), TIMEOUT_S, message_ids=True).status()
     except SundogError:
         return None
 

@@ -84,7 +84,7 @@ def find_unverified_monitors(session: Session, status: ClusterStatus) -> dict[st
     warnings: dict[str, list[str]] = {}
     if any(group["state"] == "online" and group.get("monitors") for group in status["groups"].values()):
         with suppress(SundogError):
-            for monitor in Control(session.path, _WARNING_TIMEOUT_S).ask(op="monitors")["monitors"]:
+            for monitor in Control(session.path, _WARNING_TIMEOUT_S, message_ids=True).ask(op="monitors")["monitors"]:
                 if (
                     monitor["group"]
                     and not monitor["frozen"]
@@ -106,7 +106,7 @@ def warn_of_unverified_monitors(session: Session, groups: Collection[str], reque
     warnings: dict[str, list[str]] = {}
     stopped = set(groups)
     with suppress(SundogError):  # the request itself will report a problem with the coordinator
-        control = Control(session.path, _WARNING_TIMEOUT_S)
+        control = Control(session.path, _WARNING_TIMEOUT_S, message_ids=True)
         warnings = find_unverified_monitors(session, control.status()) if groups else {}
         if request and warnings.keys() - stopped:
             stopped |= _groups_to_stop(

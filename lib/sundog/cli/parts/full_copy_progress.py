@@ -51,9 +51,9 @@ class FullCopyDisplay:
 
     def _fetch(self) -> dict[str, FullCopyInfo]:
         try:
-            (replica,) = Control(self._session.path, _STATUS_TIMEOUT_S).ask(op="replicas", group=self._group)[
-                "replicas"
-            ]
+            (replica,) = Control(self._session.path, _STATUS_TIMEOUT_S, message_ids=True).ask(
+                op="replicas", group=self._group
+            )["replicas"]
         except SundogError:  # the request that is being waited for reports its own failure
             return {}
         return {

@@ -36,7 +36,7 @@ _ACTIONS = {
 
 @typed_by_operation
 def ask_with_progress(session: Session, step: str, **request: Any) -> Any:
-    return Control(session.path, PLAN_TIMEOUT_S, lambda: session.step(step)).ask(**request)
+    return Control(session.path, PLAN_TIMEOUT_S, lambda: session.step(step), message_ids=True).ask(**request)
 
 
 def fetch_plan(session: Session, site: str, request: str) -> SitePlan:

@@ -35,7 +35,9 @@ def collect(arguments: Arguments, control: Control) -> None:
     for node in dict.fromkeys(nodes):
         server = names.server_name(node)
         try:
-            reply = Control(control.path, _COLLECT_TIMEOUT_S).ask(op="collect", node=node, by=current_user_label())
+            reply = Control(control.path, _COLLECT_TIMEOUT_S, message_ids=True).ask(
+                op="collect", node=node, by=current_user_label()
+            )
         except Refused as refused:
             failed.append(msg("{server}: {error}", server=server, error=refused))
             continue

@@ -69,7 +69,7 @@ def operate(arguments: Arguments, control: Control) -> None:
     order = _plan(members, states, resource, action == "-t", arguments.has("-f"))
     # The monitor that runs this command would be ended with the resources that it waits for.
     wait_s = 0 if calling_group() == group and action == "-t" else wait_s
-    client = Control(control.path, wait_s + REPLY_TIMEOUT_S)
+    client = Control(control.path, wait_s + REPLY_TIMEOUT_S, message_ids=True)
     if action == "-t":
         _stop(client, states, group, order, wait_s)
     else:

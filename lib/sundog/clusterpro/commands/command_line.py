@@ -78,7 +78,7 @@ class ClpCommand(NamedTuple):
             if words == ["--help"]:
                 write_lines([translate(self.usage)])
             else:
-                self.handler(self._parse(words), Control(os.environ.get("SUNDOG_CONTROL") or CONTROL))
+                self.handler(self._parse(words), Control(os.environ.get("SUNDOG_CONTROL") or CONTROL, message_ids=True))
         except BrokenPipeError:  # a reader such as `grep -q` has what it needs
             os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         except KeyboardInterrupt:
