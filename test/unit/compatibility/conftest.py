@@ -1,0 +1,19 @@
+"""The libraries of the releases, which are extracted once for all tests."""
+
+from functools import lru_cache
+
+import pytest
+
+from source_tree import extract_release
+from unit.compatibility.releases import COMMITS
+
+
+@pytest.fixture(scope="session")
+def library_of(tmp_path_factory):
+    """A function that returns the directory lib of the release with a given format."""
+
+    @lru_cache(maxsize=None)
+    def extract(release):
+        return extract_release(tmp_path_factory.mktemp("released"), COMMITS[release], "lib/sundog") / "lib"
+
+    return extract
