@@ -32,6 +32,7 @@ Rule 5, failover after a node failure:
 * `fencing.refute_wrong_device`: a device that reports a live node as off is not believed.
 * `fence_requests.check_confirmation`: an operator's confirmation is refused for a node that is alive.
 * `timeout_change.next_timeouts`: a failover waits for the longest lease that may be valid.
+* `timeout_change.may_hold_long_lease`: a lone owner's wait stays long until its long lease is gone.
 * `fencing.runs_detached`: silence frees no group that runs without a lease.
 
 Rule 6, switchover:

@@ -65,6 +65,7 @@ class HeartbeatSender:
         self._voting.sends_disk_heartbeat = has_lease or (
             self._agent.active and self._following.lease_until is not None
         )
+        self._voting.has_lease = has_lease
         self._voting.run_interval(now)
         if leadership is not None:
             leadership.announce_to_evicted(now, ledger)
@@ -144,6 +145,7 @@ class HeartbeatSender:
             strays=self.strays if self._state.ledger.format >= formats.THIRD else None,
             generation=self._state.ledger.generation,
             replicas=self.replicas.build_beats(now),
+            lease_shortened_in=self._state.shortening.confirmed_version(self._state.ledger),
             lost_networks=self.lost_networks if self._state.ledger.format >= formats.FIFTH else (),
         )
 

@@ -275,6 +275,12 @@ class Node:
             return msg(
                 "{node} is no longer the leader: its clock has jumped, so it must be elected again", node=self.name
             )
+        if self.voting.yielded_to:
+            return msg(
+                "{node} is no longer the leader: it cannot reach {owner}, which runs all groups and is still alive",
+                node=self.name,
+                owner=self.voting.yielded_to,
+            )
         successor = self._following.current_leader(now)
         if successor is not None:
             return msg(
@@ -344,6 +350,7 @@ class Node:
         for node in self.voting.handle_device_reply(now, self._generation.screen_blocks(now, event)):
             if node in self._peers.peers:
                 self._peers.record_disk_heartbeat(now, _DISK_LINK_PREFIX + event.device, node)
+        self._leading.yield_to_cut_off_owner(now)
 
     def on_operator_disabled(self, now: float, event: events.OperatorDisabled) -> None:
         # The operator has stopped only the group's own unit, which starts again if the group is in use.
@@ -381,6 +388,10 @@ class Node:
 
     def on_preflight_checked(self, now: float, event: events.PreflightChecked) -> None:
         self._heartbeats.unfit = {**event.not_ready, **formats.SHOWN}
+
+    def on_deadline_acknowledged(self, now: float, event: events.DeadlineAcknowledged) -> None:
+        self._state.shortening.record_acknowledgement(now, event.request_id)
+        self._heartbeats.send_heartbeat(now)
 
     def on_rechecked(self, now: float, event: events.Rechecked) -> None:
         self._heartbeats.rechecks = event.results

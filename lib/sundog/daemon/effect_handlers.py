@@ -111,8 +111,15 @@ class EffectRunner:
         self._daemon.fencer.fence(effect)
 
     def _set_deadline(self, effect: effects.SetDeadline) -> None:
-        if not self.is_disarmed:
-            self._daemon.deadline.set(effect.at)
+        if self.is_disarmed:
+            return
+        self._daemon.deadline.set(effect.at)
+        if effect.request_id:
+            self._daemon.start_task(self._report_acknowledgement(effect.request_id))
+
+    async def _report_acknowledgement(self, request_id: int) -> None:
+        if await self._daemon.deadline.wait_for_acknowledgement(self._daemon.cluster.timing.timeout_s):
+            self._daemon.submit(events.DeadlineAcknowledged(request_id))
 
     def _fetch_config(self, effect: effects.FetchConfig) -> None:
         self._daemon.rollout.start_rollout(effect)

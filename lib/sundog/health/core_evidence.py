@@ -22,8 +22,15 @@ _MAX_UNREADY = 200
 
 
 def has_quorum(node: Node, now: float) -> bool:
-    """Return whether there is a leader, or the lease from the last leader is still valid."""
-    return node.leader is not None or (node.lease_until is not None and now < node.lease_until)
+    """Return whether there is a leader, or the lease from the last leader is still valid.
+
+    A lone owner's long lease outlasts the quorum, so it counts only for one timeout.
+    """
+    if node.leader is not None:
+        return True
+    if node.name in node.ledger.long_leases and now >= node.leased_from + node.cluster.timing.timeout_s:
+        return False
+    return node.lease_until is not None and now < node.lease_until
 
 
 def heard_nodes(node: Node, now: float) -> list[str]:

@@ -183,6 +183,8 @@ class RehearsalHost:
 
     def _set_deadline(self, deadline: effects.SetDeadline) -> None:
         self._deadline = at = _NEVER if deadline.at is None else deadline.at
+        if deadline.request_id:
+            self._later(_FRAME_S, self.submit_event, events.DeadlineAcknowledged(deadline.request_id))
         if deadline.at is not None:
             self.site.later(max(at - self.site.now, 0.0), lambda: self.power_off() if self._deadline == at else None)
 

@@ -56,7 +56,7 @@ from simulation.scenarios import (
     voter_loses_vote_file,
     voter_storms,
 )
-from simulation.votes import test_forced_quorum, test_timeout_mismatch, test_timeout_multiplier
+from simulation.votes import test_forced_quorum, test_lone_owner, test_timeout_mismatch, test_timeout_multiplier
 from sundog import core
 from sundog.core.lead.timeout_change import next_timeouts
 
@@ -125,6 +125,12 @@ MUTANTS = [
     Mutant(5, "fence_status.is_leasable", lambda course: True, (running_owner_is_fenced_from_disks,)),
     Mutant(5, "fencing.refute_wrong_device", lambda *_: None, (device_of_another_host,)),
     Mutant(5, "fence_requests.check_confirmation", lambda *_: None, (fencing_is_confirmed_too_early,)),
+    Mutant(
+        5,
+        "timeout_change.may_hold_long_lease",
+        lambda *_: False,
+        (test_lone_owner.test_peer_waits_for_the_long_lease_of_a_stalled_owner,),
+    ),
     Mutant(
         5,
         "timeout_change.next_timeouts",

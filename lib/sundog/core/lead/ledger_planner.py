@@ -131,6 +131,7 @@ def make_plan(
     replica_records.repeat_final_rounds(view, draft, ledger)
     draft.ledger = coordinator_detach.prune_detached(draft.ledger)
     timeout_change.update_timeouts(view, draft, ledger, present.agreed, away)
+    timeout_change.update_long_leases(view, draft, present.answering)
     settled_at = _placement_allowed_at(view, draft.ledger)
     if view.now < settled_at:
         draft.wake_at = min(draft.wake_at, settled_at)
@@ -407,10 +408,10 @@ def _record_releases(view: LeaderView, draft: PlanDraft) -> None:
 
 def _evict_silent_nodes(view: LeaderView, draft: PlanDraft) -> None:
     """Evict the members whose leases have expired (rule 5), or whose boots have ended (rules 22 and 23)."""
-    timeout_s = draft.ledger.wait_s(view.cluster.timing)
     for node, member in draft.ledger.members.items():
         if not member.joined or fencing.is_own_boot(view, node, member):
             continue
+        timeout_s = draft.ledger.wait_s(view.cluster.timing, node)
         barred_at = view.proofs.barred_at(node, member.boot_id)
         heard_at = view.peers.heard_at(node, member.boot_id)
         deaf_at = view.peers.unresponsive_at(node, member.boot_id)

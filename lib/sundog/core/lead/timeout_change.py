@@ -1,13 +1,17 @@
-"""Applies a timeout multiplier or a new `timing.timeout` while leases are valid (rule 5).
+"""Changes the length of leases while some are valid: for a multiplier, a new timeout or a lone owner (rule 5).
 
 During a change the ledger holds three values: the length of a lease, the wait before a failover, and the timeout that
 paces heartbeats and elections. No valid lease may be longer than the wait. So only one value changes with each ledger.
 The wait grows before the leases do, and shrinks only after the long leases have expired. docs/safety.md has the
 argument.
+
+An owner that no node could succeed gets a long lease and wait of its own, because its reset would protect nothing. They
+shrink in the same order. The owner confirms that its long lease is gone, so that a standby which has returned does not
+have to wait for the expiry.
 """
 
 from dataclasses import replace
-from typing import Optional, Union
+from typing import Container, Optional, Union
 
 from sundog.config.model import Cluster
 from sundog.core.lead.maintenance import VERSION_REFUSAL
@@ -15,8 +19,10 @@ from sundog.core.lead.operator_requests import RequestOutcome
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
-from sundog.core.ledger.timeouts import Timeouts, describe_subject, effective_factor
+from sundog.core.ledger.timeouts import LONG_LEASE_EXTRA_S, LongLease, Timeouts, describe_subject, effective_factor
+from sundog.core.member import join
 from sundog.core.messages.requests import ResetTimeouts, StretchTimeouts
+from sundog.core.vote import voters
 from sundog.messages import msg
 
 
@@ -122,3 +128,76 @@ def next_timeouts(old: Timeouts, timeout_s: float, times: float, age_s: float) -
     if old.lease_s > lease_s:
         return replace(old, lease_s=lease_s)
     return replace(old, wait_s=lease_s) if age_s >= old.wait_s else old
+
+
+def update_long_leases(view: LeaderView, draft: PlanDraft, answering: Container[str]) -> None:
+    """Begin and end the long leases. `answering` has the voters that currently acknowledge the leader."""
+    ledger = draft.ledger
+    length_s = view.cluster.timing.timeout_s + LONG_LEASE_EXTRA_S
+    wanted = _find_lone_owners(view, ledger, answering, length_s)
+    leases = {node: old for node, old in ledger.long_leases.items() if may_hold_long_lease(view, ledger, node)}
+    for node, old in leases.items():
+        if node not in wanted and not old.ended_in:
+            leases[node] = replace(old, ended_in=ledger.version + 1)
+    for node in wanted:
+        if _is_alive(view, ledger, node):  # otherwise the longer wait would only delay its failover
+            wait_s = max(length_s, leases[node].wait_s) if node in leases else length_s
+            leases[node] = LongLease(ledger.members[node].boot_id, wait_s)
+    if leases != ledger.long_leases:
+        draft.ledger = replace(ledger, long_leases=leases)
+
+
+def may_hold_long_lease(view: LeaderView, ledger: Ledger, node: str) -> bool:
+    """Return whether the long lease that the ledger records for this node may still keep a group active (rule 5)."""
+    record = ledger.long_leases[node]
+    member = ledger.members.get(node)
+    if member is None or member.boot_id != record.boot_id:
+        return False
+    if not member.joined:
+        # Only a forced quorum evicts a boot that may be running, without waiting for its leases.
+        return node in ledger.written_off and not view.have_earlier_leases_expired(ledger, node)
+    if not record.ended_in:
+        return True
+    beat = view.peers.peers[node].beat
+    if beat is not None and (beat.boot_id, beat.lease_shortened_in) == (record.boot_id, record.ended_in):
+        return False
+    return view.now < view.retimed_at + record.wait_s
+
+
+def _find_lone_owners(view: LeaderView, ledger: Ledger, answering: Container[str], length_s: float) -> list[str]:
+    """Return the owners without which no leader could be elected, while some node is away."""
+    joined = {node for node, member in ledger.members.items() if member.joined}
+    leaving = {node for node in joined if view.peers.has_announced_shutdown(node, ledger.members[node])}
+    away = {node for node in view.peers.peers if node not in joined and node not in answering}
+    if ledger.format < formats.FIFTH or not (away or leaving):
+        return []
+    sets = voters.active_sets(ledger, {})
+    if view.cluster.arbiter is not None or any(voters.ARBITER in voter_set for voter_set in sets):
+        return []  # the other node could lead without learning of the long lease
+    owners = ledger.active_owners()
+    away |= leaving - owners
+    return [
+        node
+        for node in sorted(joined - leaving)
+        if away
+        and (node in owners or node in ledger.long_leases)  # it keeps the lease between two attempts to start a group
+        and (view.peers.peers.keys() - away == {node} or not voters.can_reach_quorum(sets, {node, *away}))
+        and not _has_standby_to_keep_in_step(view.cluster, ledger, node, away, length_s)
+    ]
+
+
+def _has_standby_to_keep_in_step(cluster: Cluster, ledger: Ledger, owner: str, away: set[str], length_s: float) -> bool:
+    """Return whether a lease of this length would use up most of the `max_loss` of a standby that may take over."""
+    for name, entry in ledger.groups_assigned_to(owner, ledger.members[owner].boot_id).items():
+        record = entry.replica
+        if record is None:
+            continue
+        present = set(cluster.groups[name].nodes if name in cluster.groups else ()) - away - {owner}
+        if any(0 < record.max_loss_of(node) < 2 * length_s for node in present.union(record.in_step)):
+            return True
+    return False
+
+
+def _is_alive(view: LeaderView, ledger: Ledger, node: str) -> bool:
+    heard_at = view.peers.last_frame_at(node, ledger.members[node].boot_id)
+    return view.now < heard_at + join.SILENT_BEATS * view.cluster.timing.beat_s

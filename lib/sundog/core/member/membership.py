@@ -36,6 +36,7 @@ class LastHeartbeat(NamedTuple):
     replicas: Mapping[str, ReplicaBeat] = {}
     sent_at: float = NEVER  # by the sender's clock
     lost_networks: tuple[LostNetwork, ...] = ()
+    lease_shortened_in: int = 0
 
     def has_same_content(self, other: "LastHeartbeat") -> bool:
         return (
@@ -47,6 +48,7 @@ class LastHeartbeat(NamedTuple):
             and self.config == other.config
             and self.vote == other.vote
             and self.rechecks == other.rechecks
+            and self.lease_shortened_in == other.lease_shortened_in
             and self.strays == other.strays
             and self.lost_networks == other.lost_networks
             and (not (self.replicas or other.replicas) or self._replica_summaries() == other._replica_summaries())
@@ -134,6 +136,7 @@ class Membership:
             strays=body.strays,
             replicas={beat.group: beat for beat in body.replicas},
             sent_at=body.sent_at,
+            lease_shortened_in=body.lease_shortened_in,
             lost_networks=body.lost_networks,
         )
         peer.beat = new

@@ -229,6 +229,13 @@ class PowerRead:
 
 
 @dataclass(frozen=True)
+class DeadlineAcknowledged:
+    """Failfast has acknowledged the SetDeadline with this ID, or a later one."""
+
+    request_id: int
+
+
+@dataclass(frozen=True)
 class OwnControllerFound:
     """The result of a FindOwnController. `address` is empty if it cannot be read."""
 
@@ -322,6 +329,7 @@ Event = Union[
     FenceDone,
     PowerRead,
     OwnControllerFound,
+    DeadlineAcknowledged,
     PreflightChecked,
     Rechecked,
     NetworksChecked,

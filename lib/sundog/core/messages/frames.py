@@ -157,6 +157,8 @@ class Heartbeat:
     )  # of the sender's ledger (forced_quorum_generations.py)
     replicas: tuple[ReplicaBeat, ...] = field(default=(), metadata=formats.IN_THIRD)
     lost_networks: tuple[LostNetwork, ...] = field(default=(), metadata=formats.IN_FIFTH)
+    # `LongLease.ended_in`, once failfast enforces a short lease on the sender (core/member/lease_shortening.py)
+    lease_shortened_in: int = field(default=0, metadata=formats.IN_FIFTH)
 
 
 @dataclass(frozen=True)
