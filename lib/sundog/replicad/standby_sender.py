@@ -166,7 +166,7 @@ class StandbySender:
         self._has_inventory = False
         try:
             self._rounds.require_good_copy()
-            self._rounds.note_inventory(self.node, self._call(PeerOperation.INVENTORY))
+            self._rounds.record_inventory(self.node, self._call(PeerOperation.INVENTORY))
             self._call(PeerOperation.DROP, self._offer(now()).manifest, kept)
         except EXPECTED_ERRORS as error:
             return TaskOutcome(self.node, classify_error(error, self._context.duties.node, self.node))
@@ -230,7 +230,7 @@ class StandbySender:
 
     def _fetch_inventory(self) -> None:
         if not self._has_inventory:
-            self._rounds.note_inventory(self.node, self._call(PeerOperation.INVENTORY))
+            self._rounds.record_inventory(self.node, self._call(PeerOperation.INVENTORY))
             self._has_inventory = True
             self._first_contact_by = -_NEVER
 

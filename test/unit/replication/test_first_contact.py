@@ -25,7 +25,7 @@ def test_a_sync_outlasts_refused_connections_only_at_first(monkeypatch, patience
     duty = SimpleNamespace(group="shop", dataset="tank/shop", source="n1", epoch=1, final=None, active=False)
     peer = ReplicaPeer("n2", ("127.0.0.1",), 1)
     sender = standby_sender.StandbySender(
-        context, SimpleNamespace(duty=duty, note_inventory=None), peer, None, StandbyReport("n2"), lambda: None
+        context, SimpleNamespace(duty=duty, record_inventory=None), peer, None, StandbyReport("n2"), lambda: None
     )
     task = sender.submit(TaskKind.SYNC)
     thread = threading.Thread(target=sender.run)

@@ -39,7 +39,11 @@ class NodeReplicas:
 
 class ReplicaReportExchange:
     def __init__(
-        self, daemon: Coordinator, bridge: ReplicationBridge, peers: PeerClient, damaged: Callable[[], tuple[str, ...]]
+        self,
+        daemon: Coordinator,
+        bridge: ReplicationBridge,
+        peers: PeerClient,
+        damaged: Callable[[], tuple[str, ...]] = tuple,
     ) -> None:
         self._daemon = daemon
         self._bridge = bridge
