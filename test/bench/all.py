@@ -16,6 +16,7 @@ from pathlib import Path
 TOP = Path(__file__).parents[2]
 BENCHMARKS = {
     "compare": "test/bench/compare/main.py --rounds 5",
+    "troubles": "test/bench/compare/troubles.py",
     "pools": "test/bench/compare/pools.py",
     "floor": "test/bench/floor.py --groups 1 --profile",
     "floor-20": "test/bench/floor.py --groups 20 --rounds 2",

@@ -184,6 +184,7 @@ class Pacemaker(Peers):
     service = "pacemaker"
     address = "10.78.0.110"
     hosts = ("p1", "p2", "p3")
+    first_host_number = 11  # the last part of the first host's addresses
     programs = ("corosync", "pacemaker")
     disks: "tuple[str, ...]" = ()
 
@@ -200,7 +201,7 @@ class Pacemaker(Peers):
         super().__init__(lab, folder, timeout_s)
 
     def machine(self, number: int, name: str) -> Host:
-        rings = {host: (f"192.168.78.{10 + n}", f"10.78.0.{10 + n}") for n, host in enumerate(self.hosts, 1)}
+        rings = {host: (f"192.168.78.{n}", f"10.78.0.{n}") for n, host in enumerate(self.hosts, self.first_host_number)}
         config = corosync_conf("peer", rings, self.token_ms, "/var/log/corosync.log")
         return Host(
             self.lab,
@@ -226,8 +227,12 @@ class Pacemaker(Peers):
         for scope, xml in self.configuration():
             self.tell(["cibadmin", "--create", "--scope", scope, "--xml-pipe"], xml)
 
+    def ignore_machine_load(self) -> None:
+        """Each host sees the load of the whole machine, at which Pacemaker would run only one action at a time."""
+        self.tell(["crm_attribute", "-n", "load-threshold", "-v", "10000%"])
+
     def tell(self, argv: list[str], text: str = "") -> None:
-        done = self.machines["p1"].run(argv, text)
+        done = self.machines[self.hosts[0]].run(argv, text)
         if done.returncode:
             raise RuntimeError(f"{' '.join(argv)} {text}: {done.stderr}")
 

@@ -180,8 +180,7 @@ class PacemakerDatabase(Pacemaker, DatabaseClient):
     def configure(self) -> None:
         self.tell(["/bin/sh", "-ec", database_script(f"{DISK_DIRECTORY}/{PACEMAKER_DISK}")])
         super().configure()
-        # Each host sees the load of the whole machine, at which Pacemaker would run only one action at a time.
-        self.tell(["crm_attribute", "-n", "load-threshold", "-v", "10000%"])
+        self.ignore_machine_load()
 
     def configuration(self) -> "list[tuple[str, str]]":
         programs = postgresql_programs()

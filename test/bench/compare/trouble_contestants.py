@@ -1,0 +1,80 @@
+"""The clusters of troubles.py, which run the same application and an address, with the default recovery settings."""
+
+import json
+import shutil
+from pathlib import Path
+from typing import Any
+
+import yaml
+from contestants import PLAIN, Pacemaker, Sundog, host_addresses, primitive
+from peers import Host
+from pool_contestants import CHECK_INTERVAL_S
+
+from sunlab.demo import shop
+
+SOURCE = Path(__file__).with_name("troubled_application.py")
+
+
+class SundogApplication(Sundog):
+    program = "/opt/application"
+
+    def configuration(self) -> dict[str, Any]:
+        cluster = super().configuration()
+        server = {"type": "exec", "start": f"{self.program} start", "probe": f"{self.program} monitor"}
+        cluster["groups"][self.group]["resources"]["server"] = server
+        return cluster
+
+    def run(self, host: str, *argv: str) -> None:
+        self.lab.exec(host, list(argv))
+
+
+class PacemakerApplication(Pacemaker):
+    name = "Pacemaker"
+    #: In each host's own mount namespace, the application takes the place of this agent.
+    program = "/usr/lib/ocf/resource.d/heartbeat/anything"
+
+    def machine(self, number: int, name: str) -> Host:
+        host = super().machine(number, name)
+        host.start = [f"mount --bind {Path(self.store).with_name(SOURCE.name)} {self.program}", *host.start]
+        return host
+
+    def configure(self) -> None:
+        super().configure()
+        self.ignore_machine_load()
+
+    def configuration(self) -> "list[tuple[str, str]]":
+        address = {"ip": self.address, "cidr_netmask": "24", "nic": "net0"}
+        members = primitive("ip", "IPaddr2", address, CHECK_INTERVAL_S)
+        members += primitive("server", "anything", {}, CHECK_INTERVAL_S)
+        return [("resources", f'<group id="tcp">{members}</group>')]
+
+    def run(self, host: str, *argv: str) -> None:
+        self.machines[host].run(list(argv)).check_returncode()
+
+
+class RetryingPacemaker(PacemakerApplication):
+    """By default Pacemaker never returns to a node where a start has failed. This cluster does, after a minute."""
+
+    name = "Pacemaker, failure-timeout=60s"
+    service = "retrying"
+    address = "10.78.0.120"
+    hosts = ("r1", "r2", "r3")
+    first_host_number = 21
+
+    def configure(self) -> None:
+        super().configure()
+        self.tell(["crm_attribute", "-t", "rsc_defaults", "-n", "failure-timeout", "-v", "60s"])
+
+
+def lay_out(folder: Path) -> Path:
+    """Write the lab file for the three clusters."""
+    shop.copy_files(folder)
+    shutil.copy(SOURCE, folder)
+    lab = yaml.safe_load((PLAIN / "lab.yaml").read_text())
+    lab["lab"] = "troubles"
+    lab["files"][SundogApplication.program] = {"from": SOURCE.name, "mode": "0755"}
+    for cluster in (PacemakerApplication, RetryingPacemaker):
+        for number, host in enumerate(cluster.hosts, cluster.first_host_number):
+            lab["clients"][host] = {"addresses": host_addresses(number)}
+    (folder / "lab.yaml").write_text(json.dumps(lab))
+    return folder / "lab.yaml"

@@ -1,0 +1,209 @@
+"""Measures a client's downtime in five passing troubles, under Sundog and Pacemaker, without an operator.
+
+troubles:
+  twice    the application dies and cannot start on its host for 20 s; two minutes later, on its next host
+  backend  requests, checks and starts fail on every host for 20 s
+  pauses   all networks pause twice for 3 s, half a minute apart
+  starts   the application dies, and cannot start on any host for 90 s
+  dropped  the owner's public traffic is dropped for 90 s, and its link stays up
+
+Run it as root; it installs Debian's packages. Each trouble gets a new lab, where it strikes all clusters together. A
+client polls each address every 0.1 s, and the downtime is the time from each failed poll to the next poll. A figure
+with "more than" belongs to a cluster that was still down two minutes after the trouble had ended.
+"""
+
+import argparse
+import json
+import sys
+import tempfile
+import time
+from contextlib import ExitStack
+from pathlib import Path
+from typing import Any, NamedTuple
+
+HERE = Path(__file__).resolve().parent
+TOP = HERE.parents[2]
+sys.path[:0] = [str(TOP / "lib"), str(TOP / "test"), str(HERE)]
+
+import peers  # noqa: E402
+from contestants import Sundog, wait_for  # noqa: E402
+from trouble_contestants import PacemakerApplication, RetryingPacemaker, SundogApplication, lay_out  # noqa: E402
+from troubled_application import BROKEN, PORT  # noqa: E402
+
+from sundog.config.model import NEW_CLUSTER_TIMEOUT_S  # noqa: E402
+from sunlab import network  # noqa: E402
+from sunlab.lab import Lab  # noqa: E402
+from sunlab.measure import poll_results  # noqa: E402
+
+POLL_EVERY_S = 0.1
+#: A cluster has settled when it has answered for this long, which covers two health checks.
+STEADY_S = 25.0
+GIVE_UP_S = 120.0
+
+
+class Downtime(NamedTuple):
+    seconds: float
+    has_ended: bool
+
+    def __str__(self) -> str:
+        return f"{self.seconds:.1f}" if self.has_ended else f"more than {self.seconds:.0f}"
+
+
+class Arena:
+    """The running clusters and their client."""
+
+    def __init__(self, lab: Lab, clusters: list[Any], log: Path) -> None:
+        self.lab = lab
+        self.clusters = clusters
+        self.log = log
+
+    def read_polls(self, cluster: Any, since: float = 0.0) -> list[poll_results.PollResult]:
+        return [poll for poll in poll_results.read(self.log) if poll.service == cluster.service and poll.at >= since]
+
+    def list_hosts(self) -> dict[str, Any]:
+        """Return the cluster of each host."""
+        return {host: cluster for cluster in self.clusters for host in cluster.hosts}
+
+    def find_owners(self) -> dict[str, Any]:
+        """Return the hosts that answered last, each with its cluster."""
+        return {[poll.by for poll in self.read_polls(cluster) if poll.ok][-1]: cluster for cluster in self.clusters}
+
+    def break_application(self, hosts: dict[str, Any], seconds: float, kill: bool) -> None:
+        for host, cluster in hosts.items():
+            script = f"touch {BROKEN}; {cluster.program} stop" if kill else f"touch {BROKEN}"
+            cluster.run(host, "/bin/sh", "-ec", script)
+        time.sleep(seconds)
+        for host, cluster in hosts.items():
+            cluster.run(host, "rm", BROKEN)
+
+    def drop_traffic(self, hosts: dict[str, Any], interfaces: list[int], seconds: float) -> None:
+        """Drop the frames of all these hosts from the same instant, so that no cluster is cut off for longer."""
+        cables = ", ".join(f'"{network.cable_name(host, number)}"' for host in hosts for number in interfaces)
+        rules = [f"add rule {network.TABLE} cuts {side} {{ {cables} }} drop\n" for side in ("iifname", "oifname")]
+        network.run(["ip", "netns", "exec", self.lab.places.netns, "nft", "-f", "-"], "".join(rules))
+        time.sleep(seconds)
+        self.lab.heal()
+
+    def wait_until_steady(self) -> bool:
+        """Return whether all clusters have settled within GIVE_UP_S."""
+        deadline = time.monotonic() + GIVE_UP_S
+        time.sleep(STEADY_S)
+        while time.monotonic() < deadline:
+            since = time.time() - STEADY_S
+            if {poll.ok for poll in poll_results.read(self.log) if poll.at > since} == {True}:
+                return True
+            time.sleep(5)
+        return False
+
+    def measure_downtime(self, cluster: Any, since: float) -> Downtime:
+        polls = self.read_polls(cluster, since)
+        seconds = sum(following.at - poll.at for poll, following in zip(polls, polls[1:]) if not poll.ok)
+        return Downtime(seconds, polls[-1].ok)
+
+
+def fail_twice(arena: Arena) -> None:
+    arena.break_application(arena.find_owners(), 20, kill=True)
+    time.sleep(100)
+    arena.break_application(arena.find_owners(), 20, kill=True)
+
+
+def lose_backend(arena: Arena) -> None:
+    arena.break_application(arena.list_hosts(), 20, kill=False)
+
+
+def pause_networks(arena: Arena) -> None:
+    arena.drop_traffic(arena.list_hosts(), [0, 1], 3)
+    time.sleep(27)
+    arena.drop_traffic(arena.list_hosts(), [0, 1], 3)
+
+
+def fail_starts(arena: Arena) -> None:
+    arena.break_application(arena.list_hosts(), 90, kill=True)
+
+
+def drop_public_traffic(arena: Arena) -> None:
+    arena.drop_traffic(arena.find_owners(), [0], 90)
+
+
+TROUBLES = {
+    "twice": fail_twice,
+    "backend": lose_backend,
+    "pauses": pause_networks,
+    "starts": fail_starts,
+    "dropped": drop_public_traffic,
+}
+
+
+def measure(trouble: str, timeout_s: float) -> dict[str, Downtime]:
+    """Return the downtime of each cluster."""
+    with ExitStack() as stack:
+        folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="sundog-troubles-")))
+        lab = stack.enter_context(Lab.up(lay_out(folder)))
+        for node in lab.spec.nodes:
+            lab.wait_booted(node)
+        clusters = [
+            SundogApplication(lab, timeout_s),
+            PacemakerApplication(lab, folder, timeout_s),
+            RetryingPacemaker(lab, folder, timeout_s),
+        ]
+        for cluster in clusters:
+            stack.callback(cluster.close)
+            cluster.start()
+        arena = Arena(lab, clusters, folder / "polls")
+        poller = [sys.executable, "-m", "sunlab.measure.poller", "--every", str(POLL_EVERY_S), "--out", str(arena.log)]
+        client = lab.popen("client", poller + [f"{cluster.service}={cluster.address}:{PORT}" for cluster in clusters])
+        stack.callback(client.wait, 10)
+        stack.callback(client.terminate)
+        wait_for("the client", arena.log.exists)
+        if not arena.wait_until_steady():
+            raise RuntimeError("polls fail even before the trouble; use a machine that is less busy")
+        began = time.time()
+        TROUBLES[trouble](arena)
+        arena.wait_until_steady()
+        return {cluster.name: arena.measure_downtime(cluster, began) for cluster in clusters}
+
+
+def format_row(trouble: str, downtimes: dict[str, Downtime]) -> str:
+    best_peer_s = min(downtime.seconds for name, downtime in downtimes.items() if name != Sundog.name)
+    ratio = downtimes[Sundog.name].seconds / best_peer_s
+    return f"| {trouble} | {' | '.join(map(str, downtimes.values()))} | {ratio:.2f} |"
+
+
+def parse_options() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("troubles", nargs="*", metavar="TROUBLE", help="default: all, which take about 20 minutes")
+    parser.add_argument(
+        "--timeout",
+        type=float,
+        default=NEW_CLUSTER_TIMEOUT_S,
+        metavar="SECONDS",
+        help="Sundog's timeout and Corosync's token, 0.5 to 60; default: %(default)g",
+    )
+    parser.add_argument("--json", type=Path, metavar="FILE", help="save the figures")
+    options = parser.parse_args()
+    for trouble in options.troubles:
+        if trouble not in TROUBLES:
+            parser.error(f"there is no trouble {trouble!r}; choose from {', '.join(TROUBLES)}")
+    if not 0.5 <= options.timeout <= 60:
+        parser.error("--timeout must be between 0.5 and 60")
+    if options.json and not options.json.parent.is_dir():
+        parser.error(f"--json: there is no directory {options.json.parent}")
+    return options
+
+
+def main() -> None:
+    options = parse_options()
+    peers.install(*peers.PACEMAKER_PACKAGES)
+    names = " | ".join(cluster.name for cluster in (SundogApplication, PacemakerApplication, RetryingPacemaker))
+    print(f"| downtime, s | {names} | ratio to the better Pacemaker |\n{'| --- ' * 5}|", flush=True)
+    records = []
+    for trouble in options.troubles or TROUBLES:
+        downtimes = measure(trouble, options.timeout)
+        print(format_row(trouble, downtimes), flush=True)
+        records += [{"trouble": trouble, "product": name, **found._asdict()} for name, found in downtimes.items()]
+        if options.json:
+            options.json.write_text(json.dumps(records, indent=2) + "\n", encoding="utf-8")
+
+
+if __name__ == "__main__":
+    main()
