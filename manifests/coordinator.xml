@@ -18,6 +18,10 @@
 	<dependency name='replication' grouping='optional_all' restart_on='none' type='service'>
 		<service_fmri value='svc:/system/sundog/replication:default'/>
 	</dependency>
+	<!-- When the host shuts down, svc:/network/iscsi/initiator and the network must outlast this service. -->
+	<dependency name='shutdown-order' grouping='optional_all' restart_on='none' type='service'>
+		<service_fmri value='svc:/system/sundog/shutdown-order:default'/>
+	</dependency>
 	<exec_method type='method' name='start' exec='/lib/svc/method/sundogd' timeout_seconds='0'/>
 	<!-- On SIGTERM the coordinator first stops this node's groups, and waits for groups that are in use. If svc.startd killed
 	     the coordinator, the host would be reset. Failfast ends a shutdown that hangs; see protection.shutdown.

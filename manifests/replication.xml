@@ -8,6 +8,10 @@
 	<dependency name='filesystem' grouping='require_all' restart_on='none' type='service'>
 		<service_fmri value='svc:/system/filesystem/local:default'/>
 	</dependency>
+	<!-- When the host shuts down, svc:/network/iscsi/initiator and the network must outlast this service. -->
+	<dependency name='shutdown-order' grouping='optional_all' restart_on='none' type='service'>
+		<service_fmri value='svc:/system/sundog/shutdown-order:default'/>
+	</dependency>
 	<exec_method type='method' name='start' exec='/lib/svc/method/sundog-replicad' timeout_seconds='0'/>
 	<exec_method type='method' name='stop' exec=':kill' timeout_seconds='30'/>
 	<property_group name='general' type='framework'>

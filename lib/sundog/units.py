@@ -7,6 +7,8 @@ resources. Only an implementation of platforms/service_manager.py knows what the
 from enum import Enum
 from typing import Mapping, NamedTuple
 
+from sundog.messages import msg
+
 
 class Unit(NamedTuple):
     """A resource, or the group itself if `resource` is empty. A resource that changes its type becomes another unit."""
@@ -63,3 +65,42 @@ class UnitStatus(NamedTuple):
 
 
 UnitStates = Mapping[Unit, UnitStatus]
+
+#: The codes of a `HostServiceProblem`. Only a pending service will start without an operator.
+SERVICE_PENDING = "host-service-pending"
+SERVICE_DISABLED = "host-service-disabled"
+SERVICE_FAILED = "host-service-failed"
+SERVICE_BLOCKED = "host-service-blocked"
+
+
+class HostServiceProblem(NamedTuple):
+    """A service of the host that a resource uses is not running. `blocker` is that service, or what it waits for."""
+
+    code: str
+    resource: str
+    service: str
+    blocker: str
+
+    @property
+    def is_pending(self) -> bool:
+        return self.code == SERVICE_PENDING
+
+    def describe(self) -> str:
+        if self.code == SERVICE_DISABLED:
+            return msg("the host service {service} is disabled", service=self.service)
+        if self.code == SERVICE_FAILED:
+            return msg("the host service {service} is in maintenance", service=self.service)
+        if not self.is_pending:
+            return msg(
+                "the host service {service} cannot start because of {blocker}",
+                service=self.service,
+                blocker=self.blocker,
+            )
+        if self.blocker == self.service:
+            return msg("{resource} waits for {service}", resource=self.resource, service=self.service)
+        return msg(
+            "{resource} waits for {service}, which starts after {blocker}",
+            resource=self.resource,
+            service=self.service,
+            blocker=self.blocker,
+        )

@@ -12,7 +12,8 @@ COMMAND_TIMEOUT_S = 60.0
 #: Units and drop-ins in this directory last until the next boot.
 RUNTIME_DIRECTORY = "/run/systemd/system"
 #: At a shutdown, the resources stop while the network, the remote file systems and the user database still work.
-HOST_TARGETS = ("network.target", "remote-fs.target", "nss-user-lookup.target")
+#: The iSCSI initiator and the NFS client are ordered before remote-fs.target; the automounter is not.
+HOST_TARGETS = ("network.target", "remote-fs.target", "nss-user-lookup.target", "autofs.service")
 
 ACTIVE_STATES = ("active", "reloading", "refreshing")
 STOPPED_STATES = ("inactive", "failed")
@@ -101,6 +102,18 @@ def list_ordered_before(run: Run, names: Sequence[str]) -> set[str]:
         names = sorted(earlier - found)
         found |= earlier
     return found
+
+
+def find_awaited_unit(run: Run, name: str) -> str:
+    """Return the unit at the end of the chain of jobs that this unit's job waits for, which may be the unit itself."""
+    rows = (line.split() for line in run_systemctl(run, "list-jobs", *_TABLE_OPTIONS).splitlines())
+    with_jobs = {row[1] for row in rows if len(row) == 4}  # JOB UNIT TYPE STATE
+    while True:
+        with_jobs.discard(name)
+        earlier = {other for unit in show(run, [name], ("After",)) for other in split_names(unit.get("After", ""))}
+        if earlier.isdisjoint(with_jobs):
+            return name
+        name = min(earlier & with_jobs)
 
 
 def split_names(value: str) -> list[str]:

@@ -29,10 +29,10 @@ messages, to platforms/processes.py and to platforms/hold_files.py, and never lo
 
 from typing import Mapping, NamedTuple, Optional, Sequence
 
-from sundog.config.model import Cluster
+from sundog.config.model import Cluster, Group
 from sundog.errors import SundogError
 from sundog.messages import join, msg
-from sundog.units import STOPPED, Unit, UnitStates, UnitStatus
+from sundog.units import STOPPED, HostServiceProblem, Unit, UnitStates, UnitStatus
 
 #: In place of a method in `FailedRun`: the start succeeded, and then the processes ended without a stop.
 PROCESS = "process"
@@ -107,6 +107,8 @@ class ServiceManager:
     #: False if a group's unit runs no methods, and does not depend on its resources (guarantees 1 and 2). Only the
     #: states then show that a group has started, or that its unit has been stopped.
     has_group_methods = True
+    #: True if resources may have to wait for services of the host; see `find_host_service_problems`.
+    has_host_services = False
 
     # ---- names
 
@@ -185,6 +187,13 @@ class ServiceManager:
     def recall_starts(self, names: Sequence[str]) -> Optional[Mapping[str, StartRecord]]:
         """Return the last result of `read_starts` if it is known to be still valid, or else None. Never blocks."""
         return None
+
+    def find_host_service_problems(self, groups: Sequence[Group]) -> Mapping[Unit, HostServiceProblem]:
+        """Return a problem for each resource that uses a service of the host which is not running.
+
+        A pending service, which would delay the resource's start, takes precedence. The units need not be defined.
+        """
+        return {}
 
     def explain(self, units: Sequence[Unit]) -> str:
         """Return the service manager's own account of these units, for an operator. Any user may cause this call."""

@@ -11,7 +11,7 @@ from sundog.config.fields import Field, Size, strangers
 from sundog.errors import ConfigProblem
 from sundog.kinds import Activity, Condition, Permit, Problem, State
 from sundog.messages import msg
-from sundog.resource.parts import mount_operations, pool_mounting
+from sundog.resource.parts import host_dependencies, mount_operations, pool_mounting
 from sundog.resource.parts.mount_operations import Mountpoint
 from sundog.solaris.host import Host
 from sundog.solaris.storage import mnttab, zfs, zpool
@@ -61,6 +61,11 @@ class Params(NamedTuple):
     dataset: Annotated[DatasetName, "the dataset's full name, including the pool"]
     mountpoint: Annotated[Optional[Mountpoint], "the mount point", "the dataset's `mountpoint` property"] = None
     quota: Annotated[Optional[Size], "the quota, including descendants", "the dataset's `quota` property"] = None
+
+
+def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
+    """The dataset's pool may be on iSCSI disks."""
+    return host_dependencies.stop_before(*host_dependencies.DISK_SERVICES)
 
 
 def start(host: Host, params: Params, permit: Permit) -> None:

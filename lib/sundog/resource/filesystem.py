@@ -11,7 +11,7 @@ from sundog.config.fields import AbsPath, Field, Word, strangers
 from sundog.errors import SundogError
 from sundog.kinds import MOVE, Activity, Condition, Permit, Problem, State
 from sundog.messages import msg
-from sundog.resource.parts import mount_operations
+from sundog.resource.parts import host_dependencies, mount_operations
 from sundog.resource.parts.mount_operations import FileSystemBusy, MountOptions, Mountpoint
 from sundog.solaris.host import Host
 from sundog.solaris.storage import mnttab
@@ -91,6 +91,11 @@ class Params(NamedTuple):
     repair: Annotated[
         Optional[RepairMode], "the repairs that fsck makes unattended: `safe` (lossless, as at boot) or `all`", "`safe`"
     ] = None
+
+
+def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
+    """The device may be an iSCSI disk."""
+    return host_dependencies.stop_before(*host_dependencies.DISK_SERVICES)
 
 
 def start(host: Host, params: Params, permit: Permit) -> None:

@@ -18,6 +18,7 @@ from sundog.config.fields import AbsPath, Address, Duration, Field, strangers
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Condition, Permit, Problem, State
 from sundog.messages import join, msg, strerror
+from sundog.resource.parts import host_dependencies
 from sundog.resource.parts.pending_update import PendingUpdate
 from sundog.solaris.host import Host
 from sundog.system.log import log
@@ -96,6 +97,11 @@ class Params(NamedTuple):
     @staticmethod
     def site_keys() -> tuple[str, ...]:
         return ("address", "server")
+
+
+def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
+    """The start and the stop may have to resolve the name of the DNS server."""
+    return host_dependencies.stop_before(host_dependencies.NAME_SERVICES)
 
 
 def start(host: Host, params: Params, permit: Permit) -> None:

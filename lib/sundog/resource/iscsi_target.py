@@ -138,7 +138,7 @@ def with_retries(host: Host) -> Host:
 
 
 def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
-    return host_dependencies.stop_before(*SERVICES)
+    return host_dependencies.stop_before(*SERVICES, *host_dependencies.DISK_SERVICES)
 
 
 def start(host: Host, params: Params, permit: Permit) -> None:

@@ -64,7 +64,7 @@ class Params(NamedTuple):
 
 def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
     """The stop of the NFS client unmounts every NFS file system."""
-    return host_dependencies.stop_before("svc:/network/nfs/client:default")
+    return host_dependencies.stop_before("svc:/network/nfs/client:default", host_dependencies.NAME_SERVICES)
 
 
 def start(host: Host, params: Params, permit: Permit) -> None:

@@ -89,7 +89,7 @@ class Params(NamedTuple):
 
 def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
     """The stop of the server removes all shares, which clients must not see while their address is up."""
-    return host_dependencies.stop_before(SERVER)
+    return host_dependencies.stop_before(SERVER, host_dependencies.NAME_SERVICES)
 
 
 def start(host: Host, params: Params, permit: Permit) -> None:

@@ -17,6 +17,7 @@ from sundog.messages import msg
 from sundog.platforms.processes import StoppedProcesses, as_all_stopped
 from sundog.solaris import process_contracts, smf, suspension_hold_files
 from sundog.solaris.host import Host
+from sundog.solaris.smf_dependencies import DependencyGraph
 from sundog.solaris.zone import service_control, zones
 from sundog.system.log import log
 from sundog.system.run import CommandFailed, Run
@@ -29,6 +30,8 @@ PLATFORMS = ("solaris", "linux")
 
 #: Longer than any method of the service should take; the resource's own method has 600 s.
 TRANSITION_TIMEOUT_S = 570.0
+#: How often a start looks for a reason why its service stays offline.
+DEPENDENCY_CHECK_S = 10.0
 ZONE_HALT_TIMEOUT_S = 120.0
 POLL_INTERVALS_S = (0.02, 0.05, 0.1, 0.2)
 RUNNING_STATES = (smf.ONLINE, smf.DEGRADED)
@@ -235,6 +238,7 @@ def is_settled(instance: smf.InstanceState, *states: str) -> bool:
 
 def wait_for_state(host: Host, params: Params, *states: str) -> None:
     deadline = time.monotonic() + TRANSITION_TIMEOUT_S * host.stretch
+    check_at = time.monotonic() + DEPENDENCY_CHECK_S * host.stretch
     polls = 0
     instance = read_state(host, params)
     while not is_settled(instance, *states):
@@ -250,9 +254,34 @@ def wait_for_state(host: Host, params: Params, *states: str) -> None:
                 ),
                 f"{_svcs(params)} -x {params.service}",
             )
+        if smf.ONLINE in states and is_settled(instance, smf.OFFLINE) and time.monotonic() >= check_at:
+            check_at = time.monotonic() + DEPENDENCY_CHECK_S * host.stretch
+            _check_dependencies(host, params)
         time.sleep(POLL_INTERVALS_S[min(polls, len(POLL_INTERVALS_S) - 1)])
         polls += 1
         instance = read_state(host, params)
+
+
+def _check_dependencies(host: Host, params: Params) -> None:
+    """Raise ConfigProblem if the service requires one that neither SMF nor another resource will start."""
+    try:
+        graph = DependencyGraph(_smf_of(host, params), [params.service])
+        managed = smf.read_property_of_instances(host.run, "sundog/fmri", SERVICE_INSTANCES).values()
+    except CommandFailed:
+        return
+    expected = {name for fmri in (*managed, *STARTED_BY_OTHER_TYPES) for name in (fmri, fmri.rpartition(":")[0])}
+    for blocker in graph.list_blockers(params.service) if params.service in graph.instances else ():
+        is_foreign = blocker.fmri.startswith("svc:") and not blocker.fmri.startswith("svc:/system/sundog/")
+        if is_foreign and not blocker.is_starting and blocker.fmri not in expected:
+            raise ConfigProblem(
+                msg(
+                    "service {service} cannot start, because the state of {blocker} is {state}",
+                    service=params.service,
+                    blocker=blocker.fmri,
+                    state=blocker.state,
+                ),
+                f"{_svcs(params)} -x {params.service}",
+            )
 
 
 def probe(host: Host, params: Params) -> State:

@@ -65,7 +65,7 @@ class Params(NamedTuple):
 
 
 def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
-    return host_dependencies.stop_before(SERVER)
+    return host_dependencies.stop_before(SERVER, host_dependencies.NAME_SERVICES)
 
 
 def start(host: Host, params: Params, permit: Permit) -> None:

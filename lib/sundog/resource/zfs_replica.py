@@ -17,6 +17,7 @@ from sundog.messages import join, msg
 from sundog.replication.receive_guard import ReceiveGuard
 from sundog.resource import zpool as zpool_type
 from sundog.resource.parts import (
+    host_dependencies,
     mount_operations,
     pool_mount_check,
     pool_mounting,
@@ -66,6 +67,11 @@ class Params(NamedTuple):
         from sundog.resource.parts.replica_size import review_size
 
         return review_size(run, spec, timing)
+
+
+def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
+    """The dataset's pool may be on iSCSI disks."""
+    return host_dependencies.stop_before(*host_dependencies.DISK_SERVICES)
 
 
 def start(host: Host, params: Params, permit: Permit) -> None:

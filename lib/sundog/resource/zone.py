@@ -70,7 +70,9 @@ class Params(NamedTuple):
 
 def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
     """On Solaris 11.4, each zone also has an instance of its own, whose stop shuts the zone down."""
-    return host_dependencies.stop_before(ZONES_SERVICE, f"svc:/system/zones/zone:{params.zone}")
+    return host_dependencies.stop_before(
+        ZONES_SERVICE, f"svc:/system/zones/zone:{params.zone}", *host_dependencies.DISK_SERVICES
+    )
 
 
 def start(host: Host, params: Params, permit: Permit) -> None:

@@ -15,7 +15,7 @@ from sundog.config.fields import PoolName
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import RESET, Activity, Condition, Permit, Problem, State, accept
 from sundog.messages import join, msg, msg_in
-from sundog.resource.parts import first_import_after_restore, pool_mount_check, pool_mounting
+from sundog.resource.parts import first_import_after_restore, host_dependencies, pool_mount_check, pool_mounting
 from sundog.solaris.host import Host
 from sundog.solaris.storage import pool_disk_cache, zfs, zpool
 from sundog.system import host_speed
@@ -70,6 +70,11 @@ def make_device_check(host: Host, params: Params, known: Mapping[str, str]) -> O
     from sundog.resource.parts.pool_stale_check import StaleDeviceCheck
 
     return StaleDeviceCheck(host.run, params.pool, known)
+
+
+def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
+    """The stop of the iSCSI initiator takes the pool's disks away, even while they are in use."""
+    return host_dependencies.stop_before(*host_dependencies.DISK_SERVICES)
 
 
 def start(host: Host, params: Params, permit: Permit) -> None:

@@ -9,16 +9,33 @@ from typing import Mapping, Optional, Sequence
 
 from sundog import fmris, platforms, resource
 from sundog.atomic_files import write_atomically
-from sundog.config.model import Cluster
+from sundog.config.model import Cluster, Group, Resource
 from sundog.errors import SundogError
 from sundog.platforms.service_manager import ServiceManager, StartRecord, UnitLog
-from sundog.resource.parts import smf_sync
+from sundog.resource.parts import host_dependencies, smf_sync
 from sundog.resource.parts.preflight import cache_commands
+from sundog.resource.service import STARTED_BY_OTHER_TYPES
 from sundog.solaris import smf, smf_log, smf_operator_rights
 from sundog.solaris.process_contracts import continue_stopped
+from sundog.solaris.smf_dependencies import DependencyGraph
 from sundog.solaris.smf_query_cache import SmfQueryCache
 from sundog.system.run import Run
-from sundog.units import DEGRADED, FAILED, RUNNING, STOPPED, WAITING, Unit, UnitState, UnitStates, UnitStatus
+from sundog.units import (
+    DEGRADED,
+    FAILED,
+    RUNNING,
+    SERVICE_BLOCKED,
+    SERVICE_DISABLED,
+    SERVICE_FAILED,
+    SERVICE_PENDING,
+    STOPPED,
+    WAITING,
+    HostServiceProblem,
+    Unit,
+    UnitState,
+    UnitStates,
+    UnitStatus,
+)
 
 #: A file below /var/sundog. It preserves the dotted form of FMRIs while the node has no instances.
 DOTTED_MARKER = "dotted-instances"
@@ -36,6 +53,8 @@ _STATES = {
 
 
 class SmfServiceManager(ServiceManager):
+    has_host_services = True
+
     def __init__(self, run: Run) -> None:
         self._run = run
         self._separator = fmris.COMMA
@@ -125,6 +144,16 @@ class SmfServiceManager(ServiceManager):
             for fmri, facts in smf.read_restarter_properties(self._run, names).items()
         }
 
+    def find_host_service_problems(self, groups: Sequence[Group]) -> Mapping[Unit, HostServiceProblem]:
+        used = {one.unit(group.name): _list_host_services(one) for group in groups for one in group.resources}
+        graph = DependencyGraph(self._run, {fmri for services in used.values() for fmri in services})
+        problems = {}
+        for unit, services in used.items():
+            found = [_find_problem(graph, unit, fmri, is_on_demand) for fmri, is_on_demand in services.items()]
+            if any(found):
+                problems[unit] = max(filter(None, found), key=lambda one: one.is_pending)
+        return problems
+
     def explain(self, units: Sequence[Unit]) -> str:
         with self._explain_lock:  # any reader may request this, and must not be able to fill the host with processes
             return smf.explain_states(self._run, [self.name_of(unit) for unit in units])
@@ -152,6 +181,35 @@ class SmfServiceManager(ServiceManager):
 
     def set_daemon_running(self, daemon: str, is_running: bool) -> None:
         (smf.enable if is_running else smf.disable)(self._run, [_daemon_fmri(daemon)])
+
+
+def _list_host_services(one: Resource) -> dict[str, bool]:
+    """Map each service that the resource uses to whether the resource's start enables it."""
+    try:
+        ordered = host_dependencies.list_services(resource.by_hook(one.type, "in_smf", one.params) or {})
+        managed = str(resource.by_hook(one.type, "stands_for", one.params) or "")
+    except Exception:  # noqa: BLE001  # `define_units` reports a bug in a type, which must not affect other groups
+        return {}
+    services = {fmri: fmri in STARTED_BY_OTHER_TYPES for fmri in ordered}
+    return {**services, managed: True} if managed.startswith("svc:") else services
+
+
+def _find_problem(graph: DependencyGraph, unit: Unit, fmri: str, is_on_demand: bool) -> Optional[HostServiceProblem]:
+    """A type that enables a service reports a failure of that service itself."""
+    if fmri not in graph.instances:
+        return None
+    state = graph.instances[fmri].status.state
+    blocker = graph.find_blocker(fmri)
+    if is_on_demand and state == smf.DISABLED:
+        blocker = next((one for one in graph.list_blockers(fmri) if one.is_starting), None)
+    if blocker is None:
+        return None
+    if blocker.is_starting:
+        return HostServiceProblem(SERVICE_PENDING, unit.resource, fmri, blocker.fmri)
+    if is_on_demand or (state == smf.DISABLED and fmri not in host_dependencies.NORMALLY_ENABLED):
+        return None
+    code = {smf.DISABLED: SERVICE_DISABLED, smf.MAINTENANCE: SERVICE_FAILED}.get(state, SERVICE_BLOCKED)
+    return HostServiceProblem(code, unit.resource, fmri, blocker.fmri)
 
 
 def is_killed_by_smf(unit: Unit) -> bool:

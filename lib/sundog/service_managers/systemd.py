@@ -24,7 +24,17 @@ from sundog.messages import join, msg, strerror
 from sundog.platforms.service_manager import ServiceManager, StartRecord, UnitLog, UnitSetupFailed
 from sundog.service_managers.systemd_unit_files import find_host_service, parse_needs, render_group
 from sundog.system.run import Run
-from sundog.units import FAILED, RUNNING, STOPPED, WAITING, Unit, UnitStates, UnitStatus
+from sundog.units import (
+    FAILED,
+    RUNNING,
+    SERVICE_PENDING,
+    STOPPED,
+    WAITING,
+    HostServiceProblem,
+    Unit,
+    UnitStates,
+    UnitStatus,
+)
 
 _UNLOADED = ListedUnit("inactive")
 _STARTING_JOBS = ("start", "restart")
@@ -45,6 +55,7 @@ def status_of(listed: ListedUnit) -> UnitStatus:
 
 class SystemdServiceManager(ServiceManager):
     has_group_methods = False
+    has_host_services = True
 
     def __init__(self, run: Run) -> None:
         self._run = run
@@ -217,6 +228,19 @@ class SystemdServiceManager(ServiceManager):
                     is_requested = False
                 records[unit["Id"]] = StartRecord(status, invocation, invocation, is_requested)
         return records, not any(one.status.in_transition or one.status.state == WAITING for one in records.values())
+
+    def find_host_service_problems(self, groups: Sequence[Group]) -> Mapping[Unit, HostServiceProblem]:
+        """`After=` delays a start only while the other unit has a job. All resources follow the same units."""
+        listed = systemctl.list_units(self._run, systemctl.HOST_TARGETS) if groups else {}
+        pending = [name for name in systemctl.HOST_TARGETS if listed.get(name, _UNLOADED).job in _STARTING_JOBS]
+        if not pending:
+            return {}
+        blocker = systemctl.find_awaited_unit(self._run, pending[0])
+        return {
+            one.unit(group.name): HostServiceProblem(SERVICE_PENDING, one.name, pending[0], blocker)
+            for group in groups
+            for one in group.resources
+        }
 
     def explain(self, units: Sequence[Unit]) -> str:
         """`systemctl status` is not quoted, because it shows command lines and output, which may contain secrets."""

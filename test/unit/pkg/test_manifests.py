@@ -98,9 +98,12 @@ def test_manifest_has_nothing_that_would_not_reach_an_upgraded_host(name: str) -
     assert {element.tag for element in service(name).iter()} <= rewritten | descriptive
 
 
-def test_only_the_service_that_finishes_upgrades_is_enabled_by_its_manifest() -> None:
-    """pkg restarts no service that is disabled."""
-    assert [path.name for path in MANIFESTS if "enabled='true'" in path.read_text()] == ["upgrade.xml"]
+def test_only_the_services_without_a_daemon_are_enabled_by_their_manifests() -> None:
+    """pkg restarts no service that is disabled, and `svcadm enable -r` skips optional dependencies."""
+    assert [path.name for path in MANIFESTS if "enabled='true'" in path.read_text()] == [
+        "shutdown-order.xml",
+        "upgrade.xml",
+    ]
 
 
 @pytest.mark.parametrize("type_name", resource.names())

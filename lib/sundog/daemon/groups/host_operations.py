@@ -224,13 +224,27 @@ class LocalHostOperations(HostOperations):
         host = Host(cache_commands(self._check_host.run, self._cancelled.is_set))
         with self._check_lock:
             unguarded = _find_unfenced_disks(host, cluster, node, groups)
-            return {
-                group.name: [
-                    msg("{name}: {text}", name=name, text=text)
-                    for name, text in (*run_preflight(host, group, known.get(group.name, {})), *unguarded[group.name])
-                ]
+            found = {
+                group.name: [*run_preflight(host, group, known.get(group.name, {})), *unguarded[group.name]]
                 for group in groups
             }
+        causes = self._find_service_causes([group for group in groups if found[group.name]], found)
+        return {
+            group: [*causes.get(group, ()), *(msg("{name}: {text}", name=name, text=text) for name, text in problems)]
+            for group, problems in found.items()
+        }
+
+    def _find_service_causes(
+        self, groups: Sequence[Group], found: Mapping[str, Sequence[tuple[str, str]]]
+    ) -> dict[str, list[str]]:
+        """Name, by group, a service of the host that may explain why a resource has failed its preflight."""
+        try:
+            problems = self.manager.find_host_service_problems(groups)
+        except SundogError:
+            return {}
+        return {
+            unit.group: [one.describe()] for unit, one in problems.items() if unit.resource in dict(found[unit.group])
+        }
 
     def find_groups_without_network(self, cluster: Cluster, node: str, active: tuple[str, ...]) -> dict[str, str]:
         host = Host(cache_commands(self._check_host.run, self._cancelled.is_set))
