@@ -13,8 +13,8 @@ from sundog.rehearsal.environment import SimulatedEnvironment
 from sundog.rehearsal.faults import COORDINATOR, HOST, RESOURCE, Fault
 from sundog.rehearsal.simulated_host import RehearsalHost
 
-#: Multiples of `timing.timeout`. After the first, every lease that a fault ends has expired. No decision takes as long
-#: as the second.
+#: Multiples of `timing.timeout`. After the first, every usual lease that a fault ends has expired. No decision takes as
+#: long as the second.
 _SETTLED_TIMEOUTS = 2.0
 _GIVE_UP_TIMEOUTS = 10.0
 #: The range of seconds within which SMF restarts a dead coordinator.
@@ -92,10 +92,26 @@ class SimulationRun:
 
     def _is_decided(self) -> bool:
         """Return whether the outcome is known. A start that nothing waits for is not simulated to its end."""
+        if self._is_long_lease_running_out():
+            self._site.note_change()
+            return False
         starting = self._starting()
         if self._lost_at.keys() <= starting.keys():
             return self._is_quiet(_SETTLED_TIMEOUTS)
         return not starting and self._is_quiet(_GIVE_UP_TIMEOUTS)
+
+    def _is_long_lease_running_out(self) -> bool:
+        """Return whether a node serves on a long lease that is no longer renewed, or a leader waits for one."""
+        now = self._site.now
+        for host in self._hosts.values():
+            node = host.node
+            if node is None:
+                continue
+            if node.leased_from + self._timeout_s < now < (node.lease_until or 0.0):
+                return True
+            if node.leader == host.name and any(lease.ended_in for lease in node.ledger.long_leases.values()):
+                return True
+        return False
 
     def _is_quiet(self, timeouts: float) -> bool:
         return self._site.now >= self._site.changed_at + timeouts * self._timeout_s

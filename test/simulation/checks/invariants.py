@@ -331,7 +331,7 @@ class Invariants:
             self.fail("I11", f"{machine.key} intends to lead for {until - now:.3f} s, longer than voters wait for it")
         # A leader's own lease counts from its last probe that a majority acknowledged, and outlasts its leadership.
         probed_at = node.voting.acknowledged_at
-        timing = Timing(node.ledger.lease_s(node.cluster.timing))
+        timing = Timing(node.ledger.lease_s(node.cluster.timing, machine.name))
         self._extend_lease_bound(machine, probed_at + timing.timeout_s - timing.guard_s)
         (self._led_stale.add if self.generations.is_stale(machine) else self._led_stale.discard)(machine.name)
         if probed_at > machine.woke_at:

@@ -176,12 +176,13 @@ def _find_lone_owners(view: LeaderView, ledger: Ledger, answering: Container[str
         return []  # the other node could lead without learning of the long lease
     owners = ledger.active_owners()
     away |= leaving - owners
+    silent = {node for node in away if node not in answering}  # one that shuts down takes no group, but may still vote
     return [
         node
         for node in sorted(joined - leaving)
         if away
         and (node in owners or node in ledger.long_leases)  # it keeps the lease between two attempts to start a group
-        and (view.peers.peers.keys() - away == {node} or not voters.can_reach_quorum(sets, {node, *away}))
+        and (view.peers.peers.keys() - away == {node} or not voters.can_reach_quorum(sets, {node, *silent}))
         and not _has_standby_to_keep_in_step(view.cluster, ledger, node, away, length_s)
     ]
 

@@ -10,7 +10,7 @@ from sundog.config.model import Cluster, SerialLink
 from sundog.config.schema_shapes import closest_match
 from sundog.config.sections import heartbeat_links
 from sundog.core.ledger.ledger import Ledger
-from sundog.core.vote import voters
+from sundog.core.vote import owner_priority, voters
 from sundog.errors import ConfigProblem
 from sundog.messages import msg
 from sundog.records import dataclass
@@ -88,6 +88,9 @@ def forecast_outage(
     needed = voters.majority(electorate)
     able = [node for node in alive if votes[node] >= needed]
     leader = present.leader if present.leader in able else max(able, key=lambda node: len(reach[node]), default=None)
+    owner = owner_priority.find_sole_owner(ledger)
+    if owner in able and owner not in reach.get(leader or "", ()) and voters.ARBITER not in electorate:
+        leader = owner
     states = {}
     for name in cluster.nodes:
         if name in failed:
