@@ -111,7 +111,7 @@ class GroupHandlers:
             )
 
     def on_activated(self, now: float, event: events.Activated) -> None:
-        self._out += self._agent.handle_activated(event)
+        self._out += self._agent.handle_activated(event, now)
 
     def on_deactivated(self, now: float, event: events.Deactivated) -> None:
         self._out += self._agent.handle_deactivated(event)

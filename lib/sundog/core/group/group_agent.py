@@ -45,6 +45,7 @@ from sundog.core.messages.events import (
 )
 from sundog.core.messages.frames import GroupReport, ReportedState
 from sundog.core.placement import state_transitions
+from sundog.core.recovery import retries
 from sundog.core.recovery.local import LocalRecovery
 from sundog.kinds import RESET
 from sundog.messages import msg
@@ -76,12 +77,23 @@ class LocalGroup:
     graceful: bool = False  # while stopping: the stop may be aborted, so stopped resources may start again
     identities: Mapping[str, str] = field(default_factory=dict)  # the identities of the group's resources on this node
     cause: str = ""  # as in GroupReport
+    outage: str = ""  # as in GroupReport
+    has_served: bool = False  # as in GroupReport
 
     def to_report(self, group: str) -> GroupReport:
         state: ReportedState = "starting" if self.state == "partial" else self.state
         finding = None if self.finding == NO_CAUSE else truncate_details((self.finding,))[0]
         return GroupReport(
-            group, self.epoch, state, "", self.action, self.identities, finding, self.cause
+            group,
+            self.epoch,
+            state,
+            "",
+            self.action,
+            self.identities,
+            finding,
+            self.cause,
+            outage=self.outage,
+            has_served=self.has_served,
         ).with_sentence()
 
 
@@ -182,7 +194,9 @@ class GroupAgent:
                 removed = set(old.groups[name].holds) - set(cluster.groups[name].holds)
                 identities = {key: identity for key, identity in record.identities.items() if key not in removed}
                 self._recovery.forget(name)
-                self._set_record(name, replace(record, finding=NO_CAUSE, action="", identities=identities, cause=""))
+                self._set_record(
+                    name, replace(record, finding=NO_CAUSE, action="", identities=identities, cause="", outage="")
+                )
 
     @property
     def has_online_group(self) -> bool:
@@ -243,13 +257,14 @@ class GroupAgent:
             ),
         )
 
-    def handle_activated(self, event: Activated) -> list[Effect]:
+    def handle_activated(self, event: Activated, now: float = float("-inf")) -> list[Effect]:
         """Record the result of a group's start."""
         record = self.local.get(event.group)
         if record is None or record.epoch != event.epoch or record.state != "starting":
             return []
         if event.ok:
             self._set_record(event.group, replace(record, state="online"))
+            self._recovery.record_online(now, event.group)
             text = msg("group {group} is online on {node}", group=event.group, node=self.name)
             return [JournalMessage("GROUP-ONLINE", "notice", text, event.group, self.name)]
         return self._fail_group(event.group, record, legacy.start_failure_of(event.resource, event.reason))
@@ -433,6 +448,7 @@ class GroupAgent:
             entry.is_unhealthy,
             suspended_parts(ledger.maintenance, group),
             keeps_pools=any(map(self._is_using_replica, configured.pool_users)),
+            is_explained=failing_dependency is not None,
         )
         # Earlier versions would treat a request for a reset as a failure that a stop can resolve.
         withhold = decision.action == RESET and ledger.format < formats.SECOND
@@ -442,11 +458,14 @@ class GroupAgent:
             cause = failure_causes.HOST_FAULT
         elif subject and failing_dependency:
             cause = failure_causes.DEPENDENCY
+        outage, has_served = self._recovery.assess_outage(now, configured, decision)
         updated = replace(
             record,
             finding=NO_CAUSE if withhold else decision.finding,
             action="" if withhold else decision.action,
             cause=cause,
+            outage=outage,
+            has_served=has_served,
         )
         if updated != record:
             self._set_record(group, updated)
@@ -726,7 +745,11 @@ class GroupAgent:
                 self.name,
                 entry.cause,
             ),
-            Activate(group, permits.make_permit(group, self.name, entry)),
+            Activate(
+                group,
+                permits.make_permit(group, self.name, entry),
+                retries.list_dispensable(self._cluster.groups[group], entry, self.name),
+            ),
         ]
 
     def _stop_group(

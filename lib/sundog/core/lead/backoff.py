@@ -1,7 +1,7 @@
-"""Exponential backoff for actions on a group that did not help.
+"""Exponential backoff that protects a running group from moves that did not help.
 
-The leader uses it for a move that was aborted because the group was in use, for a failover after which the group was
-still unhealthy, and for a start that failed on all nodes. Times are seconds on the leader's clock.
+The leader uses it for a move that was aborted because the group was in use, and for a failover after which the group
+was still unhealthy. It never delays a retry (core/recovery/retries.py). Times are seconds on the leader's clock.
 """
 
 from typing import Iterable

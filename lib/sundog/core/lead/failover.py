@@ -1,8 +1,9 @@
 """Decides on the failover of a group that is unhealthy, and that local restarts have not recovered.
 
 The group fails over if another node can run it now, `recovery.moves` is not used up, and the same resource has not
-recently failed on another node. Otherwise the group stays, the ledger records why, and the configured final action is
-taken. A running copy is never stopped for a failover that has no target.
+recently failed on another node. Beyond those limits it moves only as a retry (core/recovery/retries.py). Otherwise the
+group stays, the ledger records why, and the configured final action is taken.
+A running copy is never stopped for a failover that has no target.
 
 A group is not blamed for a failure that the cluster can explain. After a fault of its host it fails over regardless of
 its limit, and no final action is taken. While a group that it depends on is not serving, it gets neither a failover nor
@@ -12,7 +13,7 @@ A replicated group whose standbys are too far behind fails over when an operator
 """
 
 from dataclasses import replace
-from typing import Optional
+from typing import Container, Optional
 
 from sundog.config.model import Group, Steps
 from sundog.core.cause import codes
@@ -25,8 +26,8 @@ from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
 from sundog.core.ledger.maintenance import find_suspension
 from sundog.core.messages.frames import GroupReport
 from sundog.core.messages.replicas import COMPLETE
-from sundog.core.placement import constraints, group_placement, manual_standbys, state_transitions
-from sundog.core.recovery import failure_records
+from sundog.core.placement import constraints, group_placement, manual_standbys, pool_ties, state_transitions
+from sundog.core.recovery import failure_records, retries
 from sundog.kinds import MOVE, RESET, RecoveryAction
 from sundog.messages import join, msg
 
@@ -119,7 +120,14 @@ def _decide_recovery(
         target = None if reason else target
     if target is not None:
         draft.failed_over.add(backoff_key(group.name, host_fault))
+        if report.has_served:
+            view.retries[group.name].begin_round(entry.epoch)
         return _begin_failover(entry, report, target)
+    # A fault that a node has had from the group's arrival may affect all hosts. Their preflights show when it ends.
+    if report.outage and retries.can_retry_move(steps) and (report.has_served or not host_fault):
+        target = _choose_retry_target(view, draft, group, nodes, report)
+        if target is not None:
+            return _begin_failover(_without_failures(entry, [target]), report, target, is_retry=True)
     if entry.replica is not None and _lacks_only_consent(view, draft, group, nodes, action):
         reason = join(
             "; ",
@@ -147,9 +155,34 @@ def _decide_recovery(
     return entry.with_causes(*state_change_causes.unhealthy_causes(entry.owner, finding, reason))
 
 
-def _begin_failover(entry: GroupEntry, report: GroupReport, target: str) -> GroupEntry:
+def _choose_retry_target(
+    view: LeaderView, draft: PlanDraft, group: Group, nodes: group_placement.NodeConditions, report: GroupReport
+) -> Optional[str]:
+    entry = draft.entry(group.name)
+    ledger = draft.ledger.with_group(group.name, _without_failures(entry, group.nodes))
+    others = group_placement.other_nodes(group, nodes, ledger)
+    able = [node for node in others if group_placement.objection(group, node, nodes, ledger) is None]
+    followers = {*group.rules.together, *pool_ties.list_tied_groups(group, view.cluster.groups)} - {group.name}
+    is_down = report.outage == retries.DOWN and not any(_may_serve(view, draft, name) for name in followers)
+    return view.retries[group.name].choose_move(view.now, entry, able, is_down, report.has_served)
+
+
+def _may_serve(view: LeaderView, draft: PlanDraft, name: str) -> bool:
+    entry = draft.entry(name)
+    report = _owner_report(view, name, entry)
+    is_down = entry.state == OFFLINE or (report is not None and report.outage == retries.DOWN)
+    return not is_down and retries.has_working_part(view.cluster.groups[name], ())
+
+
+def _without_failures(entry: GroupEntry, nodes: Container[str]) -> GroupEntry:
+    """Drop the failures on these nodes, except one that keeps a host from being reset again."""
+    kept = (one for one in entry.failures if one.node not in nodes or one.cause == failure_causes.FINAL_RESET)
+    return replace(entry, failures=tuple(kept))
+
+
+def _begin_failover(entry: GroupEntry, report: GroupReport, target: str, is_retry: bool = False) -> GroupEntry:
     assert entry.owner is not None
-    failed = failure_records.add_failure(entry, entry.owner, report.finding, True, report.cause)
+    failed = failure_records.add_failure(entry, entry.owner, report.finding, True, report.cause, is_retry)
     return replace(
         state_transitions.begin_stop(failed, report.finding.with_code(codes.FAILOVER, entry.owner), target),
         stops_by_reset=report.action == RESET,
@@ -191,7 +224,7 @@ def _choose_failover_target(
     also_failed = [failure.node for failure in similar if failure.node in others and failure.resource == resource]
     if resource and also_failed:
         return None, msg(
-            "{resource} has failed on {node} as well, so a failover would not help",
+            "{resource} has failed on {node} as well",
             resource=resource,
             node=also_failed[-1],
         )

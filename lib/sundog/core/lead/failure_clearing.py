@@ -51,7 +51,7 @@ def end_backoffs(groups: tuple[str, ...], view: LeaderView) -> None:
         view.failover_backoff.forget(
             (failover.backoff_key(name, host_fault=False), failover.backoff_key(name, host_fault=True))
         )
-        view.retry_backoff.forget((name,))
+        view.retries.pop(name, None)
 
 
 def required_evidence_s(repairs: int) -> float:
@@ -122,9 +122,10 @@ def _update_failure(view: LeaderView, draft: PlanDraft, chosen: Ledger, group: G
         view.failover_backoff.forget((failover.backoff_key(group.name, host_fault=True),))
     proof = find_evidence(failure, recheck, group, draft.ledger, view.cluster.groups)
     repairs = entry.repairs.get(failure.node, 0)
-    if proof and view.evidence.age_s(view.now, (group.name, failure.node, failure.epoch)) >= required_evidence_s(
-        repairs
-    ):
+    required_s = required_evidence_s(repairs)
+    if entry.is_unhealthy and failure.cause == failure_causes.PREFLIGHT:
+        required_s = min(required_s, _SECOND_REPAIR_S)  # a node that may flap is better than one that fails now
+    if proof and view.evidence.age_s(view.now, (group.name, failure.node, failure.epoch)) >= required_s:
         _clear_failure(view, draft, group.name, failure, proof, min(repairs + 1, _MOST_REPAIRS))
 
 

@@ -6,6 +6,7 @@ was sent after the heartbeat arrived (rule 3). Any later leader learns of that a
 waits for the lease to expire.
 """
 
+from collections import defaultdict
 from typing import Iterable, Mapping, Optional
 
 from sundog.config.model import Cluster
@@ -28,6 +29,7 @@ from sundog.core.messages.requests import QueryStandbys, RequestEnvelope
 from sundog.core.placement.manual_start import ColdStart
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.recovery import failure_records
+from sundog.core.recovery.retries import GroupRetries
 from sundog.core.vote.voter_changes import VoterPresence
 from sundog.messages import msg
 
@@ -36,7 +38,6 @@ PendingHeartbeat = tuple[float, str, str, Heartbeat]
 
 _MAX_REPLIES = 200
 _MISSED_BEATS = 3
-_RETRY_S = 60.0  # first retry of a group that has failed on all its nodes; doubles each time
 
 
 class Leadership:
@@ -77,7 +78,7 @@ class Leadership:
         self.proofs = FenceTracker()
         self._in_use_backoff = GroupBackoff()
         self._failover_backoff = GroupBackoff()
-        self._retry_backoff = GroupBackoff()
+        self._retries: defaultdict[str, GroupRetries] = defaultdict(GroupRetries)
         self._operator_placed: dict[str, tuple[int, float]] = {}
         self._evidence = Stopwatch()
         self._repaired = Stopwatch()
@@ -111,8 +112,8 @@ class Leadership:
             self._leaving,
             self._in_use_backoff,
             self._failover_backoff,
-            self._retry_backoff,
-            self._operator_placed,
+            retries=self._retries,
+            operator_placed=self._operator_placed,
             configured_s=configured_s,
             retimed_at=self._retimed_at,
             cold_start=self._cold_start,
@@ -222,7 +223,6 @@ class Leadership:
         self.proofs.record_plan(now, draft.fences, draft.confirmed, draft.ordered, draft.refuted)
         self._in_use_backoff.record_attempt(now, draft.stop_aborted)
         self._failover_backoff.record_attempt(now, draft.failed_over, cluster.recovery.window_s)
-        self._retry_backoff.record_attempt(now, draft.failed, _RETRY_S)
         self.dirty = bool(draft.ordered)
         if draft.ledger.version == ledger.version:
             self._send_replies(draft.replies)

@@ -1,5 +1,6 @@
 """The input (`LeaderView`) and the output (`PlanDraft`) of the leader's planning."""
 
+from collections import defaultdict
 from dataclasses import field
 from typing import Mapping, Optional
 
@@ -16,6 +17,7 @@ from sundog.core.messages.effects import Effect, Fence
 from sundog.core.messages.frames import Told
 from sundog.core.placement.manual_start import ColdStart
 from sundog.core.placement.node_load import LoadIndex
+from sundog.core.recovery.retries import GroupRetries
 from sundog.records import dataclass
 
 
@@ -51,7 +53,7 @@ class LeaderView:
     failover_backoff: GroupBackoff = field(
         default_factory=GroupBackoff
     )  # for groups that have failed over because they were unhealthy
-    retry_backoff: GroupBackoff = field(default_factory=GroupBackoff)  # for groups that have failed on all their nodes
+    retry_backoff: GroupBackoff = field(default_factory=GroupBackoff)  # unused; part of the released interface
     #: Groups that an operator has placed: the epoch, and when this leader first saw it.
     operator_placed: dict[str, tuple[int, float]] = field(default_factory=dict)
     configured_s: float = 0.0  # `timing.timeout` as configured; `cluster` has the active value
@@ -66,6 +68,7 @@ class LeaderView:
     repaired: Stopwatch = field(default_factory=Stopwatch)
     # the groups for which this leader has accepted a request that names a manual standby
     takeover_requests: set[str] = field(default_factory=set)
+    retries: defaultdict[str, GroupRetries] = field(default_factory=lambda: defaultdict(GroupRetries))  # by group
 
     def formats_by_node(self) -> dict[str, int]:
         """Return the newest ledger format that each node has announced in its heartbeats."""
@@ -98,7 +101,7 @@ class PlanDraft:
     failed_over: set[str] = field(
         default_factory=set
     )  # groups that fail over because they are unhealthy (`failover.backoff_key`)
-    failed: set[str] = field(default_factory=set)  # groups that wait because they have failed on all their nodes
+    failed: set[str] = field(default_factory=set)  # unused; part of the released interface
     windows: set[str] = field(default_factory=set)  # groups whose failback window is open
     vacated: set[str] = field(default_factory=set)  # nodes that are about to be removed from the cluster
     waits: str = ""  # the reason why a change of the voters has to wait

@@ -90,19 +90,13 @@ def _force_import_if_alone(view: LeaderView, draft: PlanDraft, entry: GroupEntry
 def _retry_failed_group(
     view: LeaderView, draft: PlanDraft, group: Group, nodes: group_placement.NodeConditions
 ) -> None:
-    """Retry a group that has failed on all its nodes, with backoff.
+    """Retry a group that has failed on all its nodes (core/recovery/retries.py).
 
     Such a group probably lacks something external, which may return long before the failures expire.
     """
-    node = (
-        None
-        if view.retry_backoff.is_waiting(view.now, group.name)
-        else group_placement.choose_retry_node(group, nodes, draft.ledger)
-    )
-    if node is None:
-        return
-    draft.failed.add(group.name)
-    if view.retry_backoff.has_just_ended(view.now, group.name):
+    able = group_placement.list_retry_nodes(group, nodes, draft.ledger)
+    node = view.retries[group.name].choose_start(view.now, draft.entry(group.name), able)
+    if node is not None:
         entry = manual_standbys.with_origin(group, draft.entry(group.name))
         entry = state_transitions.begin_start(
             entry, node, draft.ledger.members[node].boot_id, (Cause(codes.RETRIED),), group.holds

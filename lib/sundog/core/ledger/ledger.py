@@ -70,6 +70,8 @@ class Failure:
     bad_monitors: tuple[str, ...] = field(default=(), metadata=formats.IN_THIRD)
     # after a failed start: the `failovers` of the record that this one has replaced
     earlier_failovers: int = field(default=0, metadata=formats.IN_FOURTH)
+    # It belongs to a retry (core/recovery/retries.py), for which no write of a replica is given up.
+    is_retry: bool = field(default=False, metadata=formats.IN_FIFTH)
 
     @property
     def failovers(self) -> int:

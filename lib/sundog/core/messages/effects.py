@@ -80,6 +80,7 @@ class Activate:
 
     group: str
     permit: Permit
+    dispensable: tuple[str, ...] = ()  # the start succeeds without these resources, if another application runs
 
 
 @dataclass(frozen=True)

@@ -144,6 +144,7 @@ class ResourceUnhealthy:
     resource: str
     result: CheckResult
     monitor: str = ""  # the monitor that detected the failure; empty for the resource's own health check
+    has_passed: bool = field(default=False, compare=False)  # that check has had a good result in this epoch
 
 
 @dataclass(frozen=True)

@@ -79,6 +79,8 @@ class GroupReport:
     cause: str = field(default="", metadata=formats.IN_THIRD)  # failure_causes.HOST_FAULT or DEPENDENCY, or empty
     devices: Mapping[str, PoolDevices] = field(default_factory=dict, metadata=formats.IN_THIRD)  # as in GroupEntry
     is_interrupted: bool = field(default=False, metadata=formats.IN_FOURTH)  # as in GroupEntry
+    outage: str = field(default="", metadata=formats.IN_FIFTH)  # retries.DOWN or IMPAIRED if restarts do not help
+    has_served: bool = field(default=False, metadata=formats.IN_FIFTH)  # the failed resource has worked in this epoch
 
     @property
     def finding(self) -> Cause:

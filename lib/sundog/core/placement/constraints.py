@@ -113,7 +113,7 @@ def storage_objection(group: Group, node: str, nodes: NodeConditions, ledger: Le
     if reason or entry.replica is None or entry.replica.source not in group.pool_nodes:
         return reason or replica_objection(group, node, nodes, entry)
     is_source_able = any(
-        not _host_objection(group, other, nodes, entry)
+        not _host_objection(group, other, nodes, failure_records.without_retried(entry))
         and not _pool_objection(group, other, nodes, ledger)
         and not manual_objection(group, other, nodes, entry)
         for other in group.pool_nodes
@@ -178,7 +178,7 @@ def replica_objection(group: Group, node: str, nodes: NodeConditions, entry: Gro
         source in group.nodes
         and source not in nodes.down
         and group.name not in nodes.not_ready.get(source, _NONE)
-        and all(failure.node != source for failure in entry.failures)
+        and all(failure.node != source for failure in failure_records.without_retried(entry).failures)
         and not manual_objection(group, source, nodes, entry)
     )
     return data_placement.data_objection(

@@ -166,25 +166,27 @@ def _would_displace(group: Group, nodes: NodeConditions, ledger: Ledger) -> bool
 
 
 def choose_retry_node(group: Group, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
-    """Choose a node to retry an unplaced group: the one with the oldest failure, among those ruled out only by that
-    failure.
-    """
+    """Return the first of `list_retry_nodes`, or None."""
+    return next(iter(list_retry_nodes(group, nodes, ledger)), None)
+
+
+def list_retry_nodes(group: Group, nodes: NodeConditions, ledger: Ledger) -> list[str]:
+    """Return the nodes on which an unplaced group could start now, but for its failures."""
     entry = ledger.groups.get(group.name, NEW_ENTRY)
     if constraints.groups_to_wait_for(group, ledger):
-        return None
+        return []
     without_failures = ledger.with_group(group.name, failure_records.clear_failures(entry))
-    candidates = data_placement.rank_by_data(entry, [failure.node for failure in entry.failures])
-    return next(
-        (
-            node
-            for node in candidates
-            if objection(group, node, nodes, without_failures) is None
-            and not data_placement.awaits_final(entry, node)
-            and not data_placement.awaits_source(entry, node)
-            and not pool_ties.start_waits_for(group, node, ledger)
-        ),
-        None,
-    )
+    able = [
+        node
+        for node in data_placement.rank_by_data(entry, [failure.node for failure in entry.failures])
+        if objection(group, node, nodes, without_failures) is None
+        and not data_placement.awaits_final(entry, node)
+        and not data_placement.awaits_source(entry, node)
+        and not pool_ties.start_waits_for(group, node, ledger)
+    ]
+    # Only a source that cannot run the group at all leaves standbys that lack writes. The newest one takes over.
+    complete = [node for node in able if not data_placement.is_lossy_failover(entry, node)]
+    return complete or list(data_placement.rank_by_history(entry, able, nodes.copies.get(group.name, {}))[:1])
 
 
 def drain_order(groups: Iterable[Group], node: str, cluster: Cluster) -> list[Group]:

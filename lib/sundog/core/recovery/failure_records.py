@@ -8,7 +8,7 @@ from dataclasses import replace
 from typing import Optional
 
 from sundog.config.model import Group, Resource, Steps, Watch
-from sundog.core.cause.codes import NO_CAUSE, RESOURCE_FAILED, Cause
+from sundog.core.cause.codes import NO_CAUSE, RESOURCE_FAILED, RETRIED, Cause
 from sundog.core.cause.truncation import truncate_with_remedy
 from sundog.core.ledger import failure_causes
 from sundog.core.ledger.ledger import Failure, GroupEntry, Ledger
@@ -79,7 +79,12 @@ def recheck_period_s(group: Group, resource: Resource) -> float:
 
 
 def add_failure(
-    entry: GroupEntry, node: str, finding: Cause, ran: bool = False, cause: str = failure_causes.UNCHECKED
+    entry: GroupEntry,
+    node: str,
+    finding: Cause,
+    ran: bool = False,
+    cause: str = failure_causes.UNCHECKED,
+    is_retry: bool = False,
 ) -> GroupEntry:
     """Return the entry with one more failure on `node`. `ran` means that the group was online there."""
     before = next((recorded.count for recorded in entry.failures if recorded.node == node), 0)
@@ -91,7 +96,15 @@ def add_failure(
     if not ran:
         earlier = sum(recorded.failovers for recorded in counted_failures(entry) if recorded.node == node)
         failure = replace(failure, earlier_failovers=earlier)
-    return replace(entry, failures=(*others, failure))
+        follows_retry = any(recorded.is_retry and recorded.epoch == entry.epoch - 1 for recorded in entry.failures)
+        is_retry = follows_retry or entry.cause.code == RETRIED
+    return replace(entry, failures=(*others, replace(failure, is_retry=is_retry)))
+
+
+def without_retried(entry: GroupEntry) -> GroupEntry:
+    """Return the entry with only the failures that justify a start on a replica that lacks writes."""
+    is_retried = any(failure.is_retry and failure.epoch == entry.epoch for failure in entry.failures)
+    return replace(entry, failures=()) if is_retried else entry
 
 
 def trim_details(ledger: Ledger) -> Ledger:

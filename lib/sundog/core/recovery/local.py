@@ -2,7 +2,7 @@
 
 The owner restarts an unhealthy resource together with its dependents, as often as its restart limit allows within the
 window. When the limit is reached, or a restart cannot help, the owner reports the failure in `GroupReport.finding`, and
-the leader may fail the group over. If the group stays, restarts resume as earlier ones leave the window.
+the leader may fail the group over. If the group stays, core/recovery/retries.py decides on further restarts.
 
 A monitor with `restart_scope: group` extends the restart to the group's other resources. It counts as one restart of
 the monitor's resource.
@@ -20,8 +20,9 @@ from sundog.config.model import Group, Resource
 from sundog.core.cause.codes import NO_CAUSE, RESOURCE_FAILED, Cause
 from sundog.core.messages.check_result import CheckResult, failed_check
 from sundog.core.messages.events import GroupFailed, ResourceHealthy, ResourceUnhealthy, Restarted
-from sundog.core.recovery import failure_records
+from sundog.core.recovery import failure_records, retries
 from sundog.core.recovery.restart_limit import RestartBudget, extend_window
+from sundog.core.recovery.retries import transitive_dependencies as transitive_dependencies
 from sundog.kinds import MOVE, RESET, RESTART, RecoveryAction
 from sundog.messages import join, msg
 from sundog.records import dataclass
@@ -45,6 +46,7 @@ class ResourceFailure:
     grace_until: Optional[float] = None
     monitor: str = ""  # the monitor that detected the failure; empty for the resource's own health check
     restart_error: str = ""  # the error of the last restart
+    has_passed: bool = False  # as in ResourceUnhealthy
 
     def to_cause(self, resource: str) -> Cause:
         reason = self.result.message
@@ -81,6 +83,8 @@ class LocalRecovery:
         self._restarting: dict[str, str] = {}  # group -> the resource that is being restarted
         self._group_resources: dict[str, tuple[str, ...]] = {}  # group -> what else that restart includes
         self._reported_groups: set[str] = set()  # the groups for which a failure is reported to the leader
+        self._online_at: dict[str, float] = {}  # by group, unless it was adopted
+        self._retries: dict[str, dict[str, retries.ResourceRetries]] = {}  # group -> resource
 
     @property
     def has_failures(self) -> bool:
@@ -95,7 +99,17 @@ class LocalRecovery:
             )
         )
 
+    def _retries_of(self, group: str, resource: str) -> retries.ResourceRetries:
+        known = self._retries.setdefault(group, {})
+        if resource not in known:
+            known[resource] = retries.ResourceRetries(self._online_at.get(group, _NEVER))
+        return known[resource]
+
     # ---- events
+
+    def record_online(self, now: float, group: str) -> None:
+        self._online_at[group] = now
+        self._retries.pop(group, None)
 
     def record_failure(self, event: ResourceUnhealthy) -> bool:
         """Record a failed health check.
@@ -103,7 +117,7 @@ class LocalRecovery:
         Return whether the failure is new, which it is not after an unsuccessful restart.
         """
         old = self._failures.get(event.group, {}).get(event.resource)
-        new = ResourceFailure(event.result, monitor=event.monitor)
+        new = ResourceFailure(event.result, monitor=event.monitor, has_passed=event.has_passed)
         if old is not None and event.result.action == RESTART:
             new = replace(new, grace_until=old.grace_until)
         self._unsuccessful_restarts.setdefault((event.group, event.resource), 0)
@@ -118,6 +132,7 @@ class LocalRecovery:
 
     def record_unit_failure(self, now: float, event: GroupFailed) -> None:
         """Record that the unit of a resource has failed. It was already restarted, so a failover is tried first."""
+        self._retries_of(event.group, event.resource).is_stopped = True
         self._put(
             event.group, event.resource, ResourceFailure(failed_check(event.reason), True, now + self._patience_s)
         )
@@ -127,6 +142,7 @@ class LocalRecovery:
 
         Return whether the resource had failed, even if its verification period is already over.
         """
+        self._retries_of(event.group, event.resource).record_healthy()
         had_failed = self._unsuccessful_restarts.pop((event.group, event.resource), None) is not None
         if event.resource not in self._failures.get(event.group, {}):
             return had_failed
@@ -149,11 +165,13 @@ class LocalRecovery:
                 if resource.name in failures and (
                     resource.name in restarted or event.resource in transitive_dependencies(group, resource)
                 ):
+                    self._retries_of(group.name, resource.name).record_start(now)
                     failures[resource.name] = replace(
                         failures[resource.name],
                         healthy_at=now + failure_records.verification_period_s(group, resource),
                     )
         elif event.resource in failures:
+            self._retries_of(event.group, event.resource).record_failed_restart(now)
             failures[event.resource] = replace(failures[event.resource], restart_error=event.reason)
         return True
 
@@ -191,18 +209,26 @@ class LocalRecovery:
             if (group.name, resource.name) in self._unsuccessful_restarts:
                 self._unsuccessful_restarts[group.name, resource.name] = 0
             if resource.name in failures and failures[resource.name].result.action == RESTART:
-                until = now + failure_records.recheck_period_s(group, resource)
+                history = self._retries_of(group.name, resource.name)
+                history.has_outlasted_fault = True
+                until = now if history.is_stopped else now + failure_records.recheck_period_s(group, resource)
                 failures[resource.name] = replace(failures[resource.name], grace_until=until)
 
     def take_restart(self, now: float, group: Group, resource: str) -> bool:
         """Count a restart by the service manager. Return False if the restart limit is reached."""
-        return self._budgets[group.name, resource].take_restart(
-            now, failure_records.recovery_settings(group, resource, "")
-        )
+        steps = failure_records.recovery_settings(group, resource, "")
+        is_allowed = self._budgets[group.name, resource].take_restart(now, steps)
+        if is_allowed:
+            self._retries_of(group.name, resource).record_start(now)
+            self._retries_of(group.name, resource).record_healthy()
+        else:
+            self._retries_of(group.name, resource).is_stopped = True
+        return is_allowed
 
     def forget(self, group: str) -> None:
         """Forget the failures of a group that is no longer online here. Its restarts still count against the limit."""
         self._failures.pop(group, None)
+        self._retries.pop(group, None)
         self._unsuccessful_restarts = {
             key: count for key, count in self._unsuccessful_restarts.items() if key[0] != group
         }
@@ -237,11 +263,13 @@ class LocalRecovery:
         stays: bool,
         suspended: AbstractSet[str] = frozenset(),
         keeps_pools: bool = False,
+        is_explained: bool = False,
     ) -> RecoveryDecision:
         """Decide which resource of the group to restart now, and which failure to report.
 
         `stays` means that the leader has decided against a failover. Failures of the resources and monitors in
         `suspended` start no recovery. With `keeps_pools`, a failure is reported if its restart would export a pool.
+        `is_explained` means that a required group is failing.
         """
         failures = self._failures.get(group.name, {})
         for name in [
@@ -250,25 +278,33 @@ class LocalRecovery:
             self._drop(group.name, name)
         if suspended:
             failures = {name: failure for name, failure in failures.items() if failure.monitor not in suspended}
+        for name, failure in failures.items():
+            if failure.healthy_at is None:
+                self._retries_of(group.name, name).record_failure(now, failure.has_passed)
+        stopped = {name for name in failures if self._retries_of(group.name, name).is_stopped}
         root_failures = [
             resource
             for resource in group.resources
             if resource.name not in suspended
-            if resource.name in failures and not transitive_dependencies(group, resource).intersection(failures)
+            if resource.name in failures and not _awaits_dependency(group, resource, failures, stopped)
         ]
         # Any restart includes the units that have failed.
         is_pinned = keeps_pools and not _pools_and_their_dependencies(group).isdisjoint(failures)
         decisions = {
-            resource.name: self._decide_resource(now, group, resource, failures[resource.name], stays, is_pinned)
+            resource.name: self._decide_resource(
+                now, group, resource, failures[resource.name], stays, is_pinned, is_explained
+            )
             for resource in root_failures
         }
         chosen = next((decision for decision in decisions.values() if decision.restart), None)
         if chosen is not None and may_restart and group.name not in self._restarting:
             self._restarting[group.name] = chosen.restart
             self._budgets[group.name, chosen.restart].record_restart(now)
+            if chosen.action == MOVE:
+                self._retries_of(group.name, chosen.restart).record_retry(now)
             if (group.name, chosen.restart) in self._unsuccessful_restarts:
                 self._unsuccessful_restarts[group.name, chosen.restart] += 1
-            after = self.decide(now, group, False, stays, suspended, keeps_pools)
+            after = self.decide(now, group, False, stays, suspended, keeps_pools, is_explained)
             included = self._select_group_resources(group, chosen.restart_cause.monitor, suspended, keeps_pools)
             self._group_resources[group.name] = included
             return RecoveryDecision(chosen.restart, chosen.restart_cause, after.finding, after.action, included)
@@ -283,11 +319,29 @@ class LocalRecovery:
         subject = max(
             (name for name, decision in decisions.items() if decision.finding.resource),
             default="",
-            key=lambda name: (_SEVERITY[decisions[name].action], failures[name].result.action != RESTART),
+            key=lambda name: (
+                _SEVERITY[decisions[name].action],
+                failures[name].result.action != RESTART,
+                name in stopped,
+            ),
         )
         reported = decisions.get(subject, RecoveryDecision())
         (self._reported_groups.add if subject else self._reported_groups.discard)(group.name)
         return RecoveryDecision("", NO_CAUSE, reported.finding, reported.action)
+
+    def assess_outage(self, now: float, group: Group, decision: RecoveryDecision) -> tuple[str, bool]:
+        """Return `outage` and `has_served` for the GroupReport with this decision's finding."""
+        name = decision.finding.resource
+        if not name or decision.action not in (RESTART, MOVE):
+            return "", False
+        failures = self._failures[group.name]
+        history = self._retries_of(group.name, name)
+        steps = failure_records.recovery_settings(group, name, decision.finding.monitor)
+        if not history.needs_other_node(now, steps.restarts > 0 and failures[name].result.action == RESTART):
+            return "", history.has_served
+        stopped = {other for other in failures if self._retries_of(group.name, other).is_stopped}
+        is_down = history.is_stopped and not retries.has_working_part(group, stopped)
+        return retries.DOWN if is_down else retries.IMPAIRED, history.has_served
 
     def _select_group_resources(
         self, group: Group, monitor: str, suspended: AbstractSet[str], keeps_pools: bool
@@ -305,7 +359,14 @@ class LocalRecovery:
         return tuple(resource.name for resource in group.resources if resource.name not in kept)
 
     def _decide_resource(
-        self, now: float, group: Group, resource: Resource, failure: ResourceFailure, stays: bool, is_pinned: bool
+        self,
+        now: float,
+        group: Group,
+        resource: Resource,
+        failure: ResourceFailure,
+        stays: bool,
+        is_pinned: bool,
+        is_explained: bool,
     ) -> RecoveryDecision:
         """Decide whether to restart one unhealthy resource, and which recovery action to propose for it."""
         key = group.name, resource.name
@@ -319,7 +380,9 @@ class LocalRecovery:
         if not (exhausted or is_waiting) and self._unsuccessful_restarts.get(key, 0) >= steps.restarts:
             # Slow restarts leave the window as fast as they are made, and would otherwise never reach the limit.
             budget.exhaust(now, steps)
-        can_restart = budget.has_restart(now, steps) and failure.result.action == RESTART and not is_pinned
+        history = self._retries_of(*key)
+        is_restartable = steps.restarts > 0 and failure.result.action == RESTART and not is_pinned
+        can_restart = budget.has_restart(now, steps) and is_restartable
         if not (exhausted or is_waiting or can_restart):
             failure = self._failures[group.name][resource.name] = replace(failure, is_reported=True, grace_until=None)
         is_verifying = is_waiting or failure.grace_until is not None
@@ -329,8 +392,13 @@ class LocalRecovery:
         elif action == RESTART and not can_restart:
             action = MOVE
         finding = failure.to_cause(resource.name)
+        is_due = can_restart and (stays or now >= failure.restart_at)
+        if is_explained and not history.is_stopped:
+            is_due = is_due and not history.has_outlasted_fault
+        elif is_restartable and stays:
+            is_due = is_due or history.is_due(now, steps)
         return RecoveryDecision(
-            resource.name if can_restart and not is_waiting and (stays or now >= failure.restart_at) else "",
+            resource.name if is_due and not is_waiting else "",
             finding,
             finding if failure.is_reported else NO_CAUSE,
             action,
@@ -345,13 +413,18 @@ def _pools_and_their_dependencies(group: Group) -> set[str]:
     return {name for pool in pools for name in (pool.name, *transitive_dependencies(group, pool))}
 
 
-def transitive_dependencies(group: Group, resource: Resource) -> set[str]:
-    """Return the names of the resources that this one depends on, directly or indirectly."""
-    dependencies: set[str] = set()
-    names = list(resource.needs)
-    while names:
-        name = names.pop()
-        if name not in dependencies:
-            dependencies.add(name)
-            names += [need for other in group.resources if other.name == name for need in other.needs]
-    return dependencies
+def _awaits_dependency(
+    group: Group, resource: Resource, failures: Mapping[str, ResourceFailure], stopped: AbstractSet[str]
+) -> bool:
+    """Return whether a needed resource is recovered first.
+
+    One that runs, and whose monitor still fails after its restarts, does not keep a stopped resource down.
+    """
+    needed = transitive_dependencies(group, resource).intersection(failures)
+    if resource.name not in stopped:
+        return bool(needed)
+    return any(
+        name in stopped or not (failure.monitor and failure.is_reported and failure.result.action == RESTART)
+        for name, failure in failures.items()
+        if name in needed
+    )

@@ -171,7 +171,7 @@ class GroupExecutor:
             self._held[order.group] = order if track.phase == IDLE else None
             if track.phase == IDLE:
                 return
-        self._handle_findings(track, track.activate(order.permit.epoch))
+        self._handle_findings(track, track.activate(order.permit.epoch, order.dispensable))
 
     def restart(self, order: Restart, cause: str = RESOURCE_RESTART) -> None:
         """Restart a resource and its dependents in order.

@@ -11,6 +11,7 @@ from typing import Collection, Mapping, Optional
 
 from sundog.config.model import Group
 from sundog.core.messages import events
+from sundog.core.recovery.retries import has_working_part
 from sundog.daemon.groups.adoption import adopt_units
 from sundog.daemon.groups.external_starts import ExternalStarts
 from sundog.daemon.groups.layered_stop import STUCK_S, LayeredStop, Leftovers, StopResult
@@ -64,6 +65,7 @@ class GroupStateMachine(PartialGroup):
         self._pausing = False  # the restart in progress ends in PAUSED
         self.pause_failure = ""  # why the last pause was aborted
         self._polled_at = 0.0
+        self._dispensable: Collection[str] = ()  # as in Activate
         self._begin_order()
 
     def _begin_order(self, left: Mapping[Unit, str] = {}) -> None:
@@ -140,13 +142,14 @@ class GroupStateMachine(PartialGroup):
             self.phase = IDLE if adoption.state is None else HELD
         return adoption.state
 
-    def activate(self, epoch: int) -> list[GroupAction]:
+    def activate(self, epoch: int, dispensable: Collection[str] = ()) -> list[GroupAction]:
         """Start the group. Units that failed while the daemon was down start again, with their dependents."""
         if self.phase == IDLE:
             self._outcomes.permitted = set()
         broken = self.failed_units() if self.phase == HELD else []
         self._outcomes.refusals, self._scope = {}, self._units
         self.phase = ACTIVATING
+        self._dispensable = dispensable
         self.epoch = epoch
         self._forget_absent()
         return self._clear_failures(broken)
@@ -349,7 +352,11 @@ class GroupStateMachine(PartialGroup):
         name = self.group.name
         awaited = self.states.keys() - self._not_awaited(self._restarted_resource)
         failed = [unit for unit in self.failed_units() if unit in awaited]
-        if failed and self._enabled_seen:
+        if failed and self._enabled_seen and self._can_serve_without(failed):
+            absent = set().union(*(with_dependents(self.group, self.names[unit]) for unit in failed))
+            if all(self.states[unit].state == RUNNING for unit, one in self.names.items() if one not in absent):
+                return [*self._finish_start(True), *self.report_failed_unit()]
+        elif failed and self._enabled_seen:
             reason = self.describe_failure(failed[0], self._outcomes.start_failures())
             return self._finish_start(False, reason, self.names.get(failed[0], ""))
         if all(self.states[unit].state == RUNNING for unit in awaited):
@@ -368,6 +375,10 @@ class GroupStateMachine(PartialGroup):
                 ),
             )
         return []
+
+    def _can_serve_without(self, failed: list[Unit]) -> bool:
+        names = {self.names.get(unit, "") for unit in failed}
+        return self.phase == ACTIVATING and names.issubset(self._dispensable) and has_working_part(self.group, names)
 
     def _finish_start(self, ok: bool, reason: str = "", resource: str = "") -> list[GroupAction]:
         """Finish a start: the first start on this node, or one after a restart or an aborted stop."""

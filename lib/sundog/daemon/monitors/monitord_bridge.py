@@ -135,6 +135,7 @@ class HealthTracker:
         self._failures: dict[tuple[str, str], ReportedFailure] = {}
         self.good_at: dict[tuple[str, str], float] = {}  # when each check was last good, as far as reported
         self._network_faults: Mapping[tuple[str, str], NetworkFault] = {}
+        self._passed_in: dict[tuple[str, str], int] = {}  # the epoch in which each check was last good
         self._warned: dict[tuple[str, str], str] = {}
         self._unrecorded_format: Optional[int] = None  # the ledger format that keeps monitord from recording paths
         self._subscribers: list[asyncio.Event] = []
@@ -534,6 +535,7 @@ class HealthTracker:
         self._warn(key, result)
         if result.state == GOOD:
             self._first_results.record_good(*key)
+            self._passed_in[key] = online.epoch
             self.bad_results.end(*key)
         if result.identities and (before is None or before.identities != result.identities):
             self._submit(IdentitiesFound(online.group.name, result.identities))
@@ -586,7 +588,9 @@ class HealthTracker:
         elif failure is not None and not failure.is_same_failure(reported):
             self._failures[key] = failure
             self.on_result(online.group.name)  # before the recovery discards the result
-            self._submit(ResourceUnhealthy(*key, failure.result, failure.by if failure.by in monitors else ""))
+            monitor = failure.by if failure.by in monitors else ""
+            has_passed = self._passed_in.get((online.group.name, failure.by)) == online.epoch
+            self._submit(ResourceUnhealthy(*key, failure.result, monitor, has_passed))
         elif failure is None and reported is not None and reported.by == good_check:
             if track is not None and track.has_failed(resource):
                 return  # The leftovers of a failed start may pass a check, but only another start repairs the unit.

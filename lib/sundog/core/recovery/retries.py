@@ -1,0 +1,236 @@
+"""The rule for retries: limits protect a service that runs, and never keep a dead one down.
+
+`recovery.restarts` and `recovery.moves` decide when recovery escalates. Whatever is attempted beyond them is a retry.
+Retries follow each other after pauses that double from FIRST_PAUSE_S to LONGEST_PAUSE_S. A pause counts from the
+beginning of an attempt, so a slow attempt does not lengthen the time until the next.
+
+The owner retries a failed resource (`ResourceRetries`). The leader retries a group in rounds (`GroupRetries`), and each
+round tries every node once. A fault that passes on any one node is thus noticed within one pause.
+
+A retry may also do harm, so there are three restrictions:
+
+* A limit of 0 forbids its action, and a written `final` makes both limits strict.
+* A move interrupts whatever still works. A group in which something may work gets one round for each outage.
+* A server that starts but fails its check may only be slow, or the check may be wrong. Its pauses keep doubling.
+
+All state is in memory, and times are seconds on one node's clock. A new leader or coordinator begins with the shortest
+pause.
+"""
+
+from typing import Collection, Optional, Sequence
+
+from sundog.config.model import Group, Resource, Steps
+from sundog.core.ledger.ledger import GroupEntry
+
+FIRST_PAUSE_S = 5.0
+#: This leaves a third of a minute for the start, and for the groups that wait for it.
+LONGEST_PAUSE_S = 40.0
+#: A resource that stops sooner after its start has not recovered.
+_STABLE_S = 60.0
+#: A failure that no restart addresses must last this long before it moves a group beyond its limit.
+_LASTING_S = 20.0
+#: The pauses begin anew after this long without a retry.
+_FORGET_S = 300.0
+_NEVER = float("-inf")
+
+#: The values of `GroupReport.outage`. Local recovery has failed, and either no application of the group runs, or one
+#: may still serve.
+DOWN = "down"
+IMPAIRED = "impaired"
+
+#: The resource types that serve no client by themselves.
+_SUPPORTING_TYPES = ("dataset", "filesystem", "floating-ip", "hostname", "nas", "vnic", "zfs-replica", "zpool")
+
+
+def pause_s(retries: int, longest_s: float = LONGEST_PAUSE_S) -> float:
+    """Return the pause that follows this many retries."""
+    return min(FIRST_PAUSE_S * 2.0 ** min(retries, 20), longest_s)
+
+
+def can_retry_restart(steps: Steps) -> bool:
+    return steps.restarts > 0 and not steps.has_strict_limits
+
+
+def can_retry_move(steps: Steps) -> bool:
+    return steps.moves > 0 and not steps.has_strict_limits
+
+
+def transitive_dependencies(group: Group, resource: Resource) -> set[str]:
+    """Return the names of the resources that this one depends on, directly or indirectly."""
+    dependencies: set[str] = set()
+    names = list(resource.needs)
+    while names:
+        name = names.pop()
+        if name not in dependencies:
+            dependencies.add(name)
+            names += [need for other in group.resources if other.name == name for need in other.needs]
+    return dependencies
+
+
+def has_working_part(group: Group, stopped: Collection[str]) -> bool:
+    """Return whether an application of the group runs without these resources.
+
+    A zone or a one-shot command that one of them needs only prepares for it.
+    """
+    needed = {name for one in group.resources if one.name in stopped for name in one.needs}
+    return any(
+        _is_application(one)
+        and not (one.name in needed and (one.type == "zone" or getattr(one.params, "oneshot", None) == "true"))
+        and transitive_dependencies(group, one).union([one.name]).isdisjoint(stopped)
+        for one in group.resources
+    )
+
+
+def _is_application(resource: Resource) -> bool:
+    return resource.type not in _SUPPORTING_TYPES
+
+
+def list_dispensable(group: Group, entry: GroupEntry, node: str) -> tuple[str, ...]:
+    """Return the resources whose failed start leaves the rest of the group online on this node.
+
+    The group has already run there without them, and a failover must not leave it worse off than it was.
+    """
+    failed = {failure.resource for failure in entry.failures if failure.node == node and failure.was_online}
+    if entry.is_unhealthy:
+        failed.add(entry.cause.resource)
+    # A start must have taken over its data before the ledger has the group online.
+    dispensable = tuple(
+        one.name for one in group.resources if _is_application(one) and not _is_needed_by_storage(group, one)
+    )
+    return dispensable if failed.intersection(dispensable) else ()
+
+
+def _is_needed_by_storage(group: Group, resource: Resource) -> bool:
+    storage = (one for one in group.resources if one.type in ("zpool", "zfs-replica"))
+    return any(resource.name in transitive_dependencies(group, one) for one in storage)
+
+
+class _Pauses:
+    """The growing pauses between the retries of one resource or group."""
+
+    def __init__(self) -> None:
+        self._count = 0
+        self.began_at = _NEVER
+
+    def record_retry(self, now: float) -> None:
+        self._count = self._count + 1 if now < self.began_at + _FORGET_S else 1
+        self.began_at = now
+
+    def is_due(self, now: float, failed_at: float) -> bool:
+        """The rest after a failure lets the leader move the group first, and lets commands report the failure."""
+        return now >= max(self.began_at + pause_s(self._count), failed_at + FIRST_PAUSE_S)
+
+
+class ResourceRetries:
+    """What the restarts of one resource have achieved since its group came online on this node."""
+
+    def __init__(self, started_at: float = _NEVER) -> None:
+        self.is_stopped = False  # it is known not to run
+        self.has_served = False  # it has worked here, so failures on other nodes belong to an earlier outage
+        # It was unhealthy when an outside fault seemed to end. If that fault returns, restarts would only interrupt it.
+        self.has_outlasted_fault = False
+        self._pauses = _Pauses()
+        self._started_at = started_at
+        self._failed_at: Optional[float] = None  # None while it is healthy, or a restart may still help
+        self._ran_s = 0.0  # from its last start to its failure
+        self._has_failed_restart = False
+        self._starts_in_vain = 0  # successful starts since its last good result
+
+    def record_failure(self, now: float, has_passed: bool) -> None:
+        """Record that the resource is unhealthy. `has_passed` means that the failed check was once good here."""
+        if self._failed_at is None:
+            self._failed_at = now
+            self._ran_s = now - self._started_at
+            self.has_served |= self._ran_s >= _STABLE_S if self.is_stopped else has_passed and self._has_run()
+
+    def _has_run(self) -> bool:
+        return self._ran_s >= FIRST_PAUSE_S
+
+    def record_retry(self, now: float) -> None:
+        self._pauses.record_retry(now)
+
+    def record_start(self, now: float) -> None:
+        self.is_stopped = False
+        self._has_failed_restart = False
+        self._started_at = now
+        self._failed_at = None
+        self._starts_in_vain += 1
+
+    def record_failed_restart(self, now: float) -> None:
+        self.has_served |= self._has_run()
+        self.is_stopped = True
+        self._has_failed_restart = True
+        self._failed_at = now
+        self._starts_in_vain = 0
+
+    def record_healthy(self) -> None:
+        self.has_outlasted_fault = False
+        self.is_stopped = False
+        self._has_failed_restart = False
+        self._failed_at = None
+        self._starts_in_vain = 0
+
+    def is_due(self, now: float, steps: Steps) -> bool:
+        """Return whether the resource is restarted now, although it has reached its limit."""
+        if self._failed_at is None or not can_retry_restart(steps):
+            return False
+        if not self.is_stopped and now < self._started_at + pause_s(self._starts_in_vain, steps.restart_window_s):
+            return False
+        return self._pauses.is_due(now, self._failed_at)
+
+    def needs_other_node(self, now: float, is_restartable: bool) -> bool:
+        """Return whether recovery on this node has failed."""
+        if self._failed_at is None:
+            return False
+        if not is_restartable:
+            return self.is_stopped or now >= self._failed_at + _LASTING_S
+        if self.is_stopped:
+            return self._has_failed_restart or self._ran_s < _STABLE_S
+        return self._starts_in_vain > 0
+
+
+class GroupRetries:
+    """The rounds in which the leader tries the nodes of one group."""
+
+    def __init__(self) -> None:
+        self._pauses = _Pauses()
+        self._first_epoch = 0  # of the current round
+        self._tried: set[str] = set()
+        self._offline_at = (0, _NEVER)  # the latest epoch after which no node could run the group, and since when
+        self._served_epoch = 0
+
+    def begin_round(self, first_epoch: int) -> None:
+        """Disregard the failures from before this epoch."""
+        self._first_epoch = first_epoch
+        self._tried = set()
+
+    def choose_start(self, now: float, entry: GroupEntry, able: Sequence[str]) -> Optional[str]:
+        """Return the node of `able` on which an offline group starts now, or None."""
+        if self._offline_at[0] != entry.epoch:
+            self._offline_at = entry.epoch, now
+        return self._choose_node(now, entry, able, self._pauses.is_due(now, self._offline_at[1]))
+
+    def choose_move(
+        self, now: float, entry: GroupEntry, able: Sequence[str], is_down: bool, has_served: bool
+    ) -> Optional[str]:
+        """Return the node of `able` to which an online group moves now, beyond its limits, or None."""
+        is_due = self._pauses.is_due(now, _NEVER)
+        if able and has_served and self._served_epoch != entry.epoch:
+            if not is_due:
+                return None
+            self._served_epoch = entry.epoch
+            self._pauses.record_retry(now)
+            self.begin_round(entry.epoch)
+        return self._choose_node(now, entry, able, is_down and is_due)
+
+    def _choose_node(self, now: float, entry: GroupEntry, able: Sequence[str], may_repeat: bool) -> Optional[str]:
+        """Take the round's next node: one without a failure, or else the one with the oldest."""
+        self._tried.update(failure.node for failure in entry.failures if failure.epoch >= self._first_epoch)
+        if able and may_repeat and self._tried.issuperset(able):
+            self._pauses.record_retry(now)
+            self.begin_round(entry.epoch + 1)
+        order = {failure.node: position for position, failure in enumerate(entry.failures)}
+        node = min((one for one in able if one not in self._tried), key=lambda one: order.get(one, -1), default=None)
+        if node is not None:
+            self._tried.add(node)
+        return node
