@@ -26,6 +26,8 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(600)]
 FIRST = "686187b5c8fc1bf045db36af34c12ee2aba9879b"
 SECOND = "f176ad1b9b17b8b1fc03bf9baee842e5ba656a73"
 THIRD = "b542f470eea508587333fdb01588e778faf58f70"
+FOURTH = "217b95d7a60746c37b9712b391cfc786df06b738"
+BUILDS_OF_010 = (FIRST, SECOND)
 NET = 99
 NODES = ("n1", "n2", "n3")
 #: The services that the package restarts at an upgrade (pkg/build).
@@ -170,12 +172,14 @@ def missing_reports(site: Site) -> set:
 
 
 @pytest.mark.parametrize(
-    "commit", [FIRST, SECOND, pytest.param(THIRD, marks=pytest.mark.smoke)], ids=["first", "second", "third"]
+    "commit",
+    [FIRST, SECOND, THIRD, pytest.param(FOURTH, marks=pytest.mark.smoke)],
+    ids=["first", "second", "third", "fourth"],
 )
 def test_rolling_upgrade_loses_no_client_request(old: Site, commit: str, tmp_path: Path) -> None:
     package = tmp_path / "package"
     image.install_product(package)
-    instance = "sundog/resource/exec:" + ("tcp,server" if commit == THIRD else "tcp.server")
+    instance = "sundog/resource/exec:" + ("tcp.server" if commit in BUILDS_OF_010 else "tcp,server")
     server = old.sh("n1", f"svcs -Hp {instance}").split("\n")[1].split()[1]
     booted = old.lab.init_pids()
     client = start_polling(old.lab, "n2", f"10.{NET}.0.100", 8000)
@@ -185,7 +189,7 @@ def test_rolling_upgrade_loses_no_client_request(old: Site, commit: str, tmp_pat
         upgrade(old, node, package)
         old.until(f"{node} is back", partial(has_new_coordinator, old, node, pid))
         assert old.owner(node) == "n1"
-        if node == "n3" and commit != THIRD:
+        if node == "n3" and commit in BUILDS_OF_010:
             old.until(
                 "n3 shows the missing reports as planned", lambda: missing_reports(old) == {("n1", True), ("n2", True)}
             )
@@ -210,7 +214,7 @@ def test_rolling_upgrade_loses_no_client_request(old: Site, commit: str, tmp_pat
             node, "svcprop -c -p general_ovr/modify_authorization sundog/group:tcp"
         )
         assert '-c "kill ' in unquote_value(old.sh(node, "svcprop -p stop/exec sundog/coordinator:default"))
-    if commit != THIRD:
+    if commit in BUILDS_OF_010:
         check_instance_names_of_an_added_group(old)
 
 

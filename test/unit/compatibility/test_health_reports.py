@@ -1,4 +1,4 @@
-"""Version 0.2.0 and this version read each other's health reports."""
+"""This version and each release since 0.2.0 read each other's health reports."""
 
 import json
 import subprocess
@@ -6,7 +6,6 @@ import sys
 
 import pytest
 
-from source_tree import extract_release
 from sundog.health.evidence import NodeReport
 from sundog.health.evidence_codec import read_report
 from sundog.health.problem import Problem
@@ -26,8 +25,9 @@ print(json.dumps(report._asdict()))
 """
 
 
-def test_a_released_peer_keeps_the_message_of_every_problem(tmp_path):
-    library = extract_release(tmp_path, "b542f470", "lib/sundog") / "lib"
+@pytest.mark.parametrize("release, code_of_data_errors", [(3, "report-missing"), (4, "pool-data-errors")])
+def test_a_released_peer_keeps_the_message_of_every_problem(release, code_of_data_errors, library_of):
+    library = library_of(release)
     problems = tuple(Problem(code, "tank", "n1", code, "") for code in PROBLEM_TYPES)
     report = NodeReport(problems, system_uuid="4214a3c8", refused_accounts=("5c2e8f1a7b30",), hypervisor="kvm")
     reply = subprocess.check_output(
@@ -35,4 +35,4 @@ def test_a_released_peer_keeps_the_message_of_every_problem(tmp_path):
     )
     codes = {problem.message: problem.code for problem in read_report(json.loads(reply)).problems}
     assert codes.keys() == PROBLEM_TYPES.keys()
-    assert codes["pool-data-errors"] == "report-missing"
+    assert codes["pool-data-errors"] == code_of_data_errors

@@ -2,6 +2,7 @@
 
 record.py wrote the lists in test/data/releases/ from the code of each release.
 format-1 is commit 686187b and format-2 is commit f176ad1, both of version 0.1.0. format-3 is b542f470, version 0.2.0.
+format-4 is 217b95d7, version 0.3.0.
 
     commands    programs, commands, options, and the number of arguments
     columns     the headings of the tables that the scenario in answers.py prints
@@ -28,6 +29,7 @@ import pytest
 
 from sundog.config import schema
 from unit.compatibility import answers, declared
+from unit.compatibility.releases import COMMITS
 
 TOP = Path(__file__).parents[3]
 RELEASES = TOP / "test/data/releases"
@@ -89,7 +91,7 @@ def test_every_released_field_and_column_is_still_answered(tmp_path):
 
 
 def test_all_releases_have_their_lists():
-    expected = {f"{release}-{name}" for release in ("format-1", "format-2", "format-3") for name in DECLARED + ANSWERED}
+    expected = {f"format-{release}-{name}" for release in COMMITS for name in DECLARED + ANSWERED}
     without_console = {"format-1-routes", "format-1-metrics"}
     assert expected - without_console <= {label(path) for path in recorded_files(DECLARED + ANSWERED)}
 

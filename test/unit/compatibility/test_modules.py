@@ -48,7 +48,12 @@ def find_missing(modules, library):
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("listing", "module_count"),
-    [("modules-format-1.txt", 209), ("modules-format-2.txt", 849), ("modules-format-3.txt", 1471)],
+    [
+        ("modules-format-1.txt", 209),
+        ("modules-format-2.txt", 849),
+        ("modules-format-3.txt", 1471),
+        ("modules-format-4.txt", 1672),
+    ],
 )
 def test_released_modules_and_their_names_can_be_imported(listing, module_count):
     modules = read_modules(listing)

@@ -8,17 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from source_tree import extract_release
-
 pytestmark = pytest.mark.slow
 
 HERE = Path(__file__).parent
 TOP = HERE.parents[2]
-
-
-@pytest.fixture(scope="module")
-def released_library(request, tmp_path_factory):
-    return extract_release(tmp_path_factory.mktemp("released"), request.param, "lib/sundog") / "lib"
 
 
 @pytest.fixture(scope="module")
@@ -33,21 +26,24 @@ def packaged_library(tmp_path_factory):
 
 
 @pytest.mark.parametrize(
-    "released_library, daemon, late_module",
+    "release, daemon, late_module",
     [
-        ("f176ad1", "sundog.daemon.main", "sundog.resource.parts.holding"),
-        ("f176ad1", "sundog.monitord.rounds", "sundog.resource.parts.holding"),
-        ("f176ad1", "sundog.alertd.main", "sundog.resource.parts.holding"),
-        ("b542f470", "sundog.daemon.main", "sundog.resource.parts.stop_blockers"),
-        ("b542f470", "sundog.monitord.main", "sundog.resource.parts.stop_blockers"),
-        ("b542f470", "sundog.alertd.main", "sundog.resource.parts.stop_blockers"),
-        ("b542f470", "sundog.replicad.main", "sundog.resource.parts.stop_blockers"),
+        (2, "sundog.daemon.main", "sundog.resource.parts.holding"),
+        (2, "sundog.monitord.rounds", "sundog.resource.parts.holding"),
+        (2, "sundog.alertd.main", "sundog.resource.parts.holding"),
+        (3, "sundog.daemon.main", "sundog.resource.parts.stop_blockers"),
+        (3, "sundog.monitord.main", "sundog.resource.parts.stop_blockers"),
+        (3, "sundog.alertd.main", "sundog.resource.parts.stop_blockers"),
+        (3, "sundog.replicad.main", "sundog.resource.parts.stop_blockers"),
+        (4, "sundog.daemon.main", "sundog.resource.parts.stop_blockers"),
+        (4, "sundog.monitord.main", "sundog.resource.parts.stop_blockers"),
+        (4, "sundog.alertd.main", "sundog.resource.parts.stop_blockers"),
+        (4, "sundog.replicad.main", "sundog.resource.parts.stop_blockers"),
     ],
-    indirect=["released_library"],
 )
-def test_late_imports_succeed_after_the_upgrade(released_library, daemon, late_module, packaged_library):
+def test_late_imports_succeed_after_the_upgrade(release, daemon, late_module, library_of, packaged_library):
     done = subprocess.run(
-        [sys.executable, "-I", HERE / "late_imports.py", released_library, packaged_library, daemon],
+        [sys.executable, "-I", HERE / "late_imports.py", library_of(release), packaged_library, daemon],
         capture_output=True,
         text=True,
         check=False,
