@@ -373,3 +373,20 @@ def test_the_name_of_an_address_object_has_up_to_31_letters_and_digits(host: Tar
     for name in ("a_b", "a-b", "1a", "a" * 32):
         host.fails(f"ipadm create-addr -t -T static -d -a {A} {interface}/{name}")
     host.do(f"ipadm create-addr -t -T static -d -a {A} {interface}/{'a' * 31}")
+
+
+@both
+@row("NETSTAT-01", "netstat.c, ire_report_item_v4")
+def test_the_gateway_of_a_connected_network_is_the_own_address_in_it(host: Target, interface: str) -> None:
+    for name, address in (("a", A), ("b", "198.51.100.10/24")):
+        host.do(f"ipadm create-addr -t -T static -a {address} {interface}/{name}")
+        wait_for_dad(host, f"{interface}/{name}")
+    rows = [line.split() for line in host.do("netstat -rn").splitlines()]
+    assert ["198.51.100.10", "U", interface] in [[*fields[1:3], *fields[5:]] for fields in rows]
+
+
+@both
+@row("NETSTAT-02", "netstat.c, ire_report_item_v6")
+def test_the_routes_include_ipv6_without_an_option(host: Target) -> None:
+    table = host.do("netstat -rn").partition("Routing Table: IPv6")[2]
+    assert ["::1", "::1", "UH"] in [line.split()[:3] for line in table.splitlines()]
