@@ -81,12 +81,15 @@ class HeartbeatSender:
             self._out.append(SendEmptyFrame(peer))
 
     def _should_hand_over(self, now: float) -> bool:
-        """Return whether it is time for a leader at another site (core/vote/leader_sites.py)."""
+        """Return whether it is time for a leader that is better placed (core/vote/leader_sites.py)."""
         state = self._state
         roll = self._voting.roll
         is_wanted = (
             state.leadership is not None
-            and self.name in roll.remote
+            and (
+                self.name in roll.remote
+                or leader_sites.is_excluding_nodes(state.ledger, self.lost_networks, roll.remote)
+            )
             and not state.leadership.leaving
             and not roll.remote.issuperset(join.members_with_config(state.ledger, self._peers))
             and leader_sites.is_at_rest(state.cluster, state.ledger, roll.responding_voters(now))

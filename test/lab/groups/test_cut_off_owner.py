@@ -17,14 +17,13 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(1200)]
 
 LOG = logging.getLogger(__name__)
 PAIR = ("n1", "n2")
-#: The nodes' public addresses are not listed, so the router is the only neighbour.
 PRIVATE_HEARTBEATS = """
 cluster: site
 key_file: /etc/sundog/key
 timing: {timeout: 10s}
 nodes:
-  n1: {addresses: [192.168.93.1]}
-  n2: {addresses: [192.168.93.2]}
+  n1: {addresses: [192.168.93.1, 'PUBLIC1']}
+  n2: {addresses: [192.168.93.2, 'PUBLIC2']}
 links:
   private: {type: lan, network: 192.168.93.0/24}
 networks: {public: 'SUBNET'}
@@ -32,7 +31,7 @@ groups:
   tcp:
     nodes: [n1, n2]
     resources:
-      ip: {type: floating-ip, address: 'ADDRESS'}
+      ip: {type: floating-ip, address: 'PUBLIC100/PREFIX'}
 """
 
 
@@ -79,7 +78,7 @@ def test_database_of_the_example_two_sites_fails_over(tmp_path):
 def test_pair_without_public_heartbeats_fails_over(tmp_path, public, office, prefix):
     path = layout(tmp_path, "cut", 93, PAIR)
     subnet = str(ipaddress.ip_network(f"{public}0/{prefix}"))
-    source = PRIVATE_HEARTBEATS.replace("ADDRESS", f"{public}100/{prefix}").replace("SUBNET", subnet)
+    source = PRIVATE_HEARTBEATS.replace("PUBLIC", public).replace("PREFIX", str(prefix)).replace("SUBNET", subnet)
     (tmp_path / "cluster.yaml").write_text(source)
     plan = json.loads(path.read_text())
     plan["networks"].update(public={"subnet": subnet}, office={"subnet": f"{office}0/{prefix}"})

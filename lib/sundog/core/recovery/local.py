@@ -421,6 +421,8 @@ def _awaits_dependency(
     One that runs, and whose monitor still fails after its restarts, does not keep a stopped resource down.
     """
     needed = transitive_dependencies(group, resource).intersection(failures)
+    if failures[resource.name].result.action == MOVE and all(failures[name].monitor for name in needed):
+        return False  # the host's fault, such as a lost network, may be why those monitors fail
     if resource.name not in stopped:
         return bool(needed)
     return any(

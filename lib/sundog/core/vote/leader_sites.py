@@ -13,6 +13,7 @@ from typing import Collection
 
 from sundog.config.model import Cluster
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, Ledger
+from sundog.core.messages.frames import LostNetwork
 from sundog.core.vote import voters
 
 _REST_TIMEOUTS = 5  # timeouts for which the cluster must be at rest before a remote leader steps aside
@@ -42,6 +43,12 @@ def remote_nodes(cluster: Cluster, ledger: Ledger) -> frozenset[str]:
     }
     best = max(ranks.values())
     return frozenset(name for name, node in cluster.nodes.items() if ranks[node.site] < best)
+
+
+def is_excluding_nodes(ledger: Ledger, lost: Collection[LostNetwork], remote: Collection[str]) -> bool:
+    """Return whether a node may be evicted only because the leader has lost a network that another voter reaches."""
+    has_successor = any(node in ledger.voters and node not in remote for loss in lost for node in loss.better_nodes)
+    return has_successor and not all(member.joined for member in ledger.members.values())
 
 
 def is_at_rest(cluster: Cluster, ledger: Ledger, responding: Collection[str]) -> bool:

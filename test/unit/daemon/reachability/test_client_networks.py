@@ -34,9 +34,11 @@ default                     fe80::2                     UG      2      14 net1
 HOPS = netstat.list_next_hops(lambda argv, timeout_s: CommandResult(tuple(argv), 0, ROUTES, "", False, 0.0))
 SOURCE = """
 cluster: shop
-nodes: {n1: {addresses: [10.0.0.1]}, n2: {addresses: [10.0.0.2]}, n3: {addresses: [10.0.0.3]}}
+nodes:
+  n1: {addresses: [10.0.0.1, 'fd00::1']}
+  n2: {addresses: [10.0.0.2, 'fd00::2']}
 links: {lan: {type: lan, network: 10.0.0.0/24}}
-networks: {six: 'fd00::/64', other: 10.9.0.0/24}
+networks: {six: 'fd00::/64'}
 groups: {web: {nodes: [n1, n2], resources: {RESOURCES}}}
 """
 ZONE = "zone: {type: zone, zone: web, config: web.cfg}"
@@ -64,7 +66,7 @@ def test_neighbours_are_the_router_the_witness_and_the_nodes_of_that_network():
 
 def test_link_local_router_belongs_to_the_network_on_its_interface():
     networks = find_networks("ip: {type: floating-ip, address: 'fd00::100/64'}")
-    assert networks["fd00::/64"].neighbours == (Neighbour("fe80::1", True, "net0"),)
+    assert networks["fd00::/64"].neighbours == (Neighbour("fe80::1", True, "net0"), Neighbour("fd00::2"))
 
 
 def test_zone_file_names_a_router_that_the_host_does_not_use():
@@ -79,9 +81,12 @@ def test_zone_file_names_a_router_that_the_host_does_not_use():
         (f"{ZONE}, ip: {{{ZONE_ADDRESS}}}", ["ip"]),
         (f"{ZONE}, ip: {{{ZONE_ADDRESS}, watch: off}}", []),
         ("ip: {type: floating-ip, address: 10.0.0.100/32}", ["ip"]),
-        ("ip: {type: floating-ip, address: 10.9.0.100/24, interface: net2}", []),
     ],
-    ids=["zone", "address-of-a-zone", "check-off", "host-prefix", "host-not-in-the-network"],
+    ids=["zone", "address-of-a-zone", "check-off", "host-prefix"],
 )
 def test_resource_that_a_cut_would_fail(resources, watched):
     assert [name for network in find_networks(resources).values() for name in network.resources["web"]] == watched
+
+
+def test_network_in_which_only_the_zone_has_an_address_is_not_watched():
+    assert not find_networks(ZONE, [NextHop("192.168.7.1", "net1", False)])

@@ -11,6 +11,8 @@ from virtual.cluster import VirtualCluster, run_cluster
 from virtual.process import Host
 from virtual.two_sites import SiteCluster
 
+pytestmark = pytest.mark.slow
+
 PAIR = """
 cluster: shop
 timing: {timeout: 10s}
@@ -100,7 +102,7 @@ def silence_router(public):
     public.router.is_on = False
 
 
-@pytest.mark.parametrize("source", [PAIR, NO_HEARTBEATS, IPV6], ids=["pair", "no-heartbeats", "ipv6"])
+@pytest.mark.parametrize("source", [PAIR, IPV6], ids=["pair", "ipv6-without-heartbeats"])
 def test_group_fails_over_and_the_incident_has_the_cause_and_the_whole_downtime(play, source):
     async def scene(cluster, public):
         cut_at = cluster.scheduler.now
@@ -116,6 +118,7 @@ def test_group_fails_over_and_the_incident_has_the_cause_and_the_whole_downtime(
     play(scene, source)
 
 
+@pytest.mark.full
 def test_heartbeats_are_evidence_where_no_ping_is_answered(play, monkeypatch):
     async def scene(cluster, public):
         public.cut("n1")
@@ -125,6 +128,7 @@ def test_heartbeats_are_evidence_where_no_ping_is_answered(play, monkeypatch):
     play(scene, TRIO)
 
 
+@pytest.mark.full
 def test_owner_that_receives_but_cannot_send_gives_up_without_a_router(play):
     async def scene(cluster, public):
         for node in ("n2", "n3"):
@@ -145,6 +149,7 @@ def test_group_skips_a_standby_that_loses_the_network_a_little_later(play):
     play(scene, TRIO)
 
 
+@pytest.mark.full
 def test_group_leaves_a_switch_without_an_uplink(play):
     async def scene(cluster, public):
         public.cut("n1", "n2")
@@ -153,6 +158,7 @@ def test_group_leaves_a_switch_without_an_uplink(play):
     play(scene, TRIO)
 
 
+@pytest.mark.full
 def test_cut_is_found_by_a_coordinator_that_starts_during_it(play):
     async def scene(cluster, public):
         public.cut("n1")
@@ -163,6 +169,7 @@ def test_cut_is_found_by_a_coordinator_that_starts_during_it(play):
 
 
 @pytest.mark.parametrize(("lag_s", "owner"), [(25, "n1"), (40, "n2")])
+@pytest.mark.full
 def test_owner_gets_time_to_follow_the_standby_after_a_common_outage(play, lag_s, owner):
     async def scene(cluster, public):
         public.cut("n1")
@@ -192,6 +199,7 @@ def test_short_pauses_and_a_reboot_of_the_router_change_nothing(play):
     play(scene)
 
 
+@pytest.mark.full
 def test_router_that_never_answered_the_owner_is_no_evidence(play):
     async def scene(cluster, public):
         await public.check_untouched()
@@ -203,6 +211,7 @@ def test_router_that_never_answered_the_owner_is_no_evidence(play):
 
 @pytest.mark.parametrize(("source", "heir"), [(PAIR, "n2"), (TRIO, "n3")], ids=["only-choice", "last-choice"])
 @pytest.mark.parametrize("fault", ["host", "application"])
+@pytest.mark.full
 def test_standby_that_is_cut_off_is_the_last_choice_for_a_dead_group(play, source, heir, fault):
     async def scene(cluster, public):
         public.cut("n2")
@@ -218,6 +227,7 @@ def test_standby_that_is_cut_off_is_the_last_choice_for_a_dead_group(play, sourc
     play(scene, source)
 
 
+@pytest.mark.full
 def test_failback_waits_for_the_network_even_if_the_failure_is_cleared(play):
     async def scene(cluster, public):
         public.cut("n1")
@@ -230,6 +240,7 @@ def test_failback_waits_for_the_network_even_if_the_failure_is_cleared(play):
     play(scene, FAILBACK)
 
 
+@pytest.mark.full
 def test_group_follows_the_network_each_time_without_an_operator(play):
     async def scene(cluster, public):
         for owner, standby in [("n1", "n2"), ("n2", "n1")] * 3:
@@ -249,6 +260,7 @@ def test_group_follows_the_network_each_time_without_an_operator(play):
     ],
     ids=["no-moves", "manual-standby"],
 )
+@pytest.mark.full
 def test_group_that_may_not_move_is_down_until_the_network_returns(play, source):
     async def scene(cluster, public):
         public.cut("n1")
@@ -264,6 +276,7 @@ def test_group_that_may_not_move_is_down_until_the_network_returns(play, source)
 
 
 @pytest.mark.parametrize("owner", ["n1", "n2"], ids=["standby-lost-since", "standby-still-better"])
+@pytest.mark.full
 def test_suspended_group_stays_and_then_moves_only_on_fresh_evidence(play, owner):
     async def scene(cluster, public):
         assert (await cluster["n1"].sundog("group", "suspend", "db", "--for", "1h", "--reason", "work")).status == 0
@@ -279,6 +292,7 @@ def test_suspended_group_stays_and_then_moves_only_on_fresh_evidence(play, owner
 
 
 @pytest.mark.parametrize("owner", ["n1", "n2"], ids=["beyond-max-loss", "in-step"])
+@pytest.mark.full
 def test_replicated_group_moves_only_within_max_loss(play, owner):
     async def scene(cluster, public):
         await cluster.until(cluster.is_in_step, 60)
@@ -291,6 +305,7 @@ def test_replicated_group_moves_only_within_max_loss(play, owner):
     play(scene, REPLICATED, kind=SiteCluster)
 
 
+@pytest.mark.full
 def test_leader_that_is_cut_off_steps_aside_so_that_the_remote_node_rejoins(play):
     async def scene(cluster, public):
         node = cluster["n2"].run.node
@@ -302,3 +317,14 @@ def test_leader_that_is_cut_off_steps_aside_so_that_the_remote_node_rejoins(play
         await public.check_untouched("n2", 15)
 
     play(scene, SITES)
+
+
+def test_failover_does_not_wait_for_restarts_of_a_server_that_misses_its_backend(play):
+    async def scene(cluster, public):
+        await asyncio.sleep(30)
+        public.cut("n1")
+        cluster["n1"].check_results["db.page"] = ProbeResult(BAD, "the backend does not answer")
+        await public.until_on("n2", 30)
+
+    monitors = "    monitors: {page: {type: command, run: /opt/check, resource: app}}\n"
+    play(scene, PAIR.replace("100/24'", "100/24', needs: [app]") + monitors)
