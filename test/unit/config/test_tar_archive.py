@@ -10,6 +10,8 @@ from sundog.config.load import validate_file
 from sundog.config.tar_archive import read_members
 from sundog.console.builder.archive import pack_draft
 from sundog.console.builder.standalone import read_draft
+from sundog.console.builder.wizards.clusterpro_upload import convert_upload
+from sundog.errors import ConfigProblem
 from sundog.resource import parameters
 from sunlab.demo.shop import PARTS
 
@@ -40,22 +42,41 @@ def test_an_incomplete_archive_is_refused(tmp_path, raw, error):
     assert result.cluster is None and any(error in problem.text for problem in result.problems)
 
 
-def pack_after_configuration(tar_format, **header):
+CONFIGURATION = pack_draft({"cluster.yaml": "text"})[:1024]
+END = bytes(1024)
+
+
+def pack_header(tar_format=tarfile.GNU_FORMAT, **header):
     member = tarfile.TarInfo("other")
     for name, value in header.items():
         setattr(member, name, value)
-    return pack_draft({"cluster.yaml": "text"})[:1024] + member.tobuf(tar_format) + bytes(1024)
+    return member.tobuf(tar_format)
 
 
-@pytest.mark.parametrize(
-    "tar_format, header",
-    [
-        (tarfile.GNU_FORMAT, {"size": -512}),
-        (tarfile.GNU_FORMAT, {"size": 1 << 70}),
-        (tarfile.PAX_FORMAT, {"pax_headers": {"GNU.sparse.map": "x"}}),
-    ],
-    ids=["negative size", "huge size", "invalid number"],
-)
-def test_a_damaged_header_is_refused(tar_format, header):
+DAMAGED = {
+    "negative size": pack_header(size=-512) + END,
+    "negative size within a block": pack_header(size=-1) + END,
+    "negative size of a directory": pack_header(size=-512, type=tarfile.DIRTYPE) + END,
+    "negative size of a sparse file": pack_header(size=-512, type=tarfile.GNUTYPE_SPARSE) + END,
+    "negative size of a long name": pack_header(size=-1, type=tarfile.GNUTYPE_LONGNAME) + pack_header() + END,
+    "negative extended size": pack_header(tarfile.PAX_FORMAT, pax_headers={"size": "-1536"}) + END,
+    "huge size": pack_header(size=1 << 70) + END,
+    "invalid number": pack_header(tarfile.PAX_FORMAT, pax_headers={"GNU.sparse.map": "x"}) + END,
+    "wrong checksum": b"x" + pack_header()[1:] + END,
+    "cut off": pack_header()[:300],
+    "zeroed": bytes(512) + pack_header() + END,
+}
+
+
+@pytest.mark.timeout(20)  # tarfile can loop, and fills the memory meanwhile
+@pytest.mark.parametrize("damage", DAMAGED)
+def test_a_damaged_header_is_refused(damage):
     with pytest.raises(BadValue, match="is not a tar archive"):
-        read_members("a.tar", pack_after_configuration(tar_format, **header))
+        read_members("a.tar", CONFIGURATION + DAMAGED[damage])
+    with pytest.raises(ConfigProblem, match="is not a tar archive"):
+        convert_upload("a.tar", CONFIGURATION + DAMAGED[damage])
+
+
+@pytest.mark.parametrize("end", [b"", END[:512], END, END + b"rest of the record"], ids=len)
+def test_an_archive_may_lack_its_end_marker_or_have_data_after_it(end):
+    assert read_members("a.tar", CONFIGURATION + end) == {"cluster.yaml": b"text"}

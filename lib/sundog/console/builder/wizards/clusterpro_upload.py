@@ -1,6 +1,5 @@
 """Converts an uploaded clp.conf, or a tar archive of it and its scripts, for the wizard "New cluster"."""
 
-import io
 import tarfile
 from pathlib import PurePosixPath
 from typing import Any
@@ -12,6 +11,7 @@ from sundog.config.fields import quoted
 from sundog.config.install import FILE
 from sundog.config.script_files import decode_script
 from sundog.config.size_limits import MAX_FILE_BYTES
+from sundog.config.tar_archive import is_archive, list_members
 from sundog.errors import ConfigProblem
 from sundog.messages import msg
 
@@ -20,7 +20,7 @@ _TAR_REMEDY = msg("create it with 'tar cf clp.tar clp.conf scripts', uncompresse
 
 def convert_upload(name: str, raw: bytes) -> dict[str, Any]:
     """Return the files and the report of the import. No password is among them. Raises ConfigProblem."""
-    source = _read_archive(name, raw) if name.lower().endswith(".tar") else Source(name, raw)
+    source = _read_archive(name, raw) if is_archive(name) else Source(name, raw)
     result = convert(source, ImportOptions(copies_passwords=False))
     report = result.report.plain()
     return {
@@ -32,9 +32,8 @@ def convert_upload(name: str, raw: bytes) -> dict[str, Any]:
 
 def _read_archive(name: str, raw: bytes) -> Source:
     try:
-        with tarfile.open(fileobj=io.BytesIO(raw), mode="r:") as archive:
-            members = {PurePosixPath(member.name): member for member in archive if not member.isdir()}
-    except tarfile.TarError as error:
+        members = {PurePosixPath(member.name): member for member in list_members(raw) if not member.isdir()}
+    except ValueError as error:
         raise ConfigProblem(msg("{file} is not a tar archive", file=quoted(name)), _TAR_REMEDY) from error
 
     def read(member: tarfile.TarInfo) -> bytes:
