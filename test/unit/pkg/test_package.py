@@ -146,6 +146,15 @@ def test_a_tool_that_is_missing_or_fails_is_named(build: dict[str, Any], argv: A
         build["run"](*argv)
 
 
+def test_a_tool_that_may_not_be_run_is_named(
+    build: dict[str, Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (tmp_path / "pkgrepo").touch()
+    monkeypatch.setenv("PATH", str(tmp_path))
+    with pytest.raises(SystemExit, match="pkgrepo .* you may not run it"):
+        build["run"]("pkgrepo")
+
+
 def test_the_manual_pages_are_delivered(build: dict[str, Any]) -> None:
     layout = build["layout"]
     pages = {action.values("path")[0]: text for action, text in layout.manuals(layout.Release("1.0", "", "2020-01-01"))}
