@@ -1,6 +1,7 @@
 """Fake fence devices, and a record of the calls, journal entries and results of a Fencer that uses them."""
 
 import asyncio
+from functools import cached_property
 from typing import Any, Coroutine
 
 from sundog.config.model import Cluster, FenceLevel
@@ -63,10 +64,14 @@ class FenceEnvironment:
         self.stuck: dict[str, Exception] = {}
         self.slow: dict[str, int] = {}
         self.go = threads.Event()
-        self.done: "asyncio.Queue[FenceDone]" = asyncio.Queue()
         self.journal: list[str] = []
         self.tasks: list[Any] = []
         self.needed = True
+
+    @cached_property
+    def done(self) -> "asyncio.Queue[FenceDone]":
+        """Python 3.9 binds a queue to the current loop, so it is created at its first use."""
+        return asyncio.Queue()
 
     def fencer(self, name: str = "n9", **callbacks: Any) -> Fencer:
         self.loop = asyncio.get_running_loop()

@@ -2,6 +2,7 @@
 
 import os
 import runpy
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -37,8 +38,12 @@ def run(*argv: object, cwd: Path) -> str:
 def test_the_commands_run_from_a_checkout_and_import_nothing_of_the_current_folder(tmp_path: Path) -> None:
     for name in ("socket", "json", "sundog", "sunlab"):
         (tmp_path / f"{name}.py").write_text("raise SystemExit('trapped')")
-    assert "usage: sunlab" in run(TOP / "bin/sunlab", "--help", cwd=tmp_path)
-    assert "cluster shop is valid" in run(TOP / "bin/sundog", "check", CLUSTER, cwd=tmp_path)
+    checkout = tmp_path / "checkout"
+    shutil.copytree(TOP / "bin", checkout / "bin")
+    (checkout / "lib").symlink_to(TOP / "lib")
+    (checkout / ".venv").symlink_to(sys.prefix)  # the Python under test
+    assert "usage: sunlab" in run(checkout / "bin/sunlab", "--help", cwd=tmp_path)
+    assert "cluster shop is valid" in run(checkout / "bin/sundog", "check", CLUSTER, cwd=tmp_path)
 
 
 def test_command_and_console_start_with_only_the_bundled_libraries(

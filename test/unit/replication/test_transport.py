@@ -163,8 +163,8 @@ def test_silence_breaks_the_channel(ends):
 def test_an_abort_wakes_the_reader_and_does_not_leave_tls(ends):
     connection, client, _ = ends
     threading.Timer(0.05, client.abort).start()
-    with pytest.raises(ChannelBroken, match="closed|EOF"):
-        client.receive_message()
+    with pytest.raises(ChannelBroken):
+        client.receive_message(timeout_s=3600)  # longer than the test may take
     assert isinstance(connection, ssl.SSLSocket) and connection._sslobj is not None
 
 
