@@ -83,6 +83,7 @@ def test_the_readme_and_the_start_pages_build_the_same_cluster():
 
 
 @pytest.mark.parametrize("name", START)
+@pytest.mark.translation
 def test_a_japanese_start_page_has_the_commands_and_sections_of_the_english_one(name):
     assert code_lines(f"docs/{name}.ja.md") == code_lines(f"docs/{name}.md")
     english, japanese = (prose(TOP / "docs" / f"{name}{suffix}") for suffix in (".md", ".ja.md"))

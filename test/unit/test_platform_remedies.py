@@ -2,6 +2,8 @@
 
 import re
 
+import pytest
+
 from sundog import platforms
 from sundog.codes import CODES
 from sundog.codes.remedies import PLATFORM_REMEDIES, find_remedy
@@ -26,6 +28,7 @@ def test_solaris_keeps_the_advice_of_the_catalogue(monkeypatch):
     assert find_remedy("NO-SUCH-CODE") == ""
 
 
+@pytest.mark.translation
 def test_the_advice_for_linux_has_its_japanese(monkeypatch):
     monkeypatch.setenv(platforms.OVERRIDE_VARIABLE, "linux")
     for code in PLATFORM_REMEDIES["linux"]:

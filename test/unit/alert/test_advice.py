@@ -69,6 +69,7 @@ def test_advice_names_the_monitor_of_a_group_that_stays_unhealthy():
         ),
     ],
 )
+@pytest.mark.translation
 def test_every_advice_is_a_sentence_of_the_catalogue(lines):
     """The console translates each piece of advice as a whole."""
     assert todo(lines)
@@ -76,6 +77,7 @@ def test_every_advice_is_a_sentence_of_the_catalogue(lines):
         assert not clause.isascii(), clause
 
 
+@pytest.mark.translation
 def test_an_incident_is_shown_in_japanese(tmp_path, monkeypatch, capsys):
     lines = [*moved(f"ill on n3: {BY_MONITOR}"), lost(3, "n2")]
     (tmp_path / FILE).write_text("".join(json.dumps(one) + "\n" for one in lines))

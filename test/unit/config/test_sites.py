@@ -14,6 +14,7 @@ from sundog.errors import ConfigProblem
 from sundog.fence.parts.device import FenceFailed
 from sundog.fence.parts.required_files import check_fence_files
 from sundog.fence.scsi import ScsiDevice
+from sundog.language import PSEUDO
 from sundog.language.translation import translate
 from sundog.resource import parameters
 from sundog.support.host.prerequisites import check_quorum_device
@@ -119,7 +120,7 @@ def test_forecast_with_all_votes_at_the_main_site():
     assert forecast.loss["east"][:4] == (0, False, "manual", ["files"])
     assert forecast.loss["west"][:4] == (3, True, "manual", [])
     assert forecast.wan[:3] == (["east"], False, ["n3"])
-    assert not any("loss" in translate(line, "ja") for line in forecast.lines())
+    assert not any("loss" in translate(line, PSEUDO) for line in forecast.lines())
     assert forecast_site_losses(cluster(TWO)) is None
 
 

@@ -2,11 +2,14 @@
 
 import json
 
+import pytest
+
 from sundog.language.matching import read_catalogue
 from sundog.language.translation import page_catalogue
 from unit.console.console_server import serve
 
 
+@pytest.mark.translation
 def test_released_route_keeps_the_patterns_for_replies_and_the_current_page_loads_none(tmp_path):
     with serve({}, tmp_path) as console:
         client = console.stranger()

@@ -17,6 +17,7 @@ from sundog.support import bundle
 from unit.incident.history_cluster import Cluster
 from unit.scenarios.test_apply_rollback import CHANGED, SERVER, Operator
 from unit.scenarios.test_tie_breakers import QUORUM
+from unit.untranslated import also_in_japanese
 from virtual import threads
 from virtual.site import VirtualSite, scenario
 
@@ -34,10 +35,11 @@ def assert_translated(incident):
         assert not any(clause.isascii() for clause in translate_line(text, "ja").split("; ")), text
 
 
+@also_in_japanese
 @pytest.mark.parametrize(
     "basis, bounds", [(replicas.ON_IN_STEP, [40]), (replicas.ON_CONSENT, [None]), (replicas.ON_FINAL, [])]
 )
-def test_a_start_on_a_replica_states_the_writes_that_may_be_lost(tmp_path, basis, bounds):
+def test_a_start_on_a_replica_states_the_writes_that_may_be_lost(tmp_path, checks_japanese, basis, bounds):
     cluster = Cluster(tmp_path)
     replica = replicas.ReplicaRecord("tank/db", 40, "n2", basis=basis)
     cluster.start("db", "n2", Cause(codes.NODE_SILENT, "n1"), members=cluster.without("n1"), replica=replica)
@@ -46,7 +48,8 @@ def test_a_start_on_a_replica_states_the_writes_that_may_be_lost(tmp_path, basis
     cluster.close()
     assert incident["groups"][0]["lost_writes"] == [{"node": "n2", "max_s": bound} for bound in bounds]
     assert ("may have lost writes" in alert.subject) == ("had not reached n2" in alert.text) == bool(bounds)
-    assert_translated(incident)
+    if checks_japanese:
+        assert_translated(incident)
 
 
 @pytest.mark.slow
@@ -69,10 +72,11 @@ def test_the_output_of_a_failure_is_on_every_node_but_in_no_alert_journal_or_ano
     assert "directive" not in bundle._without_application_output(history)
 
 
+@also_in_japanese
 @pytest.mark.slow
 @pytest.mark.parametrize("main_site", ["stays off", "boots", "never stopped"])
 @scenario
-def test_a_double_run_after_a_forced_quorum_is_a_critical_incident(tmp_path, main_site):
+def test_a_double_run_after_a_forced_quorum_is_a_critical_incident(tmp_path, checks_japanese, main_site):
     site = VirtualSite(tmp_path, ("n1", "n2", "n3")).boot()
     site.cluster.invariants.waived.update(f"I{number}" for number in range(1, 12))  # the operator breaks them
     site.cluster.isolate("n3")
@@ -100,13 +104,15 @@ def test_a_double_run_after_a_forced_quorum_is_a_critical_incident(tmp_path, mai
         assert incident["double_run"]["nodes"] == ["n1", "n3"] and 10 < incident["lasted_s"] < 70
         (alert,) = [one for one in build_alerts(tmp_path / "n1/var") if one.incident == incident["id"]]
         assert (alert.level, alert.resolved, alert.groups) == ("critical", False, ["tcp"])
-        assert_translated(incident)
+        if checks_japanese:
+            assert_translated(incident)
 
 
+@also_in_japanese
 @pytest.mark.slow
 @pytest.mark.parametrize("policy", ["stop-both", "yield"])
 @scenario
-def test_a_double_run_under_a_ping_tie_breaker_is_one_incident(tmp_path, policy):
+def test_a_double_run_under_a_ping_tie_breaker_is_one_incident(tmp_path, checks_japanese, policy):
     site = VirtualSite(tmp_path, ("n1", "n2"), quorum=f"{QUORUM}\non_double_owner: {policy}").boot()
     site.cluster.invariants.waived.add("I1")
     site.lab.cut("n1", None, "n2")
@@ -118,7 +124,8 @@ def test_a_double_run_under_a_ping_tie_breaker_is_one_incident(tmp_path, policy)
     (incident,) = [one for one in list_incidents(site, "n2") if one["double_run"]]
     assert (incident["severity"], incident["double_run"]["nodes"]) == ("error", ["n1", "n2"])
     assert 19 < incident["lasted_s"] < 30
-    assert_translated(incident)
+    if checks_japanese:
+        assert_translated(incident)
 
 
 @pytest.mark.slow

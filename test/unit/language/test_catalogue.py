@@ -38,6 +38,7 @@ def japanese_texts():
 
 @each_language
 @pytest.mark.parametrize("area", list_areas())
+@pytest.mark.translation
 def test_catalogue_is_current_and_complete_and_keeps_the_placeholders(area, language):
     entries = read_areas(language).get(area, {})
     assert entries.keys() ^ index(extract_area(area)).keys() == set(), f"run pkg/translations {area}"
@@ -122,6 +123,7 @@ def test_templates_are_not_computed_or_compared_and_show_all_their_arguments():
 
 
 @pytest.mark.parametrize("code", sentences.TEMPLATES)
+@pytest.mark.translation
 def test_a_cause_is_translated_from_its_fields_and_keeps_them_all(code):
     fields = {"node": "N1", "group": "G1", "resource": "R1", "monitor": "M1", "detail": "D1"}
     for omitted in ((), ("monitor",), ("resource",), ("monitor", "resource")):
@@ -132,6 +134,7 @@ def test_a_cause_is_translated_from_its_fields_and_keeps_them_all(code):
         assert not re.search("[a-z]", re.sub("'.*?'", "", japanese))
 
 
+@pytest.mark.translation
 def test_every_journal_code_has_its_advice_in_japanese():
     assert [name for name, code in CODES.items() if code.remedy and translate(find_remedy(name), "ja").isascii()] == []
     assert "'sundog group clear web'" in translate(find_remedy("BLOCKED", group="web"), "ja")

@@ -49,6 +49,7 @@ def test_no_cut_leaves_english_or_keeps_a_value_that_it_removed():
         assert set(re.findall("[2-5]", json.dumps(describe(short)))) <= set(short)
 
 
+@pytest.mark.translation
 def test_translation_marks_the_value_that_was_cut_out():
     text = msg("{name} is {resolved}, not {wanted}", name="www", resolved="192.0.2.1", wanted="192.0.2.2")
     assert translate(shorten(text, 22), "ja") == "www は ... ではなく 192.0.2.1 です"

@@ -43,6 +43,7 @@ def test_nested_reasons_are_translated_but_names_and_user_text_are_not():
     )
 
 
+@pytest.mark.translation
 def test_an_error_is_japanese_and_its_json_english(japanese, tmp_path, capsys):
     words = ["--control", str(tmp_path / "none"), "explain", "web"]
     assert run(words) == run([*words, "--json"]) == 3
@@ -51,6 +52,7 @@ def test_an_error_is_japanese_and_its_json_english(japanese, tmp_path, capsys):
     assert json.loads(printed.out)["error"].startswith("no coordinator runs")
 
 
+@pytest.mark.translation
 def test_wide_characters_keep_columns_and_the_terminals_width(japanese):
     assert formatting.table(("GROUP", "STATE", "NODE"), [("down", "online", "n1")], formatting.TerminalSize()).split(
         "\n"
@@ -103,6 +105,7 @@ def test_the_journal_is_shown_in_japanese_and_its_json_stays_english(japanese, t
     assert json.loads(as_json)["text"] == text
 
 
+@pytest.mark.translation
 def test_every_help_is_japanese_and_fits_the_terminal(japanese, monkeypatch, capsys):
     monkeypatch.setenv("COLUMNS", "80")
     for words, _ in walk_commands(sundog):
@@ -126,6 +129,7 @@ def test_every_help_is_japanese_and_fits_the_terminal(japanese, monkeypatch, cap
         (["explain", "a", "b"], "余分な引数があります (b)"),
     ],
 )
+@pytest.mark.translation
 def test_a_usage_error_is_japanese(japanese, capsys, words, message):
     assert run(words) == 2
     usage, hint, _, error = capsys.readouterr().err.splitlines()
@@ -133,7 +137,7 @@ def test_a_usage_error_is_japanese(japanese, capsys, words, message):
     assert error.startswith("エラー: ") and message in error
 
 
-@pytest.mark.parametrize("language", ["ja", PSEUDO])
+@pytest.mark.parametrize("language", [pytest.param("ja", marks=pytest.mark.translation), PSEUDO])
 @pytest.mark.parametrize(
     "line", ["group X", "explain", "log --line", "log -n", "log -n X", "log -n -1", "log --local=X", "explain A B C"]
 )

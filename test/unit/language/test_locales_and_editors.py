@@ -83,6 +83,7 @@ def test_japanese_is_written_only_in_the_encoding_of_the_locale(environment, enc
 
 
 @pytest.mark.parametrize("text", ["{user} {0} {", "}{{", "100% %s %(user)s", "表; online, down."])
+@pytest.mark.translation
 def test_text_of_a_user_is_no_template(text):
     sent = attach({"text": msg("{user} asks: {action}", user="root", action=text)})
     assert translate(restore(json.loads(json.dumps(sent)))["text"], "ja") == f"root の要求: {text}"
@@ -98,9 +99,11 @@ def test_japanese_question_takes_the_answers_that_it_offers_and_repeats_after_ot
     assert result.output.count(translate(msg("Stop it?"), "ja") + " [y/N]") == typed.count("\n")
 
 
+@pytest.mark.translation
 def test_link_that_was_never_heard_is_not_a_threshold_that_never_applies():
     assert translate(word("never"), "ja") != translate(msg("never"), "ja")
 
 
+@pytest.mark.translation
 def test_spaces_surround_a_name_but_not_a_translated_word():
     assert translate(msg("{name} is {state}", name="表", state=word("offline")), "ja") == "表 の状態は停止済です"

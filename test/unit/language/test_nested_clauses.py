@@ -2,6 +2,8 @@
 
 import re
 
+import pytest
+
 from sundog.cli.explain import format_method_log
 from sundog.cli.parts.availability_table import render_availability
 from sundog.core.placement.group_placement import describe_verdict
@@ -21,6 +23,7 @@ def test_every_level_is_translated():
     assert not re.search("failed|start|run|output", japanese) and "svcs -L x))" in japanese
 
 
+@pytest.mark.translation
 def test_the_command_translates_the_lines_below_its_first(monkeypatch):
     monkeypatch.setenv("LC_ALL", "ja_JP.UTF-8")
     log = {"method": "start", "resource": "server", "node": "n1", "lines": [], "result": "", "logged": "", "file": ""}

@@ -11,6 +11,8 @@ from sundog.language.matching import localise
 from sundog.language.records import localise_entry
 from sundog.terminal import formatting, status_overview
 
+pytestmark = pytest.mark.translation
+
 STATUS = {
     "cluster": "C1",
     "nodes": {"N1": {"state": "up", "links": {"L1": "up", "L2": "down"}}},

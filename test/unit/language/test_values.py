@@ -23,6 +23,7 @@ MISTYPED = {
 
 
 @pytest.mark.parametrize("kind, text", [(kind, text) for kind, texts in MISTYPED.items() for text in texts])
+@pytest.mark.translation
 def test_no_english_remains(kind, text):
     with pytest.raises(fields.BadValue) as refused:
         kind.parse(text)
@@ -30,6 +31,7 @@ def test_no_english_remains(kind, text):
     assert not re.search(r"\b(it|is|an?|the|write)\b", " ".join(japanese))
 
 
+@pytest.mark.translation
 def test_every_kind_of_value_has_its_japanese():
     build_form_schema()  # loads the kinds that the types define
     classes = [fields.Field]

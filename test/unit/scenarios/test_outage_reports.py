@@ -8,6 +8,7 @@ from sundog.incident.render import format_duration
 from sundog.language.matching import translate_line
 from sundog.monitord.health_state import BAD, GOOD, ProbeResult
 from unit.scenarios.test_apply_rollback import CHANGED, MONITOR, NODES, SERVER, Operator
+from unit.untranslated import also_in_japanese
 from virtual import threads
 from virtual.site import VirtualSite, scenario
 
@@ -36,8 +37,9 @@ def test_a_failure_that_a_rollback_has_ended_is_no_phase_of_the_next_switchover(
     assert read_last_move(ann.site)["phases"][0]["kind"] == "stopped"
 
 
+@also_in_japanese
 @scenario
-def test_the_timeline_and_the_list_show_the_whole_downtime_of_a_quick_reboot(tmp_path):
+def test_the_timeline_and_the_list_show_the_whole_downtime_of_a_quick_reboot(tmp_path, checks_japanese):
     site = VirtualSite(tmp_path, NODES, timeout_s=20).boot()
     site.sh("n1", "sundog group move tcp --node n2")
     threads.sleep(5)
@@ -48,12 +50,14 @@ def test_the_timeline_and_the_list_show_the_whole_downtime_of_a_quick_reboot(tmp
     move = read_last_move(site)
     assert move["why"] == "n2 has rebooted" and move["away_s"] > 8
     assert sum(phase["took_s"] for phase in move["phases"]) == pytest.approx(move["away_s"], abs=0.5)
-    assert not translate_line(move["phases"][0]["text"], "ja").isascii()
+    if checks_japanese:
+        assert not translate_line(move["phases"][0]["text"], "ja").isascii()
     head, row = read_report(site, "incident list").splitlines()
     assert head.split() == ["ID", "BEGAN", "LASTED", "WHAT", "CAUSE"]
     what = row[head.index("WHAT") : head.index("CAUSE")].strip()
     assert what.endswith(f"; downtime {format_duration(round(move['away_s'], 1))}")
-    assert "downtime" not in translate_line(what, "ja")
+    if checks_japanese:
+        assert "downtime" not in translate_line(what, "ja")
 
 
 @scenario

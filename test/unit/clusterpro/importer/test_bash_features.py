@@ -3,6 +3,7 @@
 import pytest
 
 from sundog.clusterpro.importer.bash_features import find_bash_features
+from sundog.language import PSEUDO
 from sundog.language.translation import translate
 from unit.clusterpro.importer.samples import SOURCE, added_todos, is_as_ready_as_sample, run
 
@@ -14,7 +15,7 @@ def test_import_names_the_line_and_the_remedy():
     script = b"\xef\xbb\xbf#! /bin/sh\r\n" + FUNCTION * 2
     (note,) = added_todos(run(files={**SOURCE.files, START: script}))
     assert (note.code, note.text) == ("needs-bash", f"line 2 of {START} uses 'local' of bash, but /bin/sh is ksh93")
-    assert "uses" not in translate(note.text, "ja") and "#!/bin/bash" in note.action
+    assert "uses" not in translate(note.text, PSEUDO) and "#!/bin/bash" in note.action
     assert is_as_ready_as_sample(run(files={**SOURCE.files, START: script.replace(b"/sh", b"/bash")}))
 
 

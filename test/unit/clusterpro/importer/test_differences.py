@@ -6,6 +6,7 @@ import pytest
 import yaml
 
 from sundog.config.load import validate
+from sundog.language import PSEUDO
 from sundog.language.translation import translate
 from sundog.resource import parameters
 from unit.clusterpro.importer.samples import TEXT, add, ready, run, todo
@@ -34,8 +35,8 @@ def test_table_shows_both_sides_and_marks_the_difference():
         ["1 x shutdown of the host", "1 x reset of the host", "TODO"],
     ]
     assert row.plain()["differences"] == ["actions"]
-    japanese = "".join(row.format(lambda text: translate(text, "ja"))[2:])
-    assert set(re.findall("[a-z]{2,}", japanese)) == {"failover"}
+    translated = "".join(row.format(lambda text: translate(text, PSEUDO))[2:])
+    assert set(re.findall("[a-z]{2,}", translated)) == {"failover"}
 
 
 def test_ordinary_monitors_with_their_defaults_have_equal_tables():

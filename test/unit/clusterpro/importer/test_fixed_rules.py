@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+from sundog.language import PSEUDO
 from sundog.language.translation import translate
 from unit.clusterpro.importer.samples import EQUIVALENT, SAMPLE_TODOS, TEXT, add, run
 from unit.clusterpro.importer.test_sections import with_monitor
@@ -60,7 +61,7 @@ def test_rule_is_a_todo_only_where_it_applies(case):
     assert result.report.is_valid and result.report.is_ready == (not codes)
     assert result.cluster_yaml.count("# TODO: ") == len(codes)
     for note in notes:
-        assert not re.search(r"\b(the|a|is)\b", translate(note.text + "; " + note.action, "ja"))
+        assert not re.search(r"\b(the|a|is)\b", translate(note.text + "; " + note.action, PSEUDO))
 
 
 def test_chosen_heartbeat_timeout_needs_no_person():

@@ -58,6 +58,7 @@ def test_every_manual_link_leads_to_a_page_and_a_heading(fields):
         assert f' id="{anchor}'.encode() + b'"' * bool(anchor) in manual.read(page), link
 
 
+@pytest.mark.translation
 def test_every_text_has_its_japanese_with_the_same_literals(fields):
     texts = texts_to_translate(fields)
     # A name, such as IPMI, is its own translation.
