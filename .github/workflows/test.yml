@@ -13,9 +13,16 @@ permissions:
 
 jobs:
   lab:
-    name: test/run on Debian 12
+    name: test/run on Debian 12 (${{ matrix.part }})
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 75
+    strategy:
+      fail-fast: false
+      matrix:
+        # A change gets the default tier. Nightly and on request, the parts of the full tier run side by side.
+        part: >-
+          ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request')
+          && '["default"]' || '[1, 2, 3, 4, 5, 6]') }}
     # The lab makes namespaces, cgroups, loop devices and FUSE mounts.
     container:
       image: debian:12
@@ -28,15 +35,38 @@ jobs:
           fetch-depth: 0  # the upgrade tests start from released commits
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - if: github.event_name == 'push' || github.event_name == 'pull_request'
+      - if: matrix.part == 'default'
         run: test/run
         timeout-minutes: 30
-      - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
-        run: test/run --full --new-seeds
+      - if: matrix.part != 'default'
+        run: test/run --full --new-seeds --part ${{ matrix.part }}/${{ strategy.job-total }}
       - if: always()
         uses: actions/upload-artifact@v4
         with:
-          name: test-results
+          name: test-results-${{ matrix.part }}
+          path: build/test
+
+  python:
+    name: test/run on Python ${{ matrix.python }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    strategy:
+      fail-fast: false
+      matrix:
+        python: ["3.9", "3.13"]  # the oldest and the newest that Solaris and illumos ship
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0  # the compatibility tests read released commits
+          persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: ${{ matrix.python }}
+      - run: test/run --python python${{ matrix.python }}
+      - if: always()
+        uses: actions/upload-artifact@v4
+        with:
+          name: test-results-python-${{ matrix.python }}
           path: build/test
 
   real-host:

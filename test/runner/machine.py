@@ -3,15 +3,20 @@
 import functools
 import os
 import subprocess
+import sys
 from pathlib import Path
 from typing import Optional
 
 PACKAGES = Path(__file__).parents[2] / "lib/sunlab/packages"
+#: bin/bootstrap --python keeps a venv for each interpreter here.
+OTHER_PYTHONS = Path(__file__).parents[2] / ".cache/pythons"
 
 
 @functools.cache
 def find_lab_obstacle() -> Optional[str]:
     """Return why no lab can run here, or None."""
+    if Path(sys.prefix).resolve().parent == OTHER_PYTHONS.resolve():
+        return "lab hosts run the system's Python, not that of --python"
     if os.geteuid() != 0:
         return "a lab needs root"
     system = subprocess.run([PACKAGES, "--check-system"], capture_output=True, text=True)

@@ -26,6 +26,8 @@ class Stage:
     argv: Sequence[str]
     is_pytest: bool = False
     may_be_empty: bool = False  # the user's options may deselect all its tests
+    paths: Sequence[str] = ()  # where pytest finds the tests
+    ignored: Sequence[str] = ()  # files and directories below those paths that another stage or part runs
 
 
 class RunningStage:
@@ -37,7 +39,9 @@ class RunningStage:
         argv = list(stage.argv)
         if stage.is_pytest:
             argv += [f"--junitxml={self.report}", "-o", "junit_family=xunit1"]
-        print(f"== {stage.name}: {shlex.join(stage.argv)}", flush=True)
+            argv += [*(f"--ignore={path}" for path in stage.ignored), *stage.paths]
+        omitted = f" (without {len(stage.ignored)} paths)" if stage.ignored else ""
+        print(f"== {stage.name}: {shlex.join([*stage.argv, *stage.paths])}{omitted}", flush=True)
         self.began = time.monotonic()
         self.seconds = 0.0
         with self.log.open("w") if self.log else contextlib.nullcontext() as output:

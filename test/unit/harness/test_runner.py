@@ -9,7 +9,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from runner import main
+from runner import machine, main, tiers
 from runner.results import format_summary, read_junit
 from runner.stages import Run, Stage
 from source_tree import TOP, list_files
@@ -103,12 +103,12 @@ def run_with_workers(tmp_path, monkeypatch):
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
     monkeypatch.setenv("PYTEST_PLUGINS", "xdist.plugin,runner.workers")
     monkeypatch.setenv("PYTHONPATH", str(TOP / "test"))
-    monkeypatch.setattr(main, "PYTEST", [sys.executable, "-m", "pytest", "--basetemp=temporary"])
+    monkeypatch.setattr(tiers, "PYTEST", [sys.executable, "-m", "pytest", "--basetemp=temporary"])
 
     def run_file(source):
         (tmp_path / "test_it.py").write_text(source)
         run = Run(tmp_path)
-        run.execute(main.build_pytest_stage("unit", "", ["test_it.py"], 2, []))
+        run.execute(tiers.build_pytest_stage("unit", "", ["test_it.py"], 2, []))
         return format_summary("default", run.results)
 
     return run_file
@@ -133,9 +133,9 @@ class Plan(list):
         return True
 
 
-@pytest.mark.parametrize("run_tier", [main.run_default, lambda run: main.run_full(run, [], False)])
+@pytest.mark.parametrize("run_tier", [tiers.run_default, lambda run: tiers.run_full(run, [], False)])
 def test_no_stage_runs_beside_the_labs(monkeypatch, run_tier):
-    monkeypatch.setattr(main, "find_lab_obstacle", lambda: None)
+    monkeypatch.setattr(tiers, "find_lab_obstacle", lambda: None)
     plan = Plan()
     run_tier(plan)
     assert [names for names in plan if "labs" in names] == [["labs"]]
@@ -143,16 +143,16 @@ def test_no_stage_runs_beside_the_labs(monkeypatch, run_tier):
 
 def test_the_full_tier_names_every_directory_with_tests():
     words = set()
-    run = SimpleNamespace(execute=lambda *stages: [words.update(stage.argv) for stage in stages])
-    main.run_full(run, [], False)
+    run = SimpleNamespace(execute=lambda *stages: [words.update(stage.paths) for stage in stages])
+    tiers.run_full(run, [], False)
     directories = {"/".join(path.relative_to(TOP).parts[:2]) for path in TOP.glob("test/**/test_*.py")}
     assert directories - words == {"test/openzfs"}
 
 
 def test_without_root_the_default_tier_installs_nothing_and_says_what_it_left_out(monkeypatch, capsys):
-    monkeypatch.setattr(main, "find_lab_obstacle", lambda: "a lab needs root")
+    monkeypatch.setattr(tiers, "find_lab_obstacle", lambda: "a lab needs root")
     plan = Plan()
-    main.run_default(plan)
+    tiers.run_default(plan)
     assert not {"packages", "labs"} & {name for names in plan for name in names}
     assert "left out the labs" in capsys.readouterr().out
 
@@ -184,6 +184,7 @@ def plan_stages(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("PYTHONPATH", "")
     monkeypatch.setattr(main, "signal", Mock())
+    monkeypatch.setattr(tiers, "find_lab_obstacle", lambda: None)
     monkeypatch.setattr(main, "find_lab_obstacle", lambda: None)
     monkeypatch.setattr(main, "run_pytest_alone", sys.exit)
     monkeypatch.setattr(Run, "execute", lambda _, *given: [stages.setdefault(each.name, each) for each in given])
@@ -199,8 +200,9 @@ def plan_stages(tmp_path, monkeypatch):
 @pytest.mark.parametrize("line", ["-v", "-x", "-q", "-xvs", "--tb short --maxfail=2", "--shuffle 3 -rs"])
 def test_options_that_select_no_tests_keep_the_default_tier(plan_stages, line):
     stages = plan_stages(line)
-    assert " ".join(stages["unit"].argv).endswith(f"-m not full test/unit {line}")
-    assert " ".join(stages["labs"].argv).endswith(f"-m smoke test/lab {line}")
+    assert " ".join(stages["unit"].argv).endswith(f"-m not full {line}")
+    assert " ".join(stages["labs"].argv).endswith(f"-m smoke {line}")
+    assert (stages["unit"].paths, stages["labs"].paths) == (["test/unit"], ["test/lab"])
     assert not stages["labs"].may_be_empty
     assert stages["unit"].argv.count("-q") == (0 if "v" in line else 1)
 
@@ -214,5 +216,43 @@ def test_other_arguments_run_pytest_alone(plan_stages, line):
 
 def test_a_path_narrows_the_quick_tier_and_an_empty_selection_fails(plan_stages):
     stage = plan_stages("--quick test/unit/config")["unit"]
-    assert [word for word in stage.argv if word.startswith("test/")] == ["test/unit/config"]
+    assert [word for word in (*stage.argv, *stage.paths) if word.startswith("test/")] == ["test/unit/config"]
     assert not stage.may_be_empty
+
+
+@pytest.mark.parametrize(
+    "line, remedy",
+    [
+        ("--part 2/6", "test/run --full --part 2/6"),
+        ("--quick --part 1/1", "--part needs --full"),
+        ("--full --part 0/6", "from 1/6 to 6/6"),
+        ("--full --part 7/6", "from 1/6 to 6/6"),
+        ("--full --part 1/0", "from 1 to 100"),
+        ("--full --part 1/101", "from 1 to 100"),
+        *((f"--full --part={text}", "such as 2/6") for text in ("", "2", "a/b", "-1/6", "1/2/3", "1.5/6")),
+    ],
+)
+def test_a_wrong_part_is_refused_with_the_remedy(plan_stages, capsys, line, remedy):
+    with pytest.raises(SystemExit) as ended:
+        plan_stages(line)
+    assert ended.value.code == 2 and remedy in capsys.readouterr().err
+
+
+def test_a_part_has_its_own_reports_and_names_itself_in_the_summary(plan_stages, capsys):
+    assert plan_stages("--full --part 2/6")["labs"].ignored
+    assert Path("build/test/part-2-of-6").is_dir()
+    assert capsys.readouterr().out.splitlines()[-1].startswith("full 2/6: ")
+
+
+def test_another_python_runs_no_lab(monkeypatch):
+    monkeypatch.setattr(sys, "prefix", str(machine.OTHER_PYTHONS / "1"))
+    assert "--python" in machine.find_lab_obstacle.__wrapped__()
+
+
+@pytest.mark.slow
+def test_only_the_full_tier_requires_the_translation_and_it_needs_no_packages(tmp_path):
+    needs = tmp_path / "needs"
+    argv = [sys.executable, "-m", "pytest", "--collect-only", f"--write-needs={needs}", "-m", "full"]
+    listed = subprocess.check_output([*argv, "test/unit/language/test_catalogue.py"], cwd=TOP, text=True)
+    assert "test_catalogue_is_current_and_complete" in listed
+    assert needs.read_text() == "unit"

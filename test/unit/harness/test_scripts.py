@@ -67,6 +67,24 @@ def test_a_wrong_argument_installs_nothing(run, command):
     assert (result.returncode, "wrong" in result.stderr) == (2, True)
 
 
+@pytest.mark.parametrize(
+    "arguments, problem",
+    [
+        ("--python", "needs an interpreter"),
+        ("--python=", "needs an interpreter"),
+        ("--python --quick", "needs an interpreter"),
+        ("--quick --python=absent/python", "'absent/python' is no program"),
+        ("--python ./lib", "'./lib' is no program"),
+        ("--python /bin/true", "'/bin/true' is not Python 3.9"),
+        ("--full --python python3", "--full runs on the system's Python"),
+        ("--python python3 --openzfs", "--openzfs runs on the system's Python"),
+    ],
+)
+def test_a_wrong_use_of_another_python_installs_nothing(run, arguments, problem):
+    result = run(f"test/run {arguments}")
+    assert result.returncode == 2 and problem in result.stderr
+
+
 @pytest.mark.parametrize("command", ["bin/demo", "bin/bootstrap test", "test/run"])
 def test_another_system_is_named_in_the_refusal(run, command):
     result = run(command, system="Darwin")

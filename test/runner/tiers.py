@@ -1,0 +1,159 @@
+"""The tiers of test/run: which stages they have, and which of those may run at the same time.
+
+Sundog resets a host that stalls, so no lab runs beside a stage that keeps the processors busy.
+"""
+
+import os
+import re
+import secrets
+import sys
+from dataclasses import replace
+from typing import Sequence
+
+from runner.durations import estimate_durations
+from runner.machine import find_lab_obstacle
+from runner.parts import WHOLE, Part
+from runner.stages import Run, Stage
+from source_tree import TOP
+
+PYTHON = os.path.relpath(sys.executable, TOP)
+PYTEST = [PYTHON, "-m", "pytest"]
+#: The replacement of a crashed worker would repeat the test that crashed it.
+XDIST_OPTIONS = ["--dist", "loadfile", "--no-loadscope-reorder", "--max-worker-restart", "0"]
+CORES = min(len(os.sched_getaffinity(0)), 6)
+SIMULATION_SEEDS = 173  # 30 simulated hours
+COORDINATOR_SEEDS = 300
+CLIENT_SEEDS = 500
+NEW_SEEDS = range(10**6, 10**12)  # far from the seeds that tests use
+FORMATTED = ["lib", "test", "pkg", "pkg/build", "pkg/generate", "setup.py"]
+#: These tests only compute, and PyPy runs them twice as fast.
+FOR_PYPY = ["test/simulation/groups", "test/simulation/votes", "test/simulation/harness/test_script.py"]
+SHORT_SIMULATION = Stage("simulation", ["env", f"SUNDOG_SIM_PYTHON={PYTHON}", "test/simulation/run", "--short"])
+#: These options of pytest select no tests and need no terminal, so they leave the tier as it is.
+TIER_OPTIONS = re.compile(
+    r"( -[lqsvx]+| -r ?[a-zA-Z]+| --(exitfirst|quiet|showlocals|verbose)"
+    r"| --(color|durations|hypothesis-profile|maxfail|shuffle|tb|timeout)[= ]\S+)*"
+)
+VERBOSITY_OPTION = re.compile(r"-[lsx]*[qv][lqsvx]*|--quiet|--verbose")
+
+
+def has_only_tier_options(options: Sequence[str]) -> bool:
+    return bool(TIER_OPTIONS.fullmatch("".join(f" {word}" for word in options)))
+
+
+def build_pytest_stage(name: str, markers: str, paths: list[str], workers: int, options: Sequence[str]) -> Stage:
+    parallel = ["-n", str(workers), *XDIST_OPTIONS] if workers > 1 else []
+    quiet = [] if any(VERBOSITY_OPTION.fullmatch(word) for word in options) else ["-q"]
+    argv = [*PYTEST, *quiet, *parallel, "-m", markers, *options]
+    return Stage(name, argv, is_pytest=True, may_be_empty=not has_only_tier_options(options), paths=paths)
+
+
+def run_checks(run: Run, *others: Stage) -> None:
+    run.execute(
+        Stage("lint", [PYTHON, "-m", "ruff", "check", "lib", "test"]),
+        Stage("format", [PYTHON, "-m", "ruff", "format", "--check", *FORMATTED]),
+    )
+    if sys.version_info >= (3, 11):
+        run.execute(Stage("types", [PYTHON, "-m", "mypy"]), *others)
+    else:
+        print("test/run: left out the type checker, which needs Python 3.11")
+        run.execute(*others)
+
+
+def build_unit_stage(options: Sequence[str]) -> Stage:
+    # The extra worker uses the time in which the others wait for processes and sockets.
+    return build_pytest_stage("unit", "not full", ["test/unit"], CORES + 1, options)
+
+
+def run_quick(run: Run, options: list[str]) -> None:
+    run_checks(run)
+    # pytest uses testpaths only if the options name no path.
+    defaults = ["-o", "testpaths=test/unit", "--hypothesis-profile", "quick"]
+    stage = build_pytest_stage("unit", "not full and not slow", [], CORES + 1, [*defaults, *options])
+    # No other stage has tests, so an empty selection is a mistake.
+    run.execute(replace(stage, may_be_empty=False))
+
+
+def run_default(run: Run, options: Sequence[str] = ()) -> None:
+    run_checks(run, SHORT_SIMULATION)
+    run.execute(build_unit_stage(options))
+    obstacle = find_lab_obstacle()
+    if obstacle:
+        print(f"test/run: left out the labs (power cut, partition, replica, upgrade, console): {obstacle}")
+    elif run.execute(Stage("packages", ["bin/bootstrap", "smoke"])):
+        run.execute(build_pytest_stage("labs", "smoke", ["test/lab"], 1, options))
+
+
+def build_coordinator_stages(name: str, seeds: range, *options: str) -> list[Stage]:
+    """Divide the seeds among the cores."""
+    shares = [Part(number, CORES).select_seeds(seeds) for number in range(1, CORES + 1)]
+    return [
+        Stage(f"{name}-{number}", ["test/virtual/run", *options, "--seeds", str(len(share)), "--seed", str(share[0])])
+        for number, share in enumerate(shares, 1)
+        if share
+    ]
+
+
+def build_seeded_stages(part: Part, has_new_seeds: bool) -> list[Stage]:
+    first = secrets.choice(NEW_SEEDS) if has_new_seeds else 0
+    simulation, coordinators, client = (
+        part.select_seeds(range(first, first + count)) for count in (SIMULATION_SEEDS, COORDINATOR_SEEDS, CLIENT_SEEDS)
+    )
+    simulator = ["test/simulation/run", "--profile", "nightly", "--jobs", str(max(CORES - 2, 1))]
+    return [
+        Stage("long-simulation", [*simulator, "--seeds", f"{simulation[0]}:{simulation[-1]}"]),
+        *build_coordinator_stages("coordinators", coordinators),
+        *build_coordinator_stages("client", client, "--client"),
+    ]
+
+
+def list_test_files(stage: Stage) -> set[str]:
+    def expand(paths: Sequence[str]) -> set[str]:
+        found = {str(file.relative_to(TOP)) for path in paths for file in (TOP / path).rglob("test_*.py")}
+        return found | {path for path in paths if (TOP / path).is_file()}
+
+    return expand(stage.paths) - expand(stage.ignored)
+
+
+def narrow_stages(stages: list[Stage], part: Part) -> list[Stage]:
+    """Return the pytest stages that have files in this part, without the files of the other parts."""
+    if part == WHOLE:
+        return stages
+    costs = {stage.name: estimate_durations(stage.name, list_test_files(stage)) for stage in stages}
+    selected = part.select_files(costs)
+    narrowed = []
+    for stage in stages:
+        others = sorted(costs[stage.name].keys() - selected[stage.name])
+        paths = [path for path in stage.paths if path not in others]  # pytest never ignores a path that it is given
+        if selected[stage.name]:
+            # The stage's markers may select no test of these files.
+            narrowed.append(replace(stage, paths=paths, ignored=[*stage.ignored, *others], may_be_empty=True))
+    return narrowed
+
+
+def build_full_pytest_stages(options: Sequence[str]) -> list[Stage]:
+    # PyPy cannot load test/conftest.py, which needs Hypothesis, so it does not know all options either.
+    pypy = ["test/pypy", "-m", "pytest", "-q", "-p", "no:cacheprovider", "--confcutdir", "test/simulation"]
+    return [
+        build_unit_stage(options),
+        Stage("scenarios", [*pypy, "--timeout", "3000"], is_pytest=True, paths=FOR_PYPY),
+        replace(build_pytest_stage("models", "", ["test/simulation", "test/model"], 1, options), ignored=FOR_PYPY),
+        build_pytest_stage("servers", "full", ["test/unit"], CORES + 1, options),
+        build_pytest_stage("labs", "", ["test/lab", "test/conformance"], CORES, options),
+    ]
+
+
+def run_full(run: Run, options: list[str], has_new_seeds: bool, part: Part = WHOLE) -> None:
+    if not run.execute(Stage("packages", ["bin/bootstrap", "test"])):
+        return
+    stages = narrow_stages(build_full_pytest_stages(options), part)
+
+    def find_stages(*names: str) -> list[Stage]:
+        return [stage for stage in stages if stage.name in names]
+
+    if part.number == 1:
+        run_checks(run, SHORT_SIMULATION)
+    run.execute(*find_stages("unit"))
+    run.execute(*find_stages("scenarios", "models"), *build_seeded_stages(part, has_new_seeds))
+    run.execute(*find_stages("servers"))
+    run.execute(*find_stages("labs"))

@@ -1,0 +1,108 @@
+"""The parts of the full tier take about the same time, and together run every test, seed and check once."""
+
+import functools
+import sys
+from collections import Counter
+from pathlib import Path
+
+import pytest
+
+from runner import durations, tiers
+from runner.parts import MAX_PARTS, WHOLE, Part
+from runner.stages import Run, Stage
+from source_tree import TOP
+
+
+class Plan(list):
+    def execute(self, *stages):
+        self.extend(stages)
+        return True
+
+
+def list_parts(count):
+    return [Part(number, count) for number in range(1, count + 1)]
+
+
+def list_work(part, has_new_seeds=False):
+    """Yield each file, seed or command of a part with its stage."""
+    plan = Plan()
+    tiers.run_full(plan, [], has_new_seeds, part)
+    assert plan[0].name == "packages"
+    for stage in plan[1:]:
+        options = dict(zip(stage.argv, stage.argv[1:]))
+        if stage.is_pytest:
+            work = tiers.list_test_files(stage)
+        elif "--seed" in options:
+            work = range(int(options["--seed"]), int(options["--seed"]) + int(options["--seeds"]))
+        elif "--seeds" in options:
+            first, last = map(int, options["--seeds"].split(":"))
+            work = range(first, last + 1)
+        else:
+            work = [tuple(stage.argv)]
+        assert work, stage.name
+        yield from ((stage.name.rstrip("-0123456789"), piece) for piece in work)
+
+
+@pytest.mark.parametrize("count", [2, 6, pytest.param(MAX_PARTS, marks=pytest.mark.full)])
+def test_the_parts_run_everything_once_even_on_different_machines(monkeypatch, count):
+    monkeypatch.setattr(durations, "count_test_functions", functools.cache(durations.count_test_functions))
+    done = Counter()
+    for part in list_parts(count):
+        monkeypatch.setattr(tiers, "CORES", part.number % 6 + 1)
+        done.update(list_work(part))
+    assert done == Counter(set(list_work(WHOLE)))
+    files = {str(path.relative_to(TOP)) for path in TOP.glob("test/**/test_*.py") if path.parent.name != "openzfs"}
+    assert files <= {piece for _, piece in done}
+
+
+def test_new_seeds_are_as_many_as_the_usual_ones():
+    usual, new = (
+        {work for work in list_work(Part(2, 6), has_new_seeds) if isinstance(work[1], int)}
+        for has_new_seeds in (False, True)
+    )
+    assert len(new) == len(usual) > 0 and not new & usual
+
+
+def test_files_are_divided_by_duration_whatever_their_order():
+    labs = {"a": 10, "b": 10, "c": 20, "d": 20, "long": 60}
+    for costs in (labs, dict(reversed(labs.items()))):
+        assert [part.select_files({"labs": costs})["labs"] for part in list_parts(3)] == [
+            {"long"},
+            {"a", "c"},
+            {"b", "d"},
+        ]
+
+
+def test_the_longest_files_of_two_stages_go_to_different_parts():
+    costs = {"long": 100, "short": 1}
+    assert Part(1, 2).select_files({"labs": costs, "models": costs}) == {"labs": {"long"}, "models": {"short"}}
+
+
+@pytest.fixture
+def checkout(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(tiers, "TOP", tmp_path)
+    monkeypatch.setattr(durations, "TOP", tmp_path)
+    monkeypatch.setattr(durations, "TABLE", tmp_path / "durations.json")
+    durations.TABLE.write_text("{}")
+    Path("lab").mkdir()
+    for name, count in {"lab/test_a.py": 2, "lab/test_b.py": 3, "test_c.py": 1}.items():
+        Path(name).write_text("".join(f"def test_{number}(): pass\n" for number in range(count)))
+
+
+def test_pytest_runs_only_the_files_of_its_part(checkout, monkeypatch):
+    monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
+    stage = Stage("labs", [sys.executable, "-m", "pytest"], is_pytest=True, paths=["lab", "test_c.py"])
+    run = Run(Path("reports"))
+    for part in list_parts(2):
+        assert run.execute(*tiers.narrow_stages([stage], part))
+    assert len(run.results) == len({result.name for result in run.results}) == 6
+
+
+def test_a_new_file_is_estimated_from_the_recorded_ones(checkout):
+    report = Path("labs.xml")
+    cases = [f'<testcase file="lab/test_a.py" name="{seconds}" time="{seconds}"/>' for seconds in (5, 35)]
+    report.write_text(f"<testsuite>{''.join(cases)}</testsuite>")
+    durations.record_durations([report, report])
+    expected = {"lab/test_a.py": 40, "lab/test_b.py": 60}
+    assert durations.estimate_durations("labs", list(expected)) == expected
