@@ -93,6 +93,7 @@ nav:
       - reference/service-monitors.md
       - reference/host-monitors.md
       - reference/recovery.md
+      - reference/reachability.md
       - reference/quorum.md
       - reference/witness.md
       - reference/ping-targets.md
