@@ -50,7 +50,7 @@ class Params(NamedTuple):
     max_loss: Annotated[
         Optional[MaxLoss],
         "the most that an automatic failover may lose; `0s`: only an operator may accept a loss",
-        "`5s` at default timing; see below",
+        "`15.4s` with a timeout of `10s`, `5s` with `2s`; see below",
     ] = None
     link: Annotated[
         Optional[ReplicationLink], "the LAN link or network that carries the data", "the first LAN link that works"
