@@ -5,7 +5,7 @@ from functools import partial
 from sundog import method, runtime
 from sundog.errors import SundogError
 from sundog.platforms.service_manager import StartRecord
-from sundog.units import FAILED, RUNNING, STOPPED, WAITING, UnitStatus
+from sundog.units import FAILED, RUNNING, SERVICE_PENDING, STOPPED, WAITING, HostServiceProblem, UnitStatus
 from unit.daemon.fake_manager import FakeManager
 from virtual import threads
 from virtual.process import Process
@@ -21,6 +21,7 @@ class VirtualServiceManager(FakeManager):
         self.failure_rate = 0.0  # the fraction of the coordinator's commands that fail
         self.replication_enabled = []
         self.defined = None  # the configuration from which the units were last defined
+        self._service_problems = {}  # by group and resource; they last over reboots
         self.reset()
 
     def reset(self):
@@ -85,6 +86,11 @@ class VirtualServiceManager(FakeManager):
             if unit in self.now
         }
 
+    def find_host_service_problems(self, groups):
+        self._begin_command()
+        units = {(group.name, one.name): one.unit(group.name) for group in groups for one in group.resources}
+        return {units[key]: problem for key, problem in self._service_problems.items() if key in units}
+
     def is_coordinator_disabled(self):
         self._begin_command()
         reply = self.disabled.pop(0) if len(self.disabled) > 1 else self.disabled[0]
@@ -110,6 +116,15 @@ class VirtualServiceManager(FakeManager):
 
     def find_unit(self, group, resource=""):
         return next(unit for unit in self.now if (unit.group, unit.resource) == (group, resource))
+
+    def hold_host_service(self, group, resource, service, code=SERVICE_PENDING):
+        """Keep a service down that the resource uses. While it is pending, the resource's start method does not run."""
+        self.has_host_services = True
+        self._service_problems[group, resource] = HostServiceProblem(code, resource, service, service)
+
+    def start_host_services(self):
+        self._service_problems = {}
+        self._advance()
 
     def end_processes(self, group, resource):
         """Let the last process of a running resource exit. The resource and its dependents are restarted."""
@@ -143,6 +158,8 @@ class VirtualServiceManager(FakeManager):
         if self.now[unit] == UnitStatus(WAITING):
             if unit in self._withdrawn:
                 self.now[unit] = UnitStatus(STOPPED)
+            elif (problem := self._service_problems.get((unit.group, unit.resource))) and problem.is_pending:
+                return
             elif all(self.now.get(need) == UnitStatus(RUNNING) for need in self._needs.get(unit, ())):
                 self._restarting.discard(unit)
                 self._begin_method(unit, "start")

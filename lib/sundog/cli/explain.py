@@ -51,7 +51,7 @@ def command(session: Session, group: str) -> None:
 
 def _describe(group: str, explanation: GroupExplanation) -> list[str]:
     """Return the lines above the table of nodes."""
-    busy = explanation.get("doing") or explanation.get("waits_for_groups")
+    busy = explanation.get("doing") or explanation.get("waits_for_groups") or explanation.get("waits_for")
     moving = formatting.describe_progress(explanation["group"], explanation) if busy else ""
     lines = [line for line in (_describe_state(explanation), moving, explanation.get("waits")) if line]
     shown = "".join(lines) + (explanation["why"] or "")

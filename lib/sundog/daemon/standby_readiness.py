@@ -70,6 +70,7 @@ class Readiness:
         self._standby = StandbyWarnings(daemon.log)
         self._network_problems: dict[str, str] = {}  # network problems that were found during the running preflight
         self._without_network: set[str] = set()  # groups that lacked their network at the last network change
+        self._service_objections: dict[str, str] = {}
         self._preflight_timer: Optional[asyncio.TimerHandle] = None
         self._rechecks = FailureRechecker(
             self.loop,
@@ -83,6 +84,8 @@ class Readiness:
         )
 
     def start(self) -> None:
+        self.daemon.execution.service_watch.on_reading = self._follow_host_services
+        self._follow_host_services(set())
         self.loop.call_later(_FIRST_PREFLIGHT_DELAY_S, self.start_preflight)
         self.daemon.start_task(self._rechecks.run())
 
@@ -91,6 +94,14 @@ class Readiness:
 
     def ledger_changed(self) -> None:
         self._rechecks.wake()
+        self._follow_host_services(set())
+
+    def _follow_host_services(self, changed_groups: set[str]) -> None:
+        objections = self.daemon.execution.service_watch.find_objections(self.name, self.daemon.node.ledger)
+        if objections != self._service_objections:
+            self._service_objections = objections
+            self.report()
+        self.recheck_groups(changed_groups)
 
     def network_changed(self) -> None:
         self._rechecks.check_soon()
@@ -258,4 +269,6 @@ class Readiness:
             for name, cause in self.daemon.rollout.layout_errors.items()
             if name not in active
         }
-        self.daemon.submit(PreflightChecked({**self.not_ready, **refused, **blocked, **shutdown_mark}))
+        self.daemon.submit(
+            PreflightChecked({**self.not_ready, **self._service_objections, **refused, **blocked, **shutdown_mark})
+        )

@@ -6,6 +6,7 @@ from sundog.config.hypervisors import VirtualMachine
 from sundog.config.model import Cluster
 from sundog.core.ledger.ledger import Ledger
 from sundog.health.problem import Problem
+from sundog.units import HostServiceProblem
 
 #: Reasons why a voter has no vote.
 SILENT = "silent"
@@ -52,6 +53,7 @@ class NodeReport(NamedTuple):
     drill_results: Mapping[str, DrillResult] = {}  # by group
     running_drill: str = ""  # the group
     restarts: Mapping[str, Mapping[str, int]] = {}  # group -> resource -> restarts within its restart window
+    awaited_services: Mapping[str, tuple[HostServiceProblem, ...]] = {}  # by starting group
 
 
 class ClusterView(NamedTuple):

@@ -9,6 +9,7 @@ from sundog.health.evidence import ClusterView, DrillResult, FenceTest, NodeRepo
 from sundog.health.problem import Key, Problem
 from sundog.health.problem_codes import PROBLEM_TYPES
 from sundog.health.problem_start_times import Onset
+from sundog.units import HostServiceProblem
 
 #: The exceptions that the readers raise for malformed values.
 MALFORMED = (AttributeError, IndexError, KeyError, OverflowError, TypeError, ValueError)
@@ -31,6 +32,10 @@ def read_report(plain: Mapping[str, Any]) -> NodeReport:
         hypervisor=str(plain.get("hypervisor", "")),
         drill_results=read_drill_results(plain.get("drill_results", {})),
         running_drill=str(plain.get("running_drill", "")),
+        awaited_services={
+            str(group): tuple(HostServiceProblem(*map(str, row[:4])) for row in rows)
+            for group, rows in plain.get("awaited_services", {}).items()
+        },
         restarts={
             str(group): {str(resource): int(count) for resource, count in counts.items()}
             for group, counts in plain.get("restarts", {}).items()

@@ -18,13 +18,23 @@ class GroupTimes(TypedDict):
     why_earlier: NotRequired[Annotated[bool, "True if the reason may have applied before `why_since`."]]
 
 
+class AwaitedService(TypedDict):
+    """A service of the owner's host that a start waits for."""
+
+    code: Annotated[str, "`host-service-pending`."]
+    resource: Annotated[str, "The resource that uses the service."]
+    service: Annotated[str, "The FMRI or systemd unit of the service."]
+    blocker: Annotated[str, "The service whose start is in progress: `service`, or one that must start before it."]
+
+
 class GroupProgress(TypedDict):
-    """A start or stop in progress on the replying node."""
+    """A start or stop in progress."""
 
     doing: NotRequired[
         Annotated[str, "`starting`, `stopping`, `restarting` or `starting again`; only on the node that does it."]
     ]
-    waits_for: NotRequired[Annotated[str, "The step that `doing` waits for."]]
+    waits_for: NotRequired[Annotated[str, "The step that `doing` waits for. Other nodes name only host services."]]
+    waits_for_services: NotRequired[Annotated[list[AwaitedService], "The host services that delay the start."]]
 
 
 class StrayStatus(TypedDict):

@@ -17,6 +17,7 @@ from sundog.core.messages.events import Activated, Deactivated, Event, OperatorD
 from sundog.daemon.groups import recovery_script
 from sundog.daemon.groups.direct_stops import DirectStopper
 from sundog.daemon.groups.external_stops import active_dependents
+from sundog.daemon.groups.host_service_watch import HostServiceWatch
 from sundog.daemon.groups.restart_tracking import HAS_STOPPED
 from sundog.daemon.groups.shutdown_query import ShutdownQuery
 from sundog.daemon.groups.state_machine import (
@@ -36,6 +37,7 @@ from sundog.daemon.groups.state_machine_types import (
     GroupAction,
     ResourceAdded,
     ResourcesResumed,
+    ServiceAwaited,
     Wording,
     with_dependents,
 )
@@ -120,6 +122,9 @@ class GroupExecutor:
         self.poller = StatePoller(
             loop, pool, self.manager, self._tasks, lambda: self.tracks.values(), self._apply_states, log
         )
+        self.service_watch = HostServiceWatch(
+            loop, pool, self.manager, self._tasks, lambda: self.tracks, self._handle_findings, log
+        )
         self.direct_stopper = DirectStopper(loop, sweep)
         self._stop_checker = StopChecker(loop, host)
         self._stop_check_tasks: "dict[str, asyncio.Task[None]]" = {}  # by group: the checks of its stop
@@ -154,6 +159,7 @@ class GroupExecutor:
         states = await self.loop.run_in_executor(self.pool, self.manager.states)
         adopted = {name: track.adopt(states, assigned.get(name)) for name, track in self.tracks.items()}
         self.poller.begin()
+        self.service_watch.read_soon()
         return {name: state for name, state in adopted.items() if state is not None}
 
     def adopt_assigned(self, assigned: Mapping[str, str]) -> None:
@@ -383,6 +389,8 @@ class GroupExecutor:
         was_ordered = track.is_stopping
         self.on_outcome(group, unit.resource, method, ok, error)
         self._handle_findings(track, track.record_outcome(unit, method, ok, error, refused))
+        if method == "start" and not ok and not refused:
+            self.service_watch.read_soon()  # a service of the host may explain the failure
         if not ok or (method == "stop" and was_ordered):
             self.poller.follow_outcome()
         elif self._is_group_unit_changing(track, unit, method):
@@ -422,6 +430,7 @@ class GroupExecutor:
             same = name in old and (old[name].phase != IDLE or old[name].group.resources == group.resources)
             track = self.tracks[name] = old[name] if same else GroupStateMachine(group, self._wording)
             self._handle_findings(track, track.reconfigure(group))
+        self.service_watch.read_soon()
 
     def states(self, group: str) -> dict[str, str]:
         """Return the state of each resource at the last poll."""
@@ -476,6 +485,7 @@ class GroupExecutor:
         for name, track in list(self.tracks.items()):
             if self.requests.have_ended(name, began_at):
                 self._handle_findings(track, track.handle_poll(self.loop.time(), states))
+        self.service_watch.follow_poll()
 
     def _handle_findings(self, track: GroupStateMachine, findings: list[GroupAction]) -> None:
         self.on_progress(track.group.name)
@@ -492,7 +502,7 @@ class GroupExecutor:
                         group=track.group.name,
                     )
                 self.requests.stop(track.group.name, finding.units, finding.lasting)
-            elif isinstance(finding, (ResourceAdded, ResourcesResumed)):
+            elif isinstance(finding, (ResourceAdded, ResourcesResumed, ServiceAwaited)):
                 self.log(*finding.journal_entry(track.group.name), group=track.group.name)
             elif isinstance(finding, DirectStop):
                 self._tasks.start_task(self._run_direct_stops(track, finding))

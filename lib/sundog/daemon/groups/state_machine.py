@@ -28,12 +28,13 @@ from sundog.daemon.groups.state_machine_types import (
     Disable,
     GroupAction,
     ResourcesResumed,
+    ServiceAwaited,
     Wording,
     with_dependents,
 )
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.system import host_speed
-from sundog.units import RUNNING, STOPPED, Unit, UnitStates, UnitStatus
+from sundog.units import RUNNING, STOPPED, HostServiceProblem, Unit, UnitStates, UnitStatus
 
 IDLE = "idle"
 HELD = "held"
@@ -48,6 +49,8 @@ RETURNING = "returning"
 PAUSED = "paused"
 #: Stands for the name of the restarted resource when a configuration change causes the restart.
 _CHANGE = "/"
+#: After waiting this long for a service of the host, a start is stalled, and a restart has failed.
+HOST_SERVICE_WAIT_S = 20.0
 
 
 class GroupStateMachine(PartialGroup):
@@ -77,6 +80,9 @@ class GroupStateMachine(PartialGroup):
         self._reset_timers()
         self.direct_stop: Optional[DirectStop] = None  # the direct stops in progress
         self._clearing: tuple[Unit, ...] = ()  # failed units that are being stopped, to be started again
+        self._is_deferred = False  # no unit is requested yet, because of the host's services
+        self._awaiting_since: Optional[float] = None
+        self._has_waited_long = False
 
     @property
     def is_stopping(self) -> bool:
@@ -96,6 +102,19 @@ class GroupStateMachine(PartialGroup):
     def is_starting(self) -> bool:
         return self.phase in (ACTIVATING, RETURNING)
 
+    @property
+    def is_stalled(self) -> bool:
+        """Return whether the start has waited so long for a service of the host that another node should take over."""
+        return self.phase == ACTIVATING and self._has_waited_long
+
+    def list_awaited_services(self) -> list[HostServiceProblem]:
+        """Return the pending services of the host that delay the start in progress."""
+        pending = self.list_pending_services() if self.is_starting else []
+        if self._is_deferred or not pending:
+            return pending
+        blocked = {unit.resource for unit in self.list_blocked_units()}
+        return [one for one in pending if one.resource in blocked]
+
     def reconfigure(self, group: Group) -> list[GroupAction]:
         """Switch to a new definition of the group. Added resources are started if the group is online.
 
@@ -112,9 +131,8 @@ class GroupStateMachine(PartialGroup):
         self.states.update(dict.fromkeys(added, UnitStatus(STOPPED)))
         is_online = self.phase in (ACTIVE, RESTARTING, RETURNING)
         self._set_adding((*self._adding, *added) if is_online else self._adding)
-        return (
-            [self._enable(added)] if added and (self.phase == ACTIVE or self.is_starting and not self._clearing) else []
-        )
+        is_requested = self.phase == ACTIVE or (self.is_starting and not self._clearing and not self._is_deferred)
+        return [self._enable(added)] if added and is_requested else []
 
     def is_down_suspended(self, resource: str) -> bool:
         """Return whether the resource is suspended and stopped while its group is online here."""
@@ -143,7 +161,14 @@ class GroupStateMachine(PartialGroup):
         return adoption.state
 
     def activate(self, epoch: int, dispensable: Collection[str] = ()) -> list[GroupAction]:
-        """Start the group. Units that failed while the daemon was down start again, with their dependents."""
+        """Start the group. Units that failed while the daemon was down start again, with their dependents.
+
+        A stopped group starts nothing while it lacks a service of the host. Its first permit registers the SCSI keys,
+        which needs the disks, and a start method that waits would keep the group from moving.
+        """
+        is_unknown = self.service_problems is None and self.is_reading_services
+        is_down = self.phase == IDLE or not any(status.is_requested for status in self.states.values())
+        must_wait = is_down and (is_unknown or bool(self.list_pending_services()))
         if self.phase == IDLE:
             self._outcomes.permitted = set()
         broken = self.failed_units() if self.phase == HELD else []
@@ -152,6 +177,10 @@ class GroupStateMachine(PartialGroup):
         self._dispensable = dispensable
         self.epoch = epoch
         self._forget_absent()
+        if must_wait:
+            self._begin_order()
+            self._is_deferred = True
+            return []
         return self._clear_failures(broken)
 
     def deactivate(self, epoch: int, gentle: bool = False) -> tuple[Unit, ...]:
@@ -278,12 +307,31 @@ class GroupStateMachine(PartialGroup):
         if self._clearing:
             return self._poll_clearing(now)
         if self.is_starting:
-            return self._poll_activating(now)
+            return [] if self._is_deferred else self._poll_activating(now)
         if self.phase == ACTIVE:
             return self._poll_adding() + self._poll_withheld() + self._poll_active()
         if self.is_stopping:
             return self._poll_deactivating(now)
         return self._external_starts.handle_poll() if self.phase == IDLE else []
+
+    def handle_service_problems(self, now: float, problems: Mapping[Unit, HostServiceProblem]) -> list[GroupAction]:
+        """Take a new reading of the host's services, and return the resulting actions."""
+        self.service_problems = problems
+        self.is_reading_services = False
+        awaited = self.list_awaited_services()
+        if not awaited:
+            self._awaiting_since = None
+            self._has_waited_long = False
+            return self._clear_failures([]) if self._is_deferred and self.is_starting else []
+        self.unchanged_since = None
+        if self._awaiting_since is None:
+            self._awaiting_since = now
+            return [ServiceAwaited(awaited[0])]
+        limit_s = host_speed.scale(HOST_SERVICE_WAIT_S) * self.timeout_multiplier
+        self._has_waited_long = now - self._awaiting_since >= limit_s
+        if self._has_waited_long and self.phase == RETURNING:
+            return self._finish_start(False, awaited[0].describe(), awaited[0].resource)
+        return []
 
     def forget_operator_disable(self) -> None:
         """Forget that the disabled group was reported, because it was not taken as a request.
@@ -358,6 +406,8 @@ class GroupStateMachine(PartialGroup):
                 return [*self._finish_start(True), *self.report_failed_unit()]
         elif failed and self._enabled_seen:
             reason = self.describe_failure(failed[0], self._outcomes.start_failures())
+            if problem := (self.service_problems or {}).get(failed[0]):
+                reason = join("; ", [reason, problem.describe()])
             return self._finish_start(False, reason, self.names.get(failed[0], ""))
         if all(self.states[unit].state == RUNNING for unit in awaited):
             return self._finish_start(True)
@@ -365,7 +415,7 @@ class GroupStateMachine(PartialGroup):
         if group_unit == UnitStatus(STOPPED) and self._enabled_seen:
             return self._report_once("operator-disabled", events.OperatorDisabled(name))
         self._enabled_seen = self._enabled_seen or group_unit.is_requested
-        if self.is_stuck(now, STUCK_S):
+        if self.is_stuck(now, STUCK_S) and not self.is_reading_services:
             return self._finish_start(
                 False,
                 msg(

@@ -9,7 +9,7 @@ from sundog.config.model import Group
 from sundog.core.messages.events import Event
 from sundog.messages import msg
 from sundog.records import dataclass
-from sundog.units import Unit
+from sundog.units import HostServiceProblem, Unit
 
 
 class Wording(NamedTuple):
@@ -92,7 +92,19 @@ class ResourcesResumed:
         return "RESOURCE-CHANGED", "notice", msg("all resources of group {group} run after a change", group=group)
 
 
-GroupAction = Union[Event, Disable, Enable, DirectStop, ResourceAdded, ResourcesResumed]
+@dataclass(frozen=True)
+class ServiceAwaited:
+    """The start has begun to wait for a service of the host."""
+
+    problem: HostServiceProblem
+
+    def journal_entry(self, group: str) -> tuple[str, str, str]:
+        """Return the code, severity and text for the journal."""
+        text = msg("the start of group {group} is delayed: {reason}", group=group, reason=self.problem.describe())
+        return "HOST-SERVICE-AWAITED", "notice", text
+
+
+GroupAction = Union[Event, Disable, Enable, DirectStop, ResourceAdded, ResourcesResumed, ServiceAwaited]
 
 
 def stop_order(group: Group) -> list[str]:

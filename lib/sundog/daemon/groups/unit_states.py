@@ -7,7 +7,7 @@ from sundog.daemon.groups import progress
 from sundog.daemon.groups.state_machine_types import Wording
 from sundog.messages import join, msg
 from sundog.system import host_speed
-from sundog.units import FAILED, RUNNING, STOPPED, WAITING, Unit, UnitState, UnitStates, UnitStatus
+from sundog.units import FAILED, RUNNING, STOPPED, WAITING, HostServiceProblem, Unit, UnitState, UnitStates, UnitStatus
 
 
 class GroupUnits:
@@ -18,6 +18,9 @@ class GroupUnits:
         self.timeout_multiplier = 1.0  # the current timeout multiplier
         self.states: dict[Unit, UnitStatus] = {}
         self.enabling: set[Unit] = set()  # the coordinator has requested their start, which no poll shows yet
+        #: The problems of the host's services, or None before their first reading.
+        self.service_problems: Optional[Mapping[Unit, HostServiceProblem]] = None
+        self.is_reading_services = False
         self._set_group(group)
         self._reset_timers()
 
@@ -51,6 +54,15 @@ class GroupUnits:
 
     def is_stuck(self, now: float, after_s: float) -> bool:
         return self.unchanged_since is not None and now - self.unchanged_since >= host_speed.scale(after_s)
+
+    def list_blocked_units(self) -> list[Unit]:
+        """Return the resources whose start method does not run, although all their `needs` do."""
+        running = {name for unit, name in self.names.items() if self.states.get(unit) == UnitStatus(RUNNING)}
+        due = (one.unit(self.group.name) for one in self.group.resources if running.issuperset(one.needs))
+        return [unit for unit in due if self.states.get(unit) == UnitStatus(WAITING)]
+
+    def list_pending_services(self) -> list[HostServiceProblem]:
+        return [one for one in (self.service_problems or {}).values() if one.is_pending]
 
     def failed_units(self) -> list[Unit]:
         return [unit for unit, status in self.states.items() if status == UnitStatus(FAILED)]

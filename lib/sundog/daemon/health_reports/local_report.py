@@ -107,6 +107,11 @@ class LocalReportBuilder:
         report = report._replace(
             problems=self._limit_problems(problems),
             resources=resources,
+            awaited_services={
+                name: tuple(awaited)
+                for name, track in daemon.execution.tracks.items()
+                if (awaited := track.list_awaited_services())
+            },
             fence_tests=self._fence_tests(),
             system_uuid=daemon.fencer.guests.own_uuid,
             refused_accounts=daemon.fencer.refused_accounts(),

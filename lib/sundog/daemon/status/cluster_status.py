@@ -20,7 +20,7 @@ from sundog.control.replies.replicas import ReplicaInfo
 from sundog.control.replies.status import ClusterState, NodeLiveness, NodeStatus
 from sundog.core.cause.codes import Cause
 from sundog.core.lead import link_health
-from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
+from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, GroupEntry
 from sundog.core.ledger.state_change_causes import render_unhealthy
 from sundog.core.member.power_readings import SILENT_BEATS
 from sundog.core.messages.requests import QueryPlacement
@@ -214,7 +214,7 @@ def _group_status(
         "wanted": entry.wanted,
         "why": entry.reason,
         **daemon.group_timestamps.status_fields(daemon.loop.time(), name),
-        **describe_progress(daemon.execution, name),
+        **describe_progress(daemon.execution, name, _starter_report(entry, evidence.reports)),
         **_stale_pools(entry),
         "cause": _cause_as_json(entry.cause),
         **extras,
@@ -237,6 +237,11 @@ def _group_status(
         "resources": _resource_states(daemon, group, entry, evidence),
         "serving": serving,
     }
+
+
+def _starter_report(entry: GroupEntry, reports: Mapping[str, NodeReport]) -> Optional[NodeReport]:
+    """Return the report of the node that starts the group. A report may be older than the ledger."""
+    return reports.get(entry.owner or "") if entry.state == STARTING else None
 
 
 def _cause_as_json(cause: Cause) -> StateCause:
@@ -319,7 +324,7 @@ async def explain_group(daemon: StatusContext, group: str, reports: Mapping[str,
         "seen_by": seen_by,
         "cause": _cause_as_json(entry.cause),
         **daemon.group_timestamps.status_fields(daemon.loop.time(), group),
-        **describe_progress(daemon.execution, group),
+        **describe_progress(daemon.execution, group, _starter_report(entry, reports)),
         "waits": explain_no_leader(daemon),
         "waits_for_groups": list(entry.waits_for),
         "strays": _strays(entry),

@@ -1,13 +1,15 @@
 """Describes the progress of a group that is starting, stopping or restarting on this node, for `sundog status`."""
 
 import time
-from typing import Mapping
+from typing import Mapping, Optional, Sequence
 
 from sundog import runtime
 from sundog.control.replies.groups import GroupProgress
 from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.state_machine import ACTIVATING, DEACTIVATING, RESTARTING, RETURNING
+from sundog.health.evidence import NodeReport
 from sundog.messages import join, msg
+from sundog.units import HostServiceProblem
 
 _PHASE_LABELS: Mapping[str, str] = {
     ACTIVATING: msg("starting"),
@@ -17,11 +19,15 @@ _PHASE_LABELS: Mapping[str, str] = {
 }
 
 
-def describe_progress(execution: GroupExecutor, group: str) -> GroupProgress:
-    """Return the group's current operation and what it waits for, or {} if none is in progress on this node."""
+def describe_progress(execution: GroupExecutor, group: str, owner_report: Optional[NodeReport] = None) -> GroupProgress:
+    """Return the group's current operation on this node and what it waits for.
+
+    Of an operation on another node, only the awaited services of its host are known, from `owner_report`.
+    """
     track = execution.tracks.get(group)
     if track is None or track.phase not in _PHASE_LABELS:
-        return {}
+        awaited = owner_report.awaited_services.get(group, ()) if owner_report is not None else ()
+        return _describe_waits([], awaited) if awaited else {}
     waits = [track.describe_progress()]
     for name, processes in execution.lingering(group).items():
         killed_at = track.killed_at(name)
@@ -35,4 +41,15 @@ def describe_progress(execution: GroupExecutor, group: str) -> GroupProgress:
                     time=time.strftime("%H:%M:%S", clock),
                 )
             )
-    return {"doing": _PHASE_LABELS[track.phase], "waits_for": join("; ", filter(None, waits))}
+    return {"doing": _PHASE_LABELS[track.phase], **_describe_waits(waits, track.list_awaited_services())}
+
+
+def _describe_waits(steps: list[str], awaited: Sequence[HostServiceProblem]) -> GroupProgress:
+    texts = {one.service: one.describe() for one in reversed(awaited)}
+    progress: GroupProgress = {"waits_for": join("; ", filter(None, [*steps, *texts.values()]))}
+    if awaited:
+        progress["waits_for_services"] = [
+            {"code": one.code, "resource": one.resource, "service": one.service, "blocker": one.blocker}
+            for one in awaited
+        ]
+    return progress
