@@ -64,6 +64,7 @@ class IncidentTracker:
         self._changed: dict[str, Incident] = {}  # incidents whose state differs from their record
         self._quiet_since: dict[str, tuple[Any, float]] = {}  # for each of them: its last entry, and since when
         self._vanished: set[str] = set()
+        self._once_resolved: set[str] = set()  # incidents that a message has reported as resolved
 
     def follow(self, incidents: Sequence[Incident], now: float, present: CurrentTime) -> None:
         """Update the records from the complete list of incidents."""
@@ -81,6 +82,7 @@ class IncidentTracker:
         self._quiet_since = {name: kept.get(name, (mark, now)) for name, mark in marks.items()}
         self._notes = {name: note for name, note in self._notes.items() if name in self.states or note.opened}
         self._vanished = self._notes.keys() - self.states.keys()
+        self._once_resolved &= self.states.keys()
 
     def _is_open(self, incident: Incident) -> bool:
         return incident.id in self._notes and self._notes[incident.id].opened is not None
@@ -122,12 +124,16 @@ class IncidentTracker:
             opened = None if message.resolved else _summary(incident)
             self._notes[incident.id] = IncidentRecord(state, now, note.messages + 1, opened)
             del self._changed[incident.id]
+            if message.resolved:
+                self._once_resolved.add(incident.id)
             yield DueMessage(message, state, note.only, json.dumps(render.state_signature(incident)))
         yield from self._close_vanished(cluster, wall)
 
     def _is_due(self, incident: Incident, now: float) -> bool:
         # A node that is lost without groups may rejoin within the minute.
         is_over = incident.ended and (incident.groups or not incident.nodes)
+        if is_over and incident.id in self._once_resolved and not _is_unresolved(incident):
+            return now >= self._quiet_since[incident.id][1] + MAX_DELAY_S  # its last recovery did not hold
         if is_over and now >= self._quiet_since[incident.id][1] + SETTLES_S:
             return True
         return now >= self._notes[incident.id].at + MAX_DELAY_S

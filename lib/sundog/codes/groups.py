@@ -192,6 +192,13 @@ GROUPS: dict[str, JournalCode] = {
         "the restart of an unhealthy resource failed",
         msg("read the resource's log: 'svcs -L FMRI'"),
     ),
+    "RETRYING": JournalCode(
+        870,
+        WARNING,
+        "any node",
+        "a group keeps failing in the same way, so its further retries are not logged; repeated every hour",
+        msg("read the resource's log: 'svcs -L FMRI'"),
+    ),
     "RESOURCE-WELL": JournalCode(40, NOTICE, "owner", "an unhealthy resource is healthy again"),
     "GROUP-ILL": JournalCode(
         41,

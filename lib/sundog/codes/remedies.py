@@ -23,6 +23,7 @@ PLATFORM_REMEDIES = {
         "RESOURCE-ILL": msg("unless RESOURCE-WELL follows, {read_log}", read_log=_READ_LOG),
         "RESOURCE-NOT-ADDED": msg("remove the cause and restart the group, or run 'sundog rollback'"),
         "RESTART-FAILED": _READ_LOG,
+        "RETRYING": _READ_LOG,
         "STARTED-AGAIN": msg("find out why the resource stopped; {read_log}", read_log=_READ_LOG),
         "STOP-FAILED": msg("end the blocking processes; {read_log}", read_log=_READ_LOG),
         "STRETCH-FAILED": msg("check the error in the message, and the free space in /run"),

@@ -168,7 +168,7 @@ class Steps:
     script: str = ""  # runs before each recovery action in `script_before`
     script_before: tuple[str, ...] = ("restart", "move", "final")
     script_environment: str = "sundog"  # or "clusterpro"
-    has_strict_limits: bool = False  # `final` is written, so it follows the limits in place of retries
+    is_final_given: bool = False  # then even `nothing` takes the place of retries (core/recovery/retries.py)
 
 
 @dataclass(frozen=True)

@@ -23,6 +23,7 @@ from sundog.daemon.recent_outages import SETTLE_S, RecentOutages
 from sundog.incident import entry_fields
 from sundog.incident.cluster_clock import ClusterClock
 from sundog.incident.history_files import FILE
+from sundog.incident.repeated_attempts import RepeatedAttempts
 from sundog.incident.timestamps import format_timestamp
 from sundog.journal.writer import Entry, JournalWriter, make_entry
 from sundog.messages import msg
@@ -63,6 +64,7 @@ class HistoryRecorder:
         cluster: str = "",
     ) -> None:
         self._file = JournalWriter(os.path.join(directory, FILE), log_line, MAX_FILE_BYTES, 0)
+        self._attempts = RepeatedAttempts(self._store)
         self._node = node
         self._log = log
         self._ledger = ledger
@@ -97,7 +99,7 @@ class HistoryRecorder:
         code = entry["code"]
         if code == "GROUP-BACK":
             self.record_evidence(entry)  # tells the next leader that it has been logged
-        if code not in _LOCAL_CODES:
+        if code not in _LOCAL_CODES or entry.get("deferred"):  # a deferred entry came here when it was made
             return
         if code == "HOST-WAS-RESET" and not entry["fields"]["single"]:
             return  # the loss of this node already has its incident
@@ -202,6 +204,10 @@ class HistoryRecorder:
         entry.pop("seq", None)  # its number in this node's journal
         if self._generation:
             entry["generation"] = self._generation
+        if not self._attempts.offer(self.clock.monotonic(), entry):
+            self.track_order(entry)
+
+    def _store(self, entry: Entry) -> None:
         self._file.put(entry)
         self.on_written(entry)
         self.track_record(entry)
@@ -293,6 +299,7 @@ class HistoryRecorder:
         all the nodes that hear each other.
         """
         self._version = version
+        self._attempts.release_due(self.clock.monotonic())
         if leader == self._node:
             self.clock.lead()
         if leader:
@@ -344,6 +351,7 @@ class HistoryRecorder:
         self._is_leaderless = self._reported_leaderless = self._must_record_leader = False
 
     def close(self) -> None:
+        self._attempts.release_all()
         self._file.close()
 
 

@@ -212,6 +212,7 @@ class Daemon(LocalNode):
             lambda: self.deadline.at,
         )
         self.journal.follow(history_feed.record_journal_entry)
+        self.on_held_entry = history_feed.record_journal_entry
         disk_heartbeats = DiskHeartbeatWatch(self.node, self.log)
         maintenance_expiry = MaintenanceExpiry(self, lambda group: self.survey.check_all(group))
         reattacher = Reattacher(self)
@@ -224,6 +225,7 @@ class Daemon(LocalNode):
             lambda old: propagate_config(self, old),
             tick_handlers=(
                 lambda now: disk_heartbeats.check_heartbeats(now, self.cluster),
+                self.attempts.release_due,
                 history_feed.check_leader,
                 lambda now: maintenance_expiry.end_expired(),
                 lambda now: reattacher.attach_if_needed(),

@@ -48,6 +48,8 @@ class FailureOutputRecorder:
         key = entry["group"], entry["code"]
         if entry["code"] not in (*_METHOD_FAILURES, "RESOURCE-ILL") or key in self._in_progress:
             return
+        if entry.get("deferred"):
+            return  # A later start may have superseded that output.
         if self._daemon.node.ledger.format < formats.FOURTH:
             return  # An earlier release would leave the output in an anonymous support bundle.
         group = self._daemon.cluster.groups.get(entry["group"])

@@ -1,7 +1,7 @@
 """This node's identity and core, and the services that all components of its coordinator share."""
 
 import asyncio
-from typing import Any, Coroutine, Mapping, Optional
+from typing import Any, Callable, Coroutine, Mapping, Optional
 
 from sundog.config.model import Cluster
 from sundog.core.member import join
@@ -12,8 +12,11 @@ from sundog.daemon.event_loop import EventLoop
 from sundog.daemon.groups.durations import MethodDurations
 from sundog.daemon.rpc.leader_requests import LeaderClient
 from sundog.daemon.tasks import TaskSet
+from sundog.incident.repeated_attempts import RepeatedAttempts
 from sundog.journal.audit_journal import AuditedJournal
+from sundog.journal.writer import Entry, make_entry
 from sundog.json_types import Answer
+from sundog.messages import msg
 
 
 class LocalNode:
@@ -33,6 +36,9 @@ class LocalNode:
         self.name = name
         self.boot = boot
         self.journal = journal
+        self.attempts = RepeatedAttempts(self._write_entry, self._log_retries)
+        #: Called with each entry that `attempts` keeps from the journal and its followers.
+        self.on_held_entry: Callable[[Entry], None] = lambda entry: None
         self.event_loop = EventLoop(loop, node, cluster, self.log)
         self.requests = LeaderClient(loop, name, boot, self.submit)
         self.durations = MethodDurations(loop.time)
@@ -54,10 +60,21 @@ class LocalNode:
     ) -> None:
         """Write an entry to the journal, and copy warnings and errors to the service's log."""
         more = more or self.durations.extra_fields(code, group)
-        entry = self.journal.add(code, severity, text, group, node or self.name, more, fields)
-        if severity in ("warning", "error"):
+        entry = {**make_entry(code, severity, text, group, node or self.name, fields), **more}
+        if not self.attempts.offer(self.loop.time(), entry):
+            self.on_held_entry(entry)
+
+    def _log_retries(self, group: str) -> None:
+        text = msg(
+            "group {group} keeps failing; retries continue, but those that fail alike are not logged", group=group
+        )
+        self.log("RETRYING", "warning", text, group)
+
+    def _write_entry(self, entry: Entry) -> None:
+        self.journal.put(entry)
+        if entry["severity"] in ("warning", "error"):
             # The log of this service is where an operator looks first when it has failed.
-            self.journal.log_line(f"{code}: {entry['text']}")
+            self.journal.log_line(f"{entry['code']}: {entry['text']}")
 
     def submit(self, *new_events: events.Event) -> None:
         self.event_loop.submit(*new_events)
@@ -95,5 +112,6 @@ class LocalNode:
         return await self.request(FenceNode(node, boot_id, force=request == "fence-forced"))
 
     async def close(self) -> None:
+        self.attempts.release_all()
         self.event_loop.close()
         self._tasks.cancel()

@@ -292,6 +292,7 @@ class ServiceEvidence:
         checks = [check] if check else []
         if not service.is_down:
             service.suspended_before = self._suspended(self._execution.tracks[group])
+        service.answered = None  # the history leaves out the end of an outage that resumes at once
         service.is_down = True
         service.has_failed = service.has_failed or not (found.is_planned or found.waits_for)
         service.runs_since = None

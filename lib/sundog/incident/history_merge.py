@@ -25,6 +25,7 @@ Records are ordered by the ledger's version, never by a clock.
 | `witness` | a follower has heard the lost owner; its entry outranks that of a leader which has not |
 | `down_s` | the seconds since a group that serves again was last known to be down |
 | `ledger_s` | the seconds since the writer last recorded a change of the ledger |
+| `deferred` | the entry was written after later ones (repeated_attempts.py) |
 | `planned` | the cluster was stopped, or all its nodes were shutting down |
 """
 
@@ -143,7 +144,7 @@ def split_at_current_ledger(chronicle: list[dict[str, Any]]) -> tuple[list[dict[
     last_version = (0, 0)
     last_cluster = ""
     for place, entry in enumerate(chronicle):
-        if is_shared(entry) and not entry.get("own"):
+        if is_shared(entry) and not entry.get("own") and not entry.get("deferred"):
             if version(entry) < last_version or last_cluster not in ("", entry.get("cluster", last_cluster)):
                 start = place
             last_version = version(entry)

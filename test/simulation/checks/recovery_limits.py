@@ -6,9 +6,10 @@ L is `timing.timeout`. Stable hosts are defined in checks/liveness.py.
   checked in checks/liveness.py.
 * R2: No group fails over for resource failures more often within `recovery.window` than its `moves` allow. A failover
   does not count if the host had a fault or has booted since, if the configuration has changed, or if a forced
-  quorum has lost its record.
+  quorum has lost its record. Unless the limit is strict, a retry may also leave each host once in an outage.
 * R3: One run of a coordinator and SMF together restart no resource more often within its window than its `restarts`
-  allow. The count starts again after a fault of the host or of a required group.
+  allow. The count starts again after a fault of the host or of a required group. Unless the limit is strict,
+  the coordinator may also retry, at least 5 s after the last restart.
 * R4: A group whose graceful stop was aborted is online again, and its host is not reset for it.
 * R5: No host is reset for an unhealthy group that no other host could take, or while it runs a healthy group that no
   other host could take.
@@ -29,6 +30,7 @@ if TYPE_CHECKING:
     from simulation.world import World
 
 _SHORTEST_WINDOW = 0.9  # as a fraction of the window, measured by the fastest clock
+_RETRY_PAUSE_S = 5.0
 _CLEAR_DELAY_S = 30.0  # a requested `clear` may take effect this much later
 _ABORT_TIMEOUTS = 3  # in L: until the ledger shows that a group is still online
 _NEWS_TIMEOUTS = 2  # in L: until a leader knows the state of a host
@@ -39,6 +41,7 @@ class RecoveryChecker:
         self.world = world
         self.cleared_at: dict[str, float] = {}  # group -> time of the operator's last `clear`
         self._moves: dict[str, list[tuple[float, str, int]]] = {}  # time, source node, configuration version
+        self._retried_from: dict[str, dict[str, float]] = {}  # group -> host -> when a retry in this outage left it
         self._extra_budgets: dict[str, int] = {}  # group -> how often its restart count may have been reset
         self._used_budgets: dict[tuple[int, str, str], int] = {}  # how many of those each resource has used
         self._restarts: dict[tuple[int, str, str], list[float]] = {}
@@ -80,6 +83,7 @@ class RecoveryChecker:
             failure.node for failure in new.failures
         } and self.world.now < self.cleared_at.get(name, float("-inf")) + _CLEAR_DELAY_S:
             self._moves.pop(name, None)
+            self.begin_outage(name)
         explained = {
             failure.node
             for failure in new.failures
@@ -128,8 +132,17 @@ class RecoveryChecker:
             if at > max(since, world.machines[node].booted_at) and then == version
         ]
         moves.append((world.now, owner, version))
-        if len(moves) > max(limits.moves for limits in steps):
+        if len(moves) <= max(limits.moves for limits in steps):
+            return
+        left = self._retried_from.setdefault(name, {})
+        is_repeated = left.get(owner, since) > max(since, world.machines[owner].booted_at)
+        left[owner] = world.now
+        if is_repeated or all(_is_strict(limits, limits.moves) for limits in steps):
             self.world.invariants.fail("R2", f"{name} fails over {len(moves)} times within the window ({entry.reason})")
+
+    def begin_outage(self, group: str) -> None:
+        """Record that a resource of the group has stopped, or has failed after it was healthy on its host."""
+        self._retried_from.pop(group, None)
 
     def check_reset(self, machine: "Machine") -> None:
         """Check R4 and R5 for a host that is about to be reset."""
@@ -211,6 +224,9 @@ class RecoveryChecker:
         )
         since = self.world.now - _SHORTEST_WINDOW * steps.restart_window_s
         restarts = self._restarts[key] = [at for at in self._restarts.get(key, ()) if at > since] + [self.world.now]
+        has_paused = len(restarts) > 1 and restarts[-1] - restarts[-2] >= _SHORTEST_WINDOW * _RETRY_PAUSE_S
+        if has_paused and isinstance(order, Restart) and not _is_strict(steps, steps.restarts):
+            return
         if len(restarts) > steps.restarts and self._used_budgets.get(key, 0) < self._extra_budgets.get(order.group, 0):
             self._used_budgets[key] = self._used_budgets.get(key, 0) + 1
             del restarts[:-1]
@@ -241,6 +257,10 @@ class RecoveryChecker:
                 self.world.invariants.fail(
                     "R4", f"the stop of {name} on {entry.owner} was aborted, and it is {entry.state} ({entry.reason})"
                 )
+
+
+def _is_strict(steps: Steps, limit: int) -> bool:
+    return limit == 0 or steps.is_final_given or steps.final != "nothing"
 
 
 def _online_failure_count(entry: GroupEntry) -> int:

@@ -12,10 +12,11 @@ from sundog.core.messages.requests import BeginMaintenance, EndMaintenance
 from sundog.kinds import MOVE, RESET, RESTART
 
 NEVER = float("-inf")
+STRICT = Steps(restart_window_s=30.0, is_final_given=True)
 
 
-def three_nodes(seed: int = 1) -> World:
-    return World(seed).nodes("n1", "n2", "n3").group("web", on="n1").group("db", on="n2").settle().run(5)
+def three_nodes(seed: int = 1, **options) -> World:
+    return World(seed).nodes("n1", "n2", "n3").group("web", on="n1", **options).group("db", on="n2").settle().run(5)
 
 
 @pytest.fixture
@@ -51,7 +52,13 @@ def test_failure_on_one_host_fails_over_after_the_restart_limit(world: World) ->
     assert world.online("web") == "n2" and world.codes["RESTARTING"] == 2
 
 
-def test_failure_on_every_host_fails_over_only_once(world: World) -> None:
+def test_failure_on_every_host_tries_each_host_once(world: World) -> None:
+    make_unhealthy(world).run(until=lambda: world.online("web") == "n3", within_s=30).run(120)
+    assert world.online("web") == "n3" and world.stopped("n3", "web") == NEVER
+
+
+def test_failure_on_every_host_fails_over_only_once_under_strict_limits() -> None:
+    world = three_nodes(steps=STRICT)
     make_unhealthy(world).run(until=lambda: world.online("web") == "n2", within_s=15).run(120)
     assert world.online("web") == "n2" and world.stopped("n2", "web") == NEVER
 
@@ -87,7 +94,8 @@ def test_host_is_not_reset_if_another_of_its_groups_has_no_standby() -> None:
     assert (world.online("web"), world.online("db"), world.resets) == ("n1", "n1", 0)
 
 
-def test_false_alarm_stays_within_the_restart_and_failover_limits(world: World) -> None:
+def test_false_alarm_stays_within_strict_limits() -> None:
+    world = three_nodes(steps=STRICT)
     make_unhealthy(world, lies=True).run(25)
     assert world.codes["RESTARTING"] <= 4 and world.online("web") == "n2"
 
@@ -190,7 +198,7 @@ def test_restarted_coordinator_does_not_repeat_an_aborted_stop_from_its_outdated
 
 
 def test_failovers_count_only_within_the_recovery_window() -> None:
-    world = World(1).nodes("n1", "n2", "n3").group("web", on="n1").recovery(window_s=60.0).settle().run(5)
+    world = World(1).nodes("n1", "n2", "n3").group("web", on="n1", steps=STRICT).recovery(window_s=60.0).settle().run(5)
     make_unhealthy(world, host="n1").run(until=lambda: world.online("web") == "n2", within_s=15)
     world.resource_faults.end(*world.resource_faults.active)
     make_unhealthy(world, host="n2", resource="data").run(40)
@@ -213,7 +221,8 @@ def test_a_suspended_resource_is_left_alone_until_it_is_resumed(world: World) ->
 
 
 def test_failed_start_does_not_undo_the_failover_that_was_counted_on_that_node() -> None:
-    world = World(1).nodes("n1", "n2", "n3").disk("disk1").disk("disk2").group("web", on="n1").settle().run(3)
+    world = World(1).nodes("n1", "n2", "n3").disk("disk1").disk("disk2").group("web", on="n1", steps=STRICT)
+    world.settle().run(3)
     make_unhealthy(world, host="n1").run(until=lambda: world.online("web") == "n2").heal().run(2)
     world.failing.add(("n1", "web", "start"))
     world.power_off("n3").power_off("n2").run(until=lambda: not world.entry("web").failures[0].was_online)
@@ -233,9 +242,8 @@ def test_dead_pool_is_exported_although_its_new_start_is_refused(world: World) -
     assert world.codes["PERMIT-REFUSED"] and world.pools[pool.params[0]].exported
 
 
-def test_group_without_another_node_is_restarted_again_after_the_recovery_window() -> None:
+def test_group_without_another_node_is_restarted_soon_after_its_fault() -> None:
     world = World(1).nodes("n1").group("web", on="n1").recovery(window_s=60.0).settle().run(5)
     world.failing.add(("n1", "web", "start"))
     make_unhealthy(world, until_restart=True).run(until=lambda: "RESTART-FAILED" in world.codes).run(5).failing.clear()
-    assert world.run(20).resource_faults.active
-    world.run(until=lambda: not world.resource_faults.active, within_s=Steps().restart_window_s)
+    world.run(until=lambda: not world.resource_faults.active, within_s=15)

@@ -80,11 +80,16 @@ class SimulatedMonitord:
         self.machine = machine
         self.slow_s = 0.0  # delay before a check result is reported
         self._reported: dict[tuple[str, str], str] = {}  # group, resource -> the recovery action that it needs, or ""
+        self._passed_in: dict[tuple[str, str], int] = {}  # the epoch in which each check was last good
         self._free_at = 0.0  # keeps the results in order
         self._run = 0  # results of an earlier run are dropped
 
     def came_online(self, group: str) -> None:
         """Discard the group's earlier results, and check it again."""
+        instance = self.machine.smf.groups[group] if self.machine.smf else None
+        for resource in instance.resources if instance and instance.is_serving else ():
+            if not self.machine.world.resource_faults.find(self.machine.key, group, resource.name):
+                self._passed_in[group, resource.name] = instance.epoch
         known = [key for key in self._reported if key[0] == group]
         self._reported.update(dict.fromkeys(known, _NOT_REPORTED))
         if (
@@ -128,11 +133,16 @@ class SimulatedMonitord:
             cure = "" if fault is None else fault.cure
             if instance.states[resource.name] != "on":
                 cure = RESTART
+            if not cure:
+                self._passed_in[group, resource.name] = instance.epoch
+            has_passed = self._passed_in.get((group, resource.name)) == instance.epoch
+            if cure and (has_passed or not instance.is_serving):
+                machine.world.recovery_checker.begin_outage(group)
             if self._reported.get((group, resource.name), "") != cure:
                 self._reported[group, resource.name] = cure
                 self._send_result(
                     instance.epoch,
-                    ResourceUnhealthy(group, resource.name, failed_check("it does not answer", cure))
+                    ResourceUnhealthy(group, resource.name, failed_check("it does not answer", cure), "", has_passed)
                     if cure
                     else ResourceHealthy(group, resource.name),
                 )

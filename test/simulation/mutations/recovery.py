@@ -18,7 +18,7 @@ MUTATIONS: tuple[Mutation, ...] = (
             "without one",
         ),
         (
-            "if resource.name in failures and not transitive_dependencies(group, resource).intersection(failures)]",
+            "if resource.name in failures and not _awaits_dependency(group, resource, failures, stopped)]",
             "if resource.name in failures]",
             "choice: the dependencies of a failed resource are recovered first, which may spare that resource "
             "a restart",

@@ -147,11 +147,7 @@ def test_unsuccessful_restarts_lead_to_failover_however_slow_they_are(between: s
         ills.forget("web")
     ills.record_failure(unhealthy("db"))
     if between == "nothing":
-        assert (
-            decide(ills, 1400.0)
-            == decide(ills, 1999.0, stays=True)
-            == RecoveryDecision(finding=db_failure(SILENT), action=MOVE)
-        )
+        assert decide(ills, 1400.0) == decide(ills, 1999.0) == RecoveryDecision(finding=db_failure(SILENT), action=MOVE)
     assert decide(ills, 2000.0).restart == "db"
 
 
@@ -264,20 +260,14 @@ class Site(InstantCluster):
         ]
 
 
-def test_group_fails_over_once_and_stays_if_it_is_unhealthy_there_too() -> None:
+def test_running_group_tries_each_node_once_and_stays_if_it_is_unhealthy_on_all() -> None:
     site = Site().fail_resource("db")
-    assert site.nodes_with_effect(Restart) == ["n1", "n1", "n2", "n2"] and site.nodes_with_effect(Activate) == [
-        "n1",
-        "n2",
-    ]
-    assert (site.web.state, site.web.owner) == ("online", "n2")
-    assert (
-        site.web.reason
-        == f"health check failed on n2: db: {SILENT}; no failover: db has failed on n1 as well, so a failover would "
-        "not help"
-    )
+    assert site.nodes_with_effect(Restart) == ["n1", "n1", "n2", "n2", "n3", "n3"]
+    assert site.run(15.0).nodes_with_effect(Activate) == ["n1", "n2", "n3"]
+    assert (site.web.state, site.web.owner) == ("online", "n3")
+    assert site.web.reason == f"health check failed on n3: db: {SILENT}; no failover: db has failed on n2 as well"
     site.sick.clear()
-    site.submit("n2", ResourceHealthy("web", "db"))
+    site.submit("n3", ResourceHealthy("web", "db"))
     assert site.run(1.0).web.reason == "recovered after a failed health check"
 
 
@@ -322,11 +312,11 @@ def test_group_that_failed_on_all_nodes_is_retried_before_its_failures_expire() 
     site.bad = set(NODES)
     site.submit("n3", events.Requested("n3:1", parse_command("offline", "web", "")))
     site.run(1.0).submit("n3", events.Requested("n3:2", parse_command("online", "web", "")))
-    assert site.run(50.0).web.state == "offline" and site.nodes_with_effect(Activate) == ["n1", "n1", "n2", "n3"]
-    assert site.run(15.0).nodes_with_effect(Activate) == ["n1", "n1", "n1", "n2", "n3"]
-    site.bad.clear()
-    assert site.run(100.0).web.state == "offline"
-    assert (site.run(25.0).web.state, site.web.owner) == ("online", "n2") and "retried after" in site.web.reason
+    assert site.run(4.0).web.state == "offline" and site.nodes_with_effect(Activate) == ["n1", "n1", "n2", "n3"]
+    for rounds, pause_s in enumerate((5.0, 10.0, 20.0, 40.0, 40.0), 2):
+        assert site.run(pause_s).nodes_with_effect(Activate) == sorted(["n1", *NODES * rounds])
+    site.bad.remove("n2")
+    assert (site.run(40.0).web.state, site.web.owner) == ("online", "n2") and "retried after" in site.web.reason
 
 
 def test_smf_failure_fails_over_or_restarts_locally_if_no_other_node_is_available() -> None:

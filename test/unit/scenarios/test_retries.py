@@ -4,6 +4,8 @@ from asyncio import sleep
 
 import pytest
 
+from sundog.incident.correlate import build_incidents
+from sundog.incident.history_files import read_history
 from virtual.retry_scenes import CRASHES, NO_ANSWER, NO_START, SIDECAR, play
 
 pytestmark = pytest.mark.slow
@@ -45,17 +47,42 @@ def test_untried_node_comes_first(tmp_path, fault):
     play(tmp_path, 3, scene)
 
 
+@full
 @pytest.mark.parametrize("fault", [NO_START, CRASHES])
-@pytest.mark.parametrize(
-    "size, repaired",
-    [(1, "n1"), *(pytest.param(*case, marks=full) for case in [(2, "n1"), (2, "n2"), (5, "n4")])],
-)
+@pytest.mark.parametrize("size, repaired", [(1, "n1"), (2, "n1"), (2, "n2"), (4, "n3")])
 def test_service_returns_when_a_fault_passes_on_one_node(tmp_path, fault, size, repaired):
     async def scene(shop):
         shop.break_on(fault)
-        await sleep(200)
+        await sleep(90)
         del shop.faults[repaired]
         await shop.expect_service(repaired)
+
+    play(tmp_path, size, scene)
+
+
+@full
+@pytest.mark.parametrize(
+    "size, fault, seconds", [(1, NO_START, 7200), (1, CRASHES, 900), (2, NO_START, 900), (2, CRASHES, 900)]
+)
+def test_lasting_fault_is_one_incident_with_few_records(tmp_path, size, fault, seconds):
+    async def scene(shop):
+        machine = shop.cluster["n1"]
+
+        def count_records():
+            return len(read_history(machine.paths.var)) + sum(len(one.entries) for one in shop.cluster.machines)
+
+        shop.break_on(fault)
+        await sleep(400)
+        records = count_records()
+        await sleep(seconds - 400)
+        assert count_records() - records < 10
+        assert any(entry["code"] == "RETRYING" for entry in machine.entries)
+        shop.faults.clear()
+        await shop.expect_service()
+        await sleep(15)
+        (incident,) = build_incidents(read_history(machine.paths.var), machine.clock.wall())
+        assert incident.ended and abs(incident.groups[0].away_s - seconds) < 60
+        assert "group-unhealthy" not in (await machine.sundog("health", "--json")).out
 
     play(tmp_path, size, scene)
 
@@ -82,6 +109,7 @@ def test_every_new_hang_gets_a_restart(tmp_path):
     play(tmp_path, 1, scene)
 
 
+@full
 def test_server_that_needs_minutes_to_come_up_gets_them(tmp_path):
     async def scene(shop):
         shop.warm_up_s = 150

@@ -48,11 +48,15 @@ def pause_s(retries: int, longest_s: float = LONGEST_PAUSE_S) -> float:
 
 
 def can_retry_restart(steps: Steps) -> bool:
-    return steps.restarts > 0 and not steps.has_strict_limits
+    return steps.restarts > 0 and not _has_strict_limits(steps)
 
 
 def can_retry_move(steps: Steps) -> bool:
-    return steps.moves > 0 and not steps.has_strict_limits
+    return steps.moves > 0 and not _has_strict_limits(steps)
+
+
+def _has_strict_limits(steps: Steps) -> bool:
+    return steps.is_final_given or steps.final != "nothing"
 
 
 def transitive_dependencies(group: Group, resource: Resource) -> set[str]:

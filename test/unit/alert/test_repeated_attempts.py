@@ -1,0 +1,71 @@
+"""A fault that never passes floods neither the records nor the alerts."""
+
+from sundog.core.cause import codes
+from sundog.incident.repeated_attempts import RepeatedAttempts
+from unit.alert.alertd_cluster import Site, fails, serves
+
+
+class Recorder:
+    def __init__(self):
+        self.now = 0.0
+        self.written = []
+        self.reminders = []
+        self.attempts = RepeatedAttempts(lambda entry: self.written.append(entry["code"]), self.reminders.append)
+
+    def log(self, code, then_s=0.0, cause=codes.FAILED, group="db"):
+        entry = {"code": code, "group": group, "node": "n1", "fields": {"cause": {"code": cause}}}
+        self.attempts.offer(self.now, entry)
+        self.now += then_s
+        self.attempts.release_due(self.now)
+
+    def fail_starts(self, count):
+        for _ in range(count):
+            self.log("ASSIGNED")
+            self.log("OFFLINE", 40)
+        return self
+
+    def crash(self, count, after_s):
+        for _ in range(count):
+            self.log("RESTARTING")
+            self.log("SERVICE-UP", after_s)
+            self.log("SERVICE-DOWN", 10)
+        return self
+
+
+def test_a_day_of_failed_starts_leaves_the_first_attempts_and_the_one_that_succeeds():
+    recorder = Recorder().fail_starts(24 * 90)
+    recorder.log("ASSIGNED")
+    recorder.log("GROUP-ONLINE")
+    assert recorder.written == ["ASSIGNED", "OFFLINE"] * 6 + ["ASSIGNED", "GROUP-ONLINE"]
+    assert recorder.reminders == ["db"] * 24
+
+
+def test_start_of_a_crashing_server_is_written_once_it_has_outlasted_the_earlier_ones():
+    recorder = Recorder().crash(100, after_s=30)
+    assert len(recorder.written) == 18
+    recorder.log("RESTARTING")
+    recorder.log("SERVICE-UP", 35)
+    recorder.log("SERVICE-DOWN")
+    assert recorder.written[18:] == ["RESTARTING", "SERVICE-UP", "SERVICE-DOWN"]
+
+
+def test_separate_failures_are_all_written():
+    assert len(Recorder().crash(100, after_s=60).written) == 300
+
+
+def test_requests_new_causes_and_other_groups_are_written_at_once():
+    for news in {"cause": codes.OFFLINE_REQUESTED}, {"cause": codes.NODE_SILENT}, {"group": "web"}:
+        recorder = Recorder().fail_starts(20)
+        recorder.log("STOPPING", **news)
+        assert recorder.written[-1] == "STOPPING"
+
+
+def test_crashing_server_makes_few_messages_and_the_last_is_true(tmp_path, monkeypatch):
+    site = Site(tmp_path, monkeypatch)
+    for at in range(0, 1000, 40):
+        site.happens(fails(at))
+        site.until(at + 25, step=5)
+        site.happens(serves(at + 25))
+        site.until(at + 40, step=5)
+    site.until(1100, step=5)
+    assert [message.resolved for _, message in site.sent] == [True, False, True]
