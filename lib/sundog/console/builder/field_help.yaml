@@ -209,8 +209,8 @@ recovery.moves:
   default: "`1`"
 recovery.final:
   title: Final action
-  meaning: the action when restarts and failovers have not helped
-  default: "`nothing`"
+  meaning: the action when restarts and failovers have not helped; without one, recovery is retried
+  default: none
 recovery.script:
   title: Recovery script
   meaning: a program that runs before a recovery action
