@@ -124,7 +124,7 @@ def flatten(value):
         return {
             name: LATE_DEFAULTS.get(name) if child is None else flatten(child)
             for name, child in value.items()
-            if name not in ("source", "digest")
+            if name not in ("source", "setting_formats", "digest")
         }
     return [flatten(item) for item in value] if isinstance(value, tuple) else value
 

@@ -1,8 +1,8 @@
-"""The files of a host that ran the first release can be read in full after an upgrade.
+"""The files of a host that ran an earlier release can be read in full after an upgrade.
 
-test/data/released has /etc/sundog and /var/sundog of a lab host n1 that ran commit 686187b, and the first 160 KiB of
-its quorum disk. n1 was the leader. Its group had been switched over, taken offline and online again, and went to n2
-when the coordinator of n1 was disabled.
+Each archive in test/data/released has /etc/sundog and /var/sundog (without the reserved space) of a lab host n1 that
+ran that commit, and the first 160 KiB of its quorum disk. n1 was the leader. Its group had been switched over, taken
+offline and online again, and went to n2 when the coordinator of n1 was disabled.
 """
 
 import tarfile
@@ -18,31 +18,38 @@ from sundog.daemon.boot_identity import load_stored_state
 from sundog.daemon.config.bundle_store_and_transfer import BundleStore
 from sundog.daemon.quorum.device_locations_file import QuorumDeviceRegistry
 from sundog.daemon.vote_store import VoteStore
+from sundog.incident import queries
 from sundog.journal.writer import JournalWriter
 from sundog.net.key_files import load_key
 from sundog.quorum.disk.client import QuorumDiskClient
 from sundog.resource import parameters
 
-ARCHIVE = Path(__file__).parents[2] / "data/released/686187b.tar.gz"
+ARCHIVES = Path(__file__).parents[2] / "data/released"
+
+
+@pytest.fixture(params=["686187b", "217b95d7"])
+def commit(request: pytest.FixtureRequest) -> str:
+    return request.param
 
 
 @pytest.fixture
-def host(tmp_path: Path) -> Path:
-    with tarfile.open(ARCHIVE) as kept:
+def host(commit: str, tmp_path: Path) -> Path:
+    with tarfile.open(ARCHIVES / f"{commit}.tar.gz") as kept:
         for member in kept:
             kept.extract(member, tmp_path)
     return tmp_path
 
 
-def test_vote_file_returns_the_ledger_and_continues_the_incarnations(host: Path) -> None:
+@pytest.mark.parametrize("commit, release, epoch", [("686187b", formats.FIRST, 4), ("217b95d7", formats.FOURTH, 5)])
+def test_vote_file_returns_the_ledger_and_continues_the_incarnations(host: Path, release: int, epoch: int) -> None:
     var = host / "var/sundog"
     store = VoteStore(str(var / "ledger"))
     stored = load_stored_state(store, str(var / "incarnation"), str(host / "incarnation"))
     ledger = stored.ledger
     group = stored.ledger.groups["tcp"]
-    assert (group.state, group.owner, group.epoch, group.identities) == (STARTING, "n2", 4, {})
+    assert (group.state, group.owner, group.epoch, group.identities) == (STARTING, "n2", epoch, {})
     assert set(ledger.members) == {"n1", "n2"} and set(ledger.voters) == {"disk1", "n1", "n2"}
-    assert ledger.voters["n1"] == stored.store_id and ledger.format == formats.FIRST and not stored.distrust
+    assert ledger.voters["n1"] == stored.store_id and ledger.format == release and not stored.distrust
     assert stored.incarnation > 4096
     store.save(stored)
     store.close()
@@ -72,6 +79,13 @@ def test_quorum_device_locations_are_read(host: Path) -> None:
     assert QuorumDeviceRegistry(str(host / "var/sundog/holders")).devices == {
         "disk1": DiskHolder("disk1", "/dev/rdsk/c0t5d0s6")
     }
+
+
+@pytest.mark.parametrize("commit", ["217b95d7"])
+def test_incidents_keep_the_ids_and_the_downtime_that_the_release_showed(host: Path) -> None:
+    incidents = queries.incidents(str(host / "var/sundog"), 20, planned=True)["incidents"]
+    assert [one["id"] for one in incidents] == ["5", "8", "11", "15"]
+    assert [one["groups"][0]["away_s"] for one in incidents[:3]] == [1.3, 1.6, 0.7]
 
 
 def test_journal_is_continued(host: Path) -> None:
