@@ -196,9 +196,9 @@ def render_report(
     lines = []
     if incident_json["leaderless"]:
         heading = (
-            msg("{node} has no quorum, and its groups have stopped. Last known state:")
+            msg("{node} has no quorum, and its groups stop when its lease ends. Last known state:")
             if incident_json["groups"] or incident_json["nodes"]
-            else msg("{node} has no quorum, and its groups have stopped")
+            else msg("{node} has no quorum, and its groups stop when its lease ends")
         )
         lines.append(translate(heading.format(node=incident_json["leaderless"])))
     for group in incident_json["groups"]:

@@ -5,6 +5,7 @@ import pytest
 from simulation.world import World
 from sundog.core.ledger import formats
 from sundog.core.messages import events
+from sundog.core.placement.survivor_forecast import ClusterCondition, forecast_outage
 
 DEVICES = ("disk", "witness", "ensemble")
 
@@ -166,3 +167,10 @@ def test_standby_takes_over_if_the_owner_dies_after_the_resignation(device: str)
     owner, standby = led_by_standby(world)
     world.cut(owner, standby).run(until=lambda: "LEADER-LOST" in world.codes)
     assert seconds_until_assigned(world.power_off(owner), standby) < 3
+
+
+def test_forecast_names_the_owner_as_the_winner_of_a_split() -> None:
+    world = pair()
+    owner, standby = led_by_standby(world)
+    forecast = forecast_outage(world.cluster, world.invariants.latest, ClusterCondition(standby), world.cluster.links)
+    assert forecast.states == {owner: "up", standby: "cut-off"}

@@ -4,6 +4,7 @@ import pytest
 
 from simulation.scenarios import backup, three_nodes
 from simulation.world import World
+from sundog.core.ledger.timeouts import LONG_LEASE_EXTRA_S
 
 
 @pytest.mark.parametrize("stops_s", [0.5, 8.0])
@@ -38,7 +39,7 @@ def two_with_disks() -> World:
     put_back = backup(world, "n1")
     world.power_off("n1").boot("n1").run(10).power_off("n2").run(8).power_off("n1").run(1)
     put_back()
-    return world.boot("n1")
+    return world.boot("n1").run(LONG_LEASE_EXTRA_S)  # a restored host does not prove that the lone owner has ended
 
 
 def test_restored_host_admits_itself_when_it_leads() -> None:
@@ -59,7 +60,7 @@ def test_operator_confirmation_frees_the_groups_of_the_leaders_own_earlier_boot(
     put_back = backup(world, "n1")
     world.power_off("n1").boot("n1").run(10).power_off("n2").run(8).power_off("n1").run(1)
     put_back()
-    world.boot("n1").run(15)
+    world.boot("n1").run(LONG_LEASE_EXTRA_S + 15)
     assert world.leader() == "n1" and world.online("web") is None and not world.devices["n1"].orders
     world.devices["n1"].last_ended_boot = world.machines["n1"].boot - 1
     assert world.await_reply(world.ask_fence("fence-confirm", "n1")).ok
