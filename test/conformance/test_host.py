@@ -88,6 +88,15 @@ def test_the_services_that_others_depend_on_are_online(host: Target, name: str) 
     host.until(f"svcs -Ho state {name} | grep online")
 
 
+@illumos
+@row("HOST-SERVICES-02", "cmd/iscsid/iscsi-initiator.xml")
+def test_the_iscsi_initiator_is_not_ordered_before_the_local_file_systems(host: Target) -> None:
+    features.require(host, features.smf_service("network/iscsi/initiator"))
+    dependents = host.do("svcs -DHo fmri network/iscsi/initiator:default").split()
+    assert "svc:/milestone/multi-user:default" in dependents
+    assert "svc:/system/filesystem/local:default" not in dependents
+
+
 @both
 @row("HOST-IMPORT-01", "svc:/system/manifest-import")
 def test_restarting_manifest_import_imports_a_new_manifest(host: Target) -> None:

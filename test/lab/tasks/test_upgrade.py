@@ -214,6 +214,7 @@ def test_rolling_upgrade_loses_no_client_request(old: Site, commit: str, tmp_pat
             node, "svcprop -c -p general_ovr/modify_authorization sundog/group:tcp"
         )
         assert '-c "kill ' in unquote_value(old.sh(node, "svcprop -p stop/exec sundog/coordinator:default"))
+        assert "sundog/shutdown-order" in old.sh(node, f"svcs -d {COORDINATOR} | grep ^online")
     if commit in BUILDS_OF_010:
         check_instance_names_of_an_added_group(old)
 
