@@ -16,11 +16,13 @@ import secrets
 import signal
 import sys
 import time
+from collections import Counter
 from concurrent.futures import FIRST_COMPLETED, Future, ProcessPoolExecutor, wait
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Iterator, Optional, Sequence
 
+from simulation.checks.exemptions import format_counts
 from simulation.checks.invariants import InvariantViolation
 from simulation.event_trace import format_lanes
 from simulation.fault_script import Script
@@ -46,6 +48,7 @@ class Summary:
     resets: int = 0
     faults: dict[str, int] = field(default_factory=dict)
     verdicts: dict[str, int] = field(default_factory=dict)
+    exemptions: Counter[str] = field(default_factory=Counter)
     takeovers: list[float] = field(default_factory=list)
     broken: dict[int, Script] = field(default_factory=dict)
     done: set[int] = field(default_factory=set)  # seeds
@@ -56,6 +59,7 @@ class Summary:
         self.steps += result.steps
         self.frames += result.frames
         self.resets += result.resets
+        self.exemptions.update(result.exemptions)
         self.takeovers += result.takeovers
         self.outcomes[result.seed] = hashlib.sha256(repr(result).encode()).hexdigest()[:16]
         for kind, count in result.faults.items():
@@ -85,6 +89,7 @@ class Summary:
         )
         yield "faults: " + ", ".join(f"{kind} {count}" for kind, count in sorted(self.faults.items()))
         yield "health when settled: " + ", ".join(f"{name} {count}" for name, count in sorted(self.verdicts.items()))
+        yield format_counts(self.exemptions)
         if self.takeovers:
             ordered = sorted(self.takeovers)
             quantiles = ", ".join(

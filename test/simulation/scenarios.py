@@ -7,8 +7,9 @@ AssertionError, or its subclass `Broken`, on failure.
 from functools import partial
 from typing import Callable, Optional
 
+from simulation.checks.unaided_recovery import await_recovery
 from simulation.faults.storm import Storm
-from simulation.seed_run import await_recovery, random_world, run_seed
+from simulation.seed_run import random_world, run_seed
 from simulation.world import World
 
 Scenario = Callable[[], object]

@@ -9,18 +9,17 @@ from simulation.checks.invariants import InvariantViolation
 from simulation.checks.liveness import LivenessChecker
 from simulation.checks.placement_rules import automatic_nodes
 from simulation.checks.reported_health import HealthChecker
+from simulation.checks.unaided_recovery import await_recovery
 from simulation.fault_script import Fault, Script
 from simulation.faults import profiles
 from simulation.faults.profiles import random_world
 from simulation.faults.storm import Storm
 from simulation.world import World
-from sundog.config.model import DiskHolder
-from sundog.core.ledger.ledger import OFFLINE
-from sundog.core.messages.requests import EndMaintenance, PauseReplica, ResetTimeouts
+from sundog.config.model import DiskHolder, Recovery, Steps
+from sundog.core.messages.requests import PauseReplica
 
-#: Time to recover after the last fault: reboots (23 s), an election, placement, and slow methods (20 x 0.3 s each).
-CALM_S = 120.0
-_CALM_ATTEMPTS = 5
+#: The time for a change of voters or of the timeout.
+_CHANGE_S = 120.0
 
 
 @dataclass
@@ -40,6 +39,7 @@ class Result:
     codes: dict[str, int] = field(default_factory=dict)
     script: tuple[Fault, ...] = ()
     verdicts: dict[str, int] = field(default_factory=dict, repr=False)  # checked by H1; not in the fingerprint
+    exemptions: dict[str, int] = field(default_factory=dict, repr=False)
 
 
 def run_seed(
@@ -60,13 +60,14 @@ def replay(script: Script, lanes: bool = False) -> Result:
 
 def _run(script: Script, every_s: Optional[float], faults: Optional[Sequence[Fault]], lanes: bool) -> Result:
     world = random_world(script.seed, script.timeout_s, script.profile)
+    if profiles.random_for_seed(script.seed + 3).random() < 0.5:
+        _use_default_windows(world)
     if lanes:
         world.lanes = []
     storm: Optional[Storm] = None
     try:
         world.settle()
-        if world.pings is None:
-            LivenessChecker(world)
+        LivenessChecker(world)
         health_checker = HealthChecker(world)
         profile = profiles.profile_for_seed(script.profile, script.seed)
         storm = Storm(
@@ -94,71 +95,35 @@ def _run(script: Script, every_s: Optional[float], faults: Optional[Sequence[Fau
         world.codes,
         tuple(storm.faults),
         health_checker.verdicts,
+        dict(world.exemptions),
     )
+
+
+def _use_default_windows(world: World) -> None:
+    """Let failures and restarts count for as long as by default. Short windows would end a needless wait in time."""
+    steps = Steps()
+    groups = {
+        name: replace(group, resources=tuple(replace(one, steps=steps) for one in group.resources))
+        for name, group in world.cluster.groups.items()
+    }
+    recovery = replace(world.cluster.recovery, window_s=Recovery().window_s)
+    world.cluster = replace(world.cluster, groups=groups, recovery=recovery)
 
 
 def run_storm_and_recover(world: World, storm: Storm, storm_s: float) -> None:
     """Run the storm, end it, and check that the cluster recovers fully."""
     world.run(storm_s)
     storm.end()
-    resume_all(world)
     await_recovery(world)
-    reset_timeouts(world)
+    timing = world.cluster.timing
+    world.run(until=lambda: world.invariants.latest.wait_s(timing) == timing.timeout_s, within_s=_CHANGE_S)
     restore_voters(world)
-    clear_all(world)
     await_recovery(world)
     await_replicas(world)
+    world.forget_failovers()  # those of the storm
+    # A split brain may lose the record of a pool's last importer, and zpool(8) then needs an operator.
     if world.pings is None or world.pings.honest:
         check_clean_failover(world)
-    else:
-        # A split brain may lose the record of a pool's last importer, and zpool(8) then needs an operator.
-        world.forget_failovers()
-
-
-def resume_all(world: World) -> None:
-    """End every suspension and drain of the storm, as soon as there is a leader."""
-    for _ in range(_CALM_ATTEMPTS):
-        for name in world.invariants.latest.maintenance:
-            kind, _, which = name.partition(" ")
-            world.submit(EndMaintenance(which if kind == "group" else "", which if kind == "node" else ""))
-        if not world.invariants.latest.maintenance:
-            return
-        world.run(
-            until=lambda: not world.invariants.latest.maintenance or all(map(world.is_up, world.machines)),
-            within_s=CALM_S,
-        )
-        world.run(5 * world.cluster.timing.timeout_s)
-
-
-def reset_timeouts(world: World) -> None:
-    """Reset the timeout multiplier, and wait until the configured timeout applies."""
-    if world.invariants.latest.stretches:
-        world.await_reply(world.submit(ResetTimeouts()))
-    timing = world.cluster.timing
-    world.run(until=lambda: world.invariants.latest.wait_s(timing) == timing.timeout_s, within_s=CALM_S)
-
-
-def await_recovery(world: World) -> None:
-    """Wait until every host is up and every wanted group is online, and check that this lasts."""
-
-    def is_healthy() -> bool:
-        return all(map(world.is_up, world.members)) and not world.invariants.unmet_expectations()
-
-    def is_any_fenced() -> bool:
-        return any(machine.is_disk_fenced for machine in world.machines.values())
-
-    for _ in range(_CALM_ATTEMPTS):
-        # An action that was ordered during the storm may take effect only now.
-        world.reboot_fenced_hosts()
-        world.run(
-            until=lambda: is_healthy() or is_any_fenced() or bool(world.invariants.latest.maintenance), within_s=CALM_S
-        )
-        resume_all(world)  # the other side of a split brain may bring a suspension back
-        # Some leases may have expired already, with their hosts about to be reset.
-        world.run(5 * world.cluster.timing.timeout_s)
-        if is_healthy() and not is_any_fenced():
-            return
-    world.fail(f"not healthy for {5 * world.cluster.timing.timeout_s:g} s", *world.invariants.unmet_expectations())
 
 
 def restore_voters(world: World) -> None:
@@ -172,49 +137,7 @@ def restore_voters(world: World) -> None:
     if nodes.keys() != first.nodes.keys() and sum(node.votes for node in nodes.values()) + len(holders) in (2, 4):
         holders = {**holders, "disk9": DiskHolder("disk9", "/dev/rdsk/disk9")}
     world.apply(replace(world.cluster, nodes=nodes, holders=holders), next(iter(world.members)))
-    world.run(until=world.has_all_voters, within_s=CALM_S)
-
-
-def clear_all(world: World) -> None:
-    """Clear all failures, and bring every group online."""
-    for group in world.cluster.groups:
-        for op in ("clear", "online"):
-            ask = world.ask(op, group)
-            world.await_reply(ask)
-    choose_sources(world)
-    take_over_stranded_groups(world)
-    world.run(
-        until=lambda: not world.invariants.unmet_expectations() and all(map(world.online, world.cluster.groups)),
-        within_s=CALM_S,
-    )
-
-
-def choose_sources(world: World) -> None:
-    """Accept a loss for each replicated group whose newest copy the cluster cannot determine."""
-    replication = world.replication
-    if replication.groups_without_source():
-        world.run(2 * world.cluster.timing.timeout_s)
-    for group in replication.groups_without_source():
-        if replication.restore_if_no_node_has_data(group):
-            world.run(2 * world.cluster.timing.timeout_s)
-    for group in replication.groups_without_source():
-        any(world.await_reply(replication.accept_loss(group, node)).ok for node in world.cluster.groups[group].nodes)
-
-
-def take_over_stranded_groups(world: World) -> None:
-    """Request each group that is down on the manual standby that has its data or its partner."""
-    if not any(group.has_manual_standbys for group in world.cluster.groups.values()):
-        return
-    for name, group in world.cluster.groups.items():
-        world.run(2 * world.cluster.timing.timeout_s)
-        entry = world.entry(name)
-        node = next(filter(None, map(world.online, group.rules.together)), entry.replica and entry.replica.source)
-        if (
-            entry.state == OFFLINE
-            and node
-            and node not in automatic_nodes(world.cluster, world.invariants.latest, name)
-        ):
-            world.await_reply(world.ask("online", name, node))
+    world.run(until=world.has_all_voters, within_s=_CHANGE_S)
 
 
 def await_replicas(world: World) -> None:
@@ -236,9 +159,5 @@ def check_clean_failover(world: World) -> None:
         world.cluster, world.invariants.latest, group
     ) == [owner]:
         return
-    if world.pings is not None:
-        # A split brain may have lost the record of the pool's last importer, which would block the import.
-        world.await_reply(world.ask("clear", group))
-    world.forget_failovers()
     world.power_off(owner)
     world.run(until=lambda: world.online(group) not in (None, owner), within_s=20)

@@ -4,7 +4,7 @@ A test builds a `World`, injects faults, runs it and inspects it. The invariants
 every step, and a violation raises `InvariantViolation` with the seed and the recent trace.
 """
 
-from collections import deque
+from collections import Counter, deque
 from dataclasses import replace
 from typing import Callable, Optional
 
@@ -12,6 +12,7 @@ from simulation.checks.host_repairs import RepairChecker
 from simulation.checks.invariants import InvariantViolation
 from simulation.checks.liveness import LivenessChecker
 from simulation.checks.manual_takeovers import TakeoverChecker
+from simulation.checks.operator_orders import OperatorOrders
 from simulation.checks.recovery_limits import RecoveryChecker
 from simulation.event_trace import TraceLine, trace_line
 from simulation.hardware.health_checks import ActiveFaults
@@ -53,6 +54,8 @@ class World(WorldView):
         self.resource_faults, self.recovery_checker = ActiveFaults(self), RecoveryChecker(self)
         self.repair_checker = RepairChecker(self)
         self.takeover_checker = TakeoverChecker(self)
+        self.orders = OperatorOrders(self)
+        self.exemptions: Counter[str] = Counter()  # how often each has excused a wait or a reset
         self.strays = Strays(self)
         self.mirrors = Mirrors(self)
         self.replication = Replication(self)
@@ -198,7 +201,6 @@ class World(WorldView):
                 machine.monitor.restart()
             machine.thaw()
             machine.resume()
-        self.reboot_fenced_hosts()
         self.note("world", "healed")
         return self
 
@@ -406,6 +408,7 @@ class World(WorldView):
     def on_ledger_chosen(self, before: Ledger, after: Ledger) -> None:
         self.cluster = self.configurations.get(after.config_digest, self.cluster)
         self.takeover_checker.check_ledger(before, after)
+        self.orders.follow_ledger(before, after)
         self.mirrors.chosen(after)
         self.replication.follow_ledger(before, after)
         for name, entry in after.groups.items():

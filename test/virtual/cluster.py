@@ -31,6 +31,7 @@ class VirtualCluster:
         self.scheduler = self.network.scheduler
         self.trace = []
         self.devices = {}
+        self.fencers = {}  # by node: the process that last switched it off
         self.machines = []
         runtime.current().clusters.append(self)
         key = tmp_path / "key"

@@ -6,6 +6,7 @@ import re
 from sundog.monitord.health_state import BAD, UNKNOWN, ProbeResult
 
 _RESOURCES = (("web", "data"), ("web", "ip"), ("web", "app"), ("db", "server"))
+_APPLICATIONS = _RESOURCES[2:]
 _EXTRA_RESOURCE = "      cache: {type: exec, start: /opt/cache, stop: /opt/cache stop, needs: [server]}\n"
 _COMMANDS = """
 group move {group} --node {node}
@@ -35,11 +36,16 @@ class Faults:
     def __init__(self, cluster, random):
         self.cluster = cluster
         self.random = random
-        #: The nodes on which `apply` found no coordinator, and only installed its file.
+        #: The nodes on which `apply` found no coordinator, and only installed a file with another timeout.
         self.configured_locally = set()
+        self.taken_offline = set()  # groups
+        self.maintenance_until = 0.0  # when the last order with `--for` expires
+        self.hindered_stops = set()  # the nodes and groups whose stops were made to fail
+        self.failed_fence_devices = set()  # nodes
         #: These must never reset a host.
         self.harmless = [self.command, self.command, self.command, self.query, self.apply, self.restart_monitord]
         self.of_resources = [self.end_processes, self.fail_check, self.fail_method, self.slow_method, self.svcadm]
+        self.of_resources += [self.fail_starts, self.lose_backend]
         self.of_daemons = [self.kill, self.restart, self.stall, self.disable, self.reboot, self.disturb_smf]
         self.of_hardware = [self.cut_power, self.pause, self.partition, self.degrade, self.fail_device, self.set_clock]
 
@@ -51,7 +57,12 @@ class Faults:
 
     async def run_command(self, machine, line):
         machine.note(f"$ sundog {line}")
-        ran = await machine.sundog(*line.split())
+        words = line.split()
+        ran = await machine.sundog(*words)
+        if words[:2] == ["group", "offline"]:
+            self.taken_offline.add(words[2])
+        if "--for" in words:
+            self.maintenance_until = self.cluster.scheduler.now + float(words[words.index("--for") + 1].rstrip("s"))
         machine.note(f"'{line}' exits with {ran.status} {ran.err.strip()[-300:] if ran.status else ''}")
         return ran
 
@@ -76,14 +87,18 @@ class Faults:
         path = self.cluster.tmp_path / f"{name}-{number}.yaml"
         path.write_text(changes[name])
         ran = await self.run_command(machine, f"apply {path} --yes --json")
-        if ran.status == 0 and ran.json().get("installed"):
+        if ran.status == 0 and ran.json().get("installed") and name == "timeout":
             self.configured_locally.add(machine.name)
 
     async def svcadm(self, machine):
         groups = [unit for unit in machine.smf.now if not unit.resource]
         if groups:
             unit = self.random.choice(groups)
-            (machine.smf.stop if machine.runs(unit.group) else machine.smf.start)([unit])
+            if machine.runs(unit.group):
+                self.taken_offline.add(unit.group)
+                machine.smf.stop([unit])
+            else:
+                machine.smf.start([unit])
 
     # ---- resources
 
@@ -96,7 +111,9 @@ class Faults:
         return machine, group, name
 
     async def end_processes(self, machine):
-        group, name = self.random.choice(_RESOURCES[2:])
+        self._crash(*self.random.choice(_APPLICATIONS))
+
+    def _crash(self, group, name):
         for one in self.cluster.machines:
             if one.runs(group):
                 one.smf.end_processes(group, name)
@@ -108,6 +125,35 @@ class Faults:
         await asyncio.sleep(self.random.uniform(5, 30))
         machine.check_results.pop(check, None)
 
+    async def fail_starts(self, machine):
+        """Crash an application that cannot start anywhere for a while."""
+        group, name = self.random.choice(_APPLICATIONS)
+        self._crash(group, name)
+        await self._fail_starts_during(group, name, asyncio.sleep(self._draw_trouble_s()))
+
+    async def lose_backend(self, machine):
+        """Take away what an application needs in order to answer and to start."""
+        group, name = self.random.choice(_APPLICATIONS)
+        await self._fail_starts_during(group, name, self._fail_requests(group, self._draw_trouble_s()))
+
+    def _draw_trouble_s(self):
+        return self.random.uniform(0, self.random.choice((5, 30, 90)))
+
+    async def _fail_starts_during(self, group, name, trouble):
+        for one in self.cluster.machines:
+            one.resource(group, name).start_error = "injected"
+        await trouble
+        for one in self.cluster.machines:
+            one.resource(group, name).start_error = ""
+
+    async def _fail_requests(self, group, seconds):
+        check = "web.page" if group == "web" else "db.server"
+        for one in self.cluster.machines:
+            one.check_results[check] = ProbeResult(BAD, "injected")
+        await asyncio.sleep(seconds)
+        for one in self.cluster.machines:
+            one.check_results.pop(check, None)
+
     async def fail_method(self, machine):
         await self._change_method(machine, self.random.choice(("start_error", "stop_error")), "injected", "")
 
@@ -117,8 +163,13 @@ class Faults:
     async def _change_method(self, machine, field, value, normal):
         machine, group, name = self._choose_resource(machine)
         setattr(machine.resource(group, name), field, value)
-        await asyncio.sleep(self.random.uniform(5, 30))
+        if field == "stop_error":
+            self.hindered_stops.add((machine.name, group))
+        await self._exercise_method(machine, group)
         setattr(machine.resource(group, name), field, normal)
+
+    async def _exercise_method(self, machine, group):
+        await asyncio.sleep(self.random.uniform(5, 30))
 
     # ---- daemons
 
@@ -190,6 +241,7 @@ class Faults:
 
     async def fail_device(self, machine):
         machine.fence_device_answers = False
+        self.failed_fence_devices.add(machine.name)
         for device in self.cluster.devices.values():
             device.error = self.random.choice(("", "I/O error"))
             device.delay_s = self.random.uniform(0, 3)

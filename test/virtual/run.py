@@ -12,9 +12,11 @@ import sys
 import tempfile
 import time
 import traceback
+from collections import Counter
 from contextlib import redirect_stderr
 from pathlib import Path
 
+from simulation.checks.exemptions import format_counts
 from virtual.judge.sequence import JudgedSequence
 from virtual.storm import Storm
 
@@ -54,6 +56,7 @@ def main():
     failed = 0
     finished = 0
     virtual_s = 0.0
+    exemptions = Counter()
     for seed in range(start, start + options.seeds):
         try:
             storm = JudgedSequence(seed) if options.client else Storm(seed)
@@ -62,12 +65,14 @@ def main():
             say(f"interrupted; to continue: {command} --seed {seed} --seeds {options.seeds - finished}")
             break
         finished += 1
+        exemptions.update(storm.exemptions)
         virtual_s += storm.cluster.scheduler.now
         if options.trace:
             say(storm.format_trace())
         if failure:
             failed += 1
             say(f"seed {seed} ({storm.shape}): {failure}\n  to repeat it: {command} --seed {seed} --trace")
+    say(format_counts(exemptions))
     say(
         f"{failed} of {finished} seeds from {start} failed; "
         f"{virtual_s:.0f} virtual seconds took {time.process_time():.0f} s of processor time"

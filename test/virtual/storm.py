@@ -5,29 +5,29 @@ Besides the invariants of simulator_invariants.py, these must hold:
 * No coordinator, method or command fails with an unexpected exception.
 * Without a fault, operators' commands reset no host.
 * Every command ends.
-* When the faults are over and an operator has cleared the failures, every group runs whole on one node, all nodes have
-  the same configuration, and all report the same owners.
+* When the faults are over, the cluster recovers without help (recovery.py).
 """
 
 import asyncio
 import random
+from collections import Counter
 
-from sundog.config.install import install
 from virtual.cluster import run_cluster
 from virtual.faults import Faults
+from virtual.recovery import RecoveryJudge, find_stopped_groups
 from virtual.shapes import SHAPES
 from virtual.simulator_invariants import SimulatorInvariants
 
 STORM_S = 60.0
 _COMMANDS_END_S = 1500.0
-_RECOVERY_S = 400.0
 
 
 class Storm:
-    quiet_rounds = 6  # of half a second each
+    steady_s = 3.0  # how long the recovered cluster is watched
 
     def __init__(self, seed):
         self.seed = seed
+        self.exemptions = Counter()
         self.random = random.Random(f"faults {seed}")
         self.shape = list(SHAPES)[seed % len(SHAPES)]
         self.severity = seed % 4  # how many classes of fault join the operators' commands
@@ -47,9 +47,10 @@ class Storm:
             machine.clock.rate = self.random.uniform(0.999, 1.001)
             machine.smf.command_s = self.random.choice((0.004, 0.03, 0.15))
         cluster.boot()
-        await self._expect_none(self._find_unserved_groups)
+        await self._await_first_start()
+        await asyncio.sleep(2.5)
         await self._inject_faults()
-        await self._recover()
+        await RecoveryJudge(self).check()
         self._check_journals()
 
     async def _inject_faults(self):
@@ -83,69 +84,13 @@ class Storm:
             machine.note(f"* {fault.__name__}")
             await fault(machine)
 
-    async def _recover(self):
-        self.cluster.note("storm", "the faults are over")
-        await self._restart_unchanged_groups()
-        await self._expect_none(self._find_unsettled_nodes)
-        for group in self.cluster.config.groups:
-            for verb in ("clear", "online"):
-                await self.faults.run_command(self.cluster["n1"], f"group {verb} {group}")
-        await self._expect_none(self._find_unsettled_nodes, self._find_unserved_groups)
-
-    async def _restart_unchanged_groups(self):
-        """Follow the advice of a node that could not stop a changed resource. By design, it does not try again."""
-        for machine in self.cluster.machines:
-            groups = {entry["group"] for entry in machine.entries if entry["code"] == "RESOURCE-NOT-CHANGED"}
-            for group in sorted(groups):
-                if machine.is_on and machine.run.node.cluster.digest != self.cluster.invariants.latest.config_digest:
-                    await self.faults.run_command(machine, f"group restart {group}")
-
-    async def _expect_none(self, *finders):
-        """Wait until the finders have found no problem for `quiet_rounds`."""
-        end = self.cluster.scheduler.now + _RECOVERY_S
-        good_rounds = 0
-        while good_rounds < self.quiet_rounds:
+    async def _await_first_start(self):
+        while not all(map(self.cluster.is_online, self.cluster.config.groups)):
+            assert self.cluster.scheduler.now < STORM_S, "liveness: the new cluster does not start its groups"
             await asyncio.sleep(0.5)
-            problems = [problem for find in finders for problem in find()]
-            good_rounds = 0 if problems else good_rounds + 1
-            assert not problems or self.cluster.scheduler.now < end, f"liveness: {'; '.join(problems)}"
 
-    def _find_unsettled_nodes(self):
-        ledger = self.cluster.invariants.latest
-        if ledger.maintenance:
-            yield f"the maintenance of {', '.join(ledger.maintenance)} does not expire"
-        for machine in self.cluster.machines:
-            if not machine.has_power:
-                machine.power_on()  # a leader that has fenced it has gone before it could switch it on
-            node = machine.run.node
-            is_up = machine.is_running and not machine.is_shutting_down
-            if is_up and node.cluster.digest != ledger.config_digest:
-                self._repair_local_configuration(machine, ledger.config_digest)
-            if not is_up or node.leader is None or node.lease_until is None:
-                yield f"{machine.name} is not in the cluster"
-            elif node.cluster.digest != ledger.config_digest:
-                yield f"{machine.name} lacks configuration {ledger.config_version}"
-
-    def _repair_local_configuration(self, machine, digest):
-        """Follow the advice of a node that was started with another timeout, and so refuses the configuration."""
-        sources = [one.run.node.cluster for one in self.cluster.machines if one.run.node.cluster.digest == digest]
-        if sources and machine.name in self.faults.configured_locally and "CONFIG-NOT-TAKEN" in machine.codes():
-            self.faults.configured_locally.remove(machine.name)
-            install(sources[0].source, sources[0].files, machine.paths.etc)
-            machine.terminate()
-
-    def _find_unserved_groups(self):
-        for name, group in self.cluster["n1"].run.node.cluster.groups.items():
-            active = {
-                (machine.name, resource)
-                for machine in self.cluster.machines
-                for (of_group, resource), one in machine.resources.items()
-                if of_group == name and one.is_active
-            }
-            wanted = {(self.cluster.owner(name), one.name) for one in group.resources}
-            if not self.cluster.is_online(name) or active != wanted:
-                entry = self.cluster.entry("n1", name)
-                yield f"{name} is {entry.state} on {entry.owner} ({entry.reason}), with {sorted(active)} active"
+    def find_outages(self):
+        return find_stopped_groups(self.cluster)
 
     def _check_journals(self):
         for machine in self.cluster.machines:

@@ -2,7 +2,7 @@
 
 The stable partition consists of the hosts that, for the last 10 L, have run without interruption and reached each other
 in both directions over a good link. Together with the disks that all of them reached, they must have a majority of the
-votes.
+votes. With ping targets, it consists of both hosts or does not exist.
 
 There is no stable partition while a host outside it leads, or for L afterwards. A node that this leader cannot reach in
 both directions is cut off even if others reach it, and an isolated leader keeps writing to the disks until it notices.
@@ -12,7 +12,7 @@ partition while hosts across a cut, too recently disturbed to be stable, have a 
 
 * L1: While there is a stable partition, no group that it could run stays offline for 10 L.
 * R1: The same holds for a group that a stable host could start, although the group has failed or is unhealthy there
-  (cures.py).
+  (group_waits.py checks both).
 * L2: No stable host is reset, except for a failed stop, or if within L another host was disturbed that it could not
   reach, that knew only old voters, that has booted, or that had just been elected. L2 is not checked until L after
   every stable host has the configuration, and so knows the voters.
@@ -22,11 +22,10 @@ from collections import Counter
 from itertools import combinations
 from typing import TYPE_CHECKING, Sequence
 
-from simulation.checks.placement_rules import allowed_nodes, is_blocked
+from simulation.checks import exemptions
+from simulation.checks.group_waits import WaitChecker
 from sundog.config.sections.quorum_devices import ENSEMBLE
-from sundog.core.cause import codes
-from sundog.core.ledger.ledger import ONLINE, STOP_FAILED
-from sundog.core.ledger.maintenance import find_drain, find_failover_block
+from sundog.core.ledger.ledger import STOP_FAILED
 from sundog.core.vote import voters
 
 if TYPE_CHECKING:
@@ -59,8 +58,9 @@ class LivenessChecker:
         self._elected: dict[str, float] = {}  # node -> when a voter last accepted its ballot
         self._lagged: dict[str, float] = {}  # host -> when it last lacked the active configuration
         self._labels: dict[str, int] = {}  # disk -> its label count at the last poll
-        self._online_at: dict[str, float] = {}  # group -> when it was last online or excused
-        self._served_at: dict[str, float] = {}  # the same, but the only failures that excuse are failed starts
+        self._fetch_hindered_at = NEVER  # when the configuration last changed, or a fault kept hosts from fetching it
+        self._cluster = world.cluster
+        self._waits = WaitChecker(world, self.long_s)
         world.liveness = self
         world.timeline.at(world.now, self._poll)
 
@@ -68,42 +68,34 @@ class LivenessChecker:
         world = self.world
         self.record_link_faults()
         self._record_disk_faults()
-        self._lagged.update(
-            {
-                key: world.now
-                for key, machine in world.machines.items()
-                if world.known_cluster(machine) is not world.cluster
-            }
-        )
         stable = self.stable_hosts()
-        # A group that is removed and added again gets a new time limit.
-        for well in (self._online_at, self._served_at):
-            for group in well.keys() - world.cluster.groups.keys():
-                del well[group]
-        for group in world.cluster.groups:
-            if (
-                not stable
-                or world.online(group)
-                or self._is_excused(group, stable)
-                or world.strays.may_block(group, stable)
-            ):
-                self._online_at[group] = self._served_at[group] = world.now
-                continue
-            if not self._eligible_hosts(group, stable):
-                self._online_at[group] = world.now
-            if not self._startable_hosts(group, stable):
-                self._served_at[group] = world.now
-            for rule, well in (("L1", self._online_at), ("R1", self._served_at)):
-                if world.now > well.setdefault(group, world.now) + self.long_s:
-                    entry = world.entry(group)
-                    world.invariants.fail(
-                        rule,
-                        f"{group} is {entry.state} at {entry.owner} ({entry.reason}), though "
-                        f"{', '.join(sorted(stable))} are stable",
-                    )
-        world.recovery_checker.check_aborted_stops(stable)
-        world.repair_checker.check_stranded_groups(stable)
+        self._record_lagging_hosts(stable)
+        self._waits.check(stable, self._list_troubled_hosts(), self._is_any_lagging(stable))
+        if world.pings is None:
+            world.recovery_checker.check_aborted_stops(stable)
+            world.repair_checker.check_stranded_groups(stable)
         world.timeline.at(world.now + self._every_s, self._poll)
+
+    def _record_lagging_hosts(self, stable: set[str]) -> None:
+        """Record the hosts that lack the configuration, until 10 L after they could have fetched it."""
+        world = self.world
+        lagging = {key for key, machine in world.machines.items() if world.known_cluster(machine) is not world.cluster}
+        is_stop_hindered = bool(world.failing or world.blocked_stops) or world.slowness != 1
+        if self._cluster is not world.cluster or stable <= lagging or stable & world.lagging or is_stop_hindered:
+            self._cluster = world.cluster
+            self._fetch_hindered_at = world.now
+        if world.now < self._fetch_hindered_at + self.long_s:
+            self._lagged.update(dict.fromkeys(lagging, world.now))
+
+    def _list_troubled_hosts(self) -> set[str]:
+        world = self.world
+        since = world.now - self.long_s
+        cut_off = {key for pair, at in self._disconnected_at.items() if at >= since for key in pair}
+        return cut_off | {
+            key
+            for key, machine in world.machines.items()
+            if not world.is_up(key) or machine.disturbed_at >= since or machine.is_disk_fenced
+        }
 
     # ---- the stable partition
 
@@ -167,6 +159,8 @@ class LivenessChecker:
             missing = Counter(key for pair in apart for key in pair)
             hosts -= {key for key, count in missing.items() if count == max(missing.values())}
             apart = [pair for pair in apart if pair <= hosts]
+        if world.pings is not None:
+            return hosts if since >= 0 and len(hosts) == len(world.machines) else set()
         nodes = {
             world.machines[key].name: world.machines[key].stored.store_id
             for key in hosts
@@ -216,100 +210,35 @@ class LivenessChecker:
 
     # ---- requirements on the stable partition
 
-    def _is_excused(self, group: str, stable: set[str]) -> bool:
-        world = self.world
-        entry = self.world.entry(group)
-        if find_failover_block(world.invariants.latest.maintenance, group) is not None:
-            return True
-        latest = world.invariants.latest
-        if entry.owner in latest.detached or latest.wait_s(world.cluster.timing) > world.first.timing.timeout_s:
-            return True
-        if entry.wanted != ONLINE or world.slowness != 1 or any(what[1] == group for what in world.failing):
-            return True
-        if is_blocked(world.cluster, latest, group):
-            return True
-        if entry.cause.code == codes.WAITS_FOR_FENCE or world.mirrors.is_degraded(group):
-            return True
-        return self._awaits_next_restart(group) or self._is_any_lagging(stable)
-
-    def _awaits_next_restart(self, group: str) -> bool:
-        """Return whether a restart has failed within the recovery window, on the only node that may run the group."""
-        world = self.world
-        entry = world.entry(group)
-        owner = world.machines.get(entry.owner or "")
-        return (
-            owner is not None
-            and entry.state == ONLINE
-            and owner.start_failed_at.get(group, NEVER) > world.now - world.cluster.recovery.window_s
-            and self._allowed_nodes(group) == [entry.owner]
-        )
-
     def _is_any_lagging(self, stable: set[str]) -> bool:
         """Return whether a stable host lacked the active configuration within the last L."""
         return any(
             self._lagged.get(key, NEVER) > self.world.now - self.world.cluster.timing.timeout_s for key in stable
         )
 
-    def _allowed_nodes(self, group: str) -> list[str]:
-        world = self.world
-        return world.replication.with_data(group, allowed_nodes(world.cluster, world.invariants.latest, group))
-
-    def _eligible_hosts(self, group: str, stable: set[str]) -> list[str]:
-        """Return the stable hosts that could run the group.
-
-        A host that is fenced from its disks cannot until it reboots.
-        """
-        failed = {failure.node for failure in self.world.entry(group).failures}
-        nodes = self._allowed_nodes(group)
-        machines = [self.world.machines[key] for key in stable]
-        return [
-            machine.key
-            for machine in machines
-            if machine.name in nodes
-            and machine.name not in failed
-            and group not in machine.unfit
-            and not machine.is_disk_fenced
-            and find_drain(self.world.invariants.latest.maintenance, machine.name) is None
-        ]
-
-    def _startable_hosts(self, group: str, stable: set[str]) -> list[str]:
-        """Return the stable hosts without a failed start of the group on record.
-
-        Being unhealthy there is no obstacle.
-        """
-        world = self.world
-        nodes = self._allowed_nodes(group)
-        failed = {failure.node for failure in world.entry(group).failures}
-        return [
-            machine.key
-            for machine in map(world.machines.__getitem__, stable)
-            if machine.name in nodes
-            and not machine.is_disk_fenced
-            and group not in machine.unfit
-            and find_drain(world.invariants.latest.maintenance, machine.name) is None
-            and not (
-                machine.name in failed and machine.start_failed_at.get(group, NEVER) > world.started(machine.key, group)
-            )
-        ]
-
     def check_reset(self, machine: "Machine", reason: str) -> None:
         """Check L2 for a host that is about to be reset."""
         world = self.world
         stuck = any(
-            (entry.state == STOP_FAILED or entry.stops_by_reset) and entry.owner == machine.name
+            ((entry.state == STOP_FAILED and machine.has_failed_stop) or entry.stops_by_reset)
+            and entry.owner == machine.name
             for entry in world.invariants.latest.groups.values()
         )
         # If an ensemble is the only voter, its polling delay, the authority period A and two exchanges leave an owner
         # no time for a rival candidate.
         slow = world.invariants.latest.voters.keys() == {ENSEMBLE}
         stable = self.stable_hosts()
-        if (
-            machine.key in stable
-            and not stuck
-            and not slow
-            and not self._is_any_lagging(stable)
-            and not self._had_to_wait(machine.key)
-        ):
+        if machine.key not in stable:
+            return
+        if stuck:
+            world.exemptions[exemptions.RESET_FOR_RESOURCE.name] += 1
+        elif slow:
+            world.exemptions[exemptions.RESET_WITH_ENSEMBLE.name] += 1
+        elif self._is_any_lagging(stable):
+            world.exemptions[exemptions.RESET_WITH_OLD_CONFIGURATION.name] += 1
+        elif self._had_to_wait(machine.key):
+            world.exemptions[exemptions.RESET_IN_ELECTION.name] += 1
+        else:
             world.invariants.fail("L2", f"{machine.key} is reset ({reason}), though it is stable")
 
     def _had_to_wait(self, key: str) -> bool:

@@ -129,10 +129,6 @@ class Storm(
         world.heal()
         for machine in world.machines.values():
             machine.unfit = {}
-            machine.left = "" if machine.name == machine.key else machine.left
-            for group in world.cluster.groups:
-                if machine.smf is not None:
-                    machine.smf.clean_up_by_hand(group)
             machine.power_on()
             self.restore_timeout(machine)
             self.voter_faults.repair(machine)

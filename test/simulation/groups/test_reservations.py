@@ -2,7 +2,7 @@
 
 import pytest
 
-from simulation.seed_run import await_recovery
+from simulation.checks.unaided_recovery import await_recovery
 from simulation.world import World
 
 

@@ -40,6 +40,11 @@ class PowerSwitch:
         self.unreachable.clear()
 
     @property
+    def is_faulty(self) -> bool:
+        is_slow = self.acts_s + self.reads_s > 1.0
+        return is_slow or self.failing or self.hanging or bool(self.unreachable)
+
+    @property
     def machine(self) -> "Machine":
         return self.world.machines[self.node]
 

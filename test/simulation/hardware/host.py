@@ -57,6 +57,7 @@ class SimulatedHost:
         self.bad_monitors: tuple[str, ...] = ()  # failed host monitors
         self.preflight_changed_at = float("-inf")  # when the preflight result last changed
         self.start_failed_at: dict[str, float] = {}  # group -> when its start last failed here
+        self.has_failed_stop = False  # a fault has made a stop method fail in this boot
         self.disturbed_at = float("-inf")  # time of the last power loss, freeze, stall or coordinator restart
         self.wall_s = 0.0  # error of the wall clock
         self.lease_gone_at = float("inf")  # true time at which a pause outlasts the lease that it began under
@@ -131,6 +132,7 @@ class SimulatedHost:
         if self.power:
             return
         self.power = True
+        self.has_failed_stop = False
         self.left = ""
         self._next_boot()
         self.clock.offset = self.world.random.uniform(0, 1e5)

@@ -323,6 +323,7 @@ class Machine(SimulatedHost):
         """Submit an operator's request on this host. Return the key under which `world.answers` will have the reply."""
         self._asks += 1
         ask = f"{self.name}:{self.incarnation}.{self.boot_id}.{self._asks}"
+        self.world.orders.record(request)
         self.handle_event(events.Requested(ask, request))
         return ask
 

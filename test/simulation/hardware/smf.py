@@ -256,6 +256,7 @@ class SimulatedSmf:
         instance = self.groups[group]
         if instance.enabled:
             instance.enabled = False
+            self.machine.world.orders.record_stop(group)
             self._send_event(events.OperatorDisabled(group))
 
     def operator_enables(self, group: str) -> None:
@@ -506,6 +507,7 @@ class SimulatedSmf:
         elif self.machine.world.method_fails(self.machine, instance.name, "stop") or (
             resource is instance.resources[0] and self._is_blocked(instance)
         ):
+            self.machine.has_failed_stop = True
             instance.states[resource.name] = OFF if swept else STUCK
             if swept:
                 self._fail_sweep(instance, "what a failed start has left does not stop")

@@ -76,7 +76,8 @@ class Strays:
 
     def may_block(self, group: str, stable: set[str]) -> bool:
         """Return whether the group may be down because of a stray, or of a report that its node cannot withdraw."""
-        return bool(self.of(group)) or any(stray.node not in stable for stray in self.world.entry(group).strays)
+        silent = self._reporting - stable
+        return bool(self.of(group)) or any(stray.node in silent for stray in self.world.entry(group).strays)
 
     def check_starts(self, before: Ledger, after: Ledger) -> None:
         """Check S1 for one ledger change."""

@@ -33,7 +33,21 @@ def test_recovery_repairs_a_node_that_a_locally_applied_timeout_keeps_out(tmp_pa
             machine.enable()
             await self.cluster.until(lambda: "WRONG-CLUSTER" in machine.codes())
 
-    LocalTimeout(0).run(tmp_path)
+    storm = LocalTimeout(0)
+    storm.run(tmp_path)
+    assert storm.exemptions == {"locally edited timeout": 1}
+
+
+def test_only_an_injected_order_excuses_a_group_that_is_offline(tmp_path):
+    class Offline(Storm):
+        async def _inject_faults(self):
+            await self.faults.run_command(self.cluster["n1"], "group offline web")
+            await self.cluster["n1"].sundog("group", "offline", "db")
+
+    storm = Offline(2)
+    with pytest.raises(AssertionError, match="^liveness: db is offline"):
+        storm.run(tmp_path)
+    assert storm.exemptions == {"offline on request": 1}
 
 
 def test_one_seed_gives_one_trace_in_any_process(tmp_path):
@@ -42,7 +56,7 @@ def test_one_seed_gives_one_trace_in_any_process(tmp_path):
     hash_seed = "2" if os.environ.get("PYTHONHASHSEED") == "1" else "1"
     environment = {**os.environ, "PYTHONPATH": f"{TOP}/lib:{TOP}/test", "PYTHONHASHSEED": hash_seed}
     command = [sys.executable, "-m", "virtual.run", "--seed", "3", "--trace"]
-    *trace, _ = subprocess.check_output(command, env=environment, text=True).splitlines()
+    *trace, _, _ = subprocess.check_output(command, env=environment, text=True).splitlines()
     assert len(trace) > 100
     assert trace == storm.format_trace().splitlines()
 

@@ -93,17 +93,18 @@ class ClientFaults(Faults):
         if owner.runs(group):
             now = self.cluster.scheduler.now
             self.commands.append((["group", "offline", group], None, now, now + 2))
+            self.taken_offline.add(group)
             owner.smf.stop([owner.smf.find_unit(group)])
             await self._last()
 
     # ---- applications
 
-    async def _change_method(self, machine, field, value, normal):
-        machine, group, name = self._choose_resource(machine)
-        setattr(machine.resource(group, name), field, value)
+    async def _exercise_method(self, machine, group):
         await self._run_if_on(machine, f"group {self.random.choice(('move', 'restart'))} {group}")
         await self._last()
-        setattr(machine.resource(group, name), field, normal)
+
+    async def _fail_requests(self, group, seconds):
+        await self.break_for(self.client.applications[group].values(), seconds)
 
     async def hang(self, machine):
         self._choose_application().is_hung = True

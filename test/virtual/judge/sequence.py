@@ -11,6 +11,7 @@ from virtual.judge.downtime import CHECK_INTERVAL_S, find_violations
 from virtual.judge.faults import ClientFaults
 from virtual.judge.health import HealthWatch
 from virtual.judge.outputs import read_outputs
+from virtual.recovery import RecoveryJudge
 from virtual.shapes import SHAPES
 from virtual.simulator_invariants import SimulatorInvariants
 from virtual.storm import Storm
@@ -30,11 +31,12 @@ def build_source(shape):
 class JudgedSequence(Storm):
     """`await script(sequence)` takes the place of the random faults, if it is given."""
 
-    quiet_rounds = 1
+    steady_s = 2 * CHECK_INTERVAL_S + 0.5  # so that all nodes can know of the recovery
 
     def __init__(self, seed, script=None):
         super().__init__(seed)
         self.random = random.Random(f"client {seed}")
+        self._judged_at = 0.0
         self._script = script or JudgedSequence._inject_faults
 
     def run(self, folder):
@@ -48,13 +50,13 @@ class JudgedSequence(Storm):
         for machine in cluster.machines:
             self._vary(machine)
         cluster.boot()
-        await self._expect_none(self._find_unserved_groups)
+        await self._await_first_start()
         self.client.poll()
         health = HealthWatch(self.client, _TIMEOUT_S)
         watches = [asyncio.ensure_future(health.watch(machine)) for machine in cluster.machines]
         await asyncio.sleep(CHECK_INTERVAL_S)
         await self._script(self)
-        await self._recover()
+        await RecoveryJudge(self).check()
         outputs = await asyncio.gather(*map(read_outputs, cluster.machines))
         await asyncio.gather(*(one for one in watches if one.done()))
         violations = [*health.violations.values(), *find_violations(self.client, self.faults, outputs)]
@@ -81,21 +83,8 @@ class JudgedSequence(Storm):
             await asyncio.sleep(self.random.uniform(0, self.random.choice((0, 5))))
         await asyncio.gather(*episodes)
 
-    async def _recover(self):
-        """Help as an operator would, until every group has answered for long enough that all nodes can know it."""
-        self.cluster.note("client", "the faults are over")
-        await self._restart_unchanged_groups()
-        for _ in range(20):
-            await self._expect_none(self._find_unsettled_nodes)
-            count = len(self.client.outages)
-            entries = self.cluster.invariants.latest.groups.values()
-            was_down = bool(self.client.current) or any(one.is_unhealthy for one in entries)
-            await asyncio.sleep(2 * CHECK_INTERVAL_S)
-            problems = [*self._find_unsettled_nodes(), *self._find_unserved_groups()]
-            if not (was_down or problems) and count == len(self.client.outages):
-                return
-            for group in NEEDS:
-                for verb in ("clear", "online"):
-                    if self.cluster["n1"].is_on and not self.cluster.is_online(group):
-                        await self.faults.run_command(self.cluster["n1"], f"group {verb} {group}")
-        raise AssertionError(f"liveness: {'; '.join([*problems, *self.client.current])}")
+    def find_outages(self):
+        """Describe the groups that are stopped, or that have left a request unanswered since the last call."""
+        recent = [one for one in self.client.outages if one.ended_at > self._judged_at]
+        self._judged_at = self.cluster.scheduler.now
+        return [*super().find_outages(), *(f"{one.group} does not answer from {one.began_at:.2f}" for one in recent)]

@@ -1,0 +1,71 @@
+"""The liveness checks excuse a wait only for an injected cause, and only for a limited time."""
+
+import pytest
+
+from simulation.checks.invariants import InvariantViolation
+from simulation.checks.liveness import LivenessChecker
+from simulation.checks.unaided_recovery import await_recovery
+from simulation.seed_run import run_seed
+from simulation.world import World
+from sundog.core.recovery import retries
+
+
+@pytest.fixture
+def world() -> World:
+    return World(1).nodes("n1", "n2", "n3").group("web").fence().settle()
+
+
+def check_liveness(world: World) -> None:
+    LivenessChecker(world)
+    world.run(25)
+
+
+def fail_every_start(world: World) -> None:
+    world.failing |= {(node, "web", "start") for node in world.machines}
+    world.ask("move", "web")
+    world.run(10).heal()
+
+
+def test_wait_for_a_faulty_fence_device_is_excused_and_counted(world: World) -> None:
+    check_liveness(world)
+    world.devices["n1"].failing = True
+    world.power_off("n1").run(40)
+    assert world.exemptions == {"faulty fence device": 1}
+
+
+def test_wait_for_a_working_fence_device_is_a_violation(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
+    check_liveness(world)
+    monkeypatch.setattr(world.devices["n1"], "order", lambda *_: None)
+    with pytest.raises(InvariantViolation, match="^L1: web"):
+        world.power_off("n1").run(40)
+
+
+def test_retry_pause_has_a_limit(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(retries, "FIRST_PAUSE_S", 100.0)
+    check_liveness(world)
+    fail_every_start(world)
+    world.run(60)
+    with pytest.raises(InvariantViolation, match="^R1: web"):
+        world.run(10)
+
+
+def test_nobody_clears_failures_after_the_storm(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(retries, "FIRST_PAUSE_S", 100.0)
+    fail_every_start(world)
+    with pytest.raises(InvariantViolation, match="^liveness: 60 s after the last fault, web is offline"):
+        await_recovery(world)
+
+
+def test_operators_undo_only_their_own_stops(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
+    world.await_reply(world.ask("offline", "web"))
+    await_recovery(world)
+    monkeypatch.setattr(world.orders, "record", lambda request: None)
+    world.await_reply(world.ask("offline", "web"))
+    with pytest.raises(InvariantViolation, match="^liveness: 60 s after the last fault, web is offline"):
+        await_recovery(world)
+
+
+def test_failover_figure_leaves_out_the_storm(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("simulation.seed_run.check_clean_failover", lambda world: None)
+    result = run_seed(1, 60.0, profile="hosts")
+    assert result.faults["power cut"] and not result.takeovers

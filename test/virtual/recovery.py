@@ -1,0 +1,146 @@
+"""Judges the time after the last fault: every group must serve within a minute and keep serving, without help."""
+
+import asyncio
+
+from simulation.checks import exemptions
+from sundog.config.install import install
+from sundog.core.ledger.ledger import OFFLINE
+
+_POLL_S = 0.5
+#: By this time all nodes must also be members, and have the same configuration.
+_AGREEMENT_S = 180.0
+
+
+def find_stopped_groups(cluster):
+    """Describe each group that does not run whole on exactly one machine."""
+    for name in cluster.config.groups:
+        active = {
+            (machine.name, resource): one.has_started
+            for machine in cluster.machines
+            for (group, resource), one in machine.resources.items()
+            if group == name and one.is_active
+        }
+        wanted = {
+            (machine.name, one.name): True
+            for machine in cluster.machines
+            if machine.runs(name)
+            for one in machine.run.node.cluster.groups[name].resources
+        }
+        if not active or active != wanted:
+            entry = cluster.invariants.latest.groups.get(name)
+            said = entry and f"{entry.state} on {entry.owner} ({entry.reason})"
+            yield f"{name} is {said}, with {sorted(active)} active"
+
+
+class RecoveryJudge:
+    """`storm.find_outages()` describes the groups that do not serve, and `storm.exemptions` gets the counts."""
+
+    def __init__(self, storm):
+        self._storm = storm
+        self._cluster = storm.cluster
+        self._faults = storm.faults
+        self._ended_at = self._now  # when the last fault or operator's order ended
+
+    @property
+    def _now(self):
+        return self._cluster.scheduler.now
+
+    async def check(self):
+        self._cluster.note("judge", "the faults are over")
+        await self._await_steady_service()
+        lagging = self._find_excused_nodes()
+        if lagging:
+            self._cluster.note("judge", "every group serves without help")
+            for machine, exemption in lagging.items():
+                self._storm.exemptions[exemption.name] += 1
+                await self._follow_advice(machine, exemption)
+            self._ended_at = self._now
+            await self._await_steady_service()
+
+    async def _await_steady_service(self):
+        troubled_at = self._now
+        while self._now < troubled_at + self._storm.steady_s:
+            await asyncio.sleep(_POLL_S)
+            outages = list(self._storm.find_outages())
+            disagreements = list(self._find_disagreements())
+            if outages or disagreements:
+                troubled_at = self._now
+            await self._end_requested_stops()
+            if outages and self._now > self._ended_at + exemptions.SERVICE_LIMIT_S:
+                assert self._faults.maintenance_until > self._ended_at, f"liveness: {'; '.join(outages)}"
+                self._storm.exemptions[exemptions.MAINTENANCE.name] += 1
+                self._ended_at = self._faults.maintenance_until
+            if self._now > self._ended_at + _AGREEMENT_S:
+                assert not disagreements, f"agreement: {'; '.join(disagreements)}"
+
+    async def _end_requested_stops(self):
+        """Undo the orders of injected operators to take a group offline, each only once."""
+        members = [one for one in self._cluster.machines if _is_member(one)]
+        for group in sorted(self._faults.taken_offline):
+            ledger = self._cluster.invariants.latest
+            if members and members[0].is_on and not ledger.maintenance and ledger.groups[group].wanted == OFFLINE:
+                await self._faults.run_command(members[0], f"group online {group} --no-wait")
+                if self._cluster.invariants.latest.groups[group].wanted != OFFLINE:
+                    self._faults.taken_offline.remove(group)
+                    self._storm.exemptions[exemptions.OFFLINE_ON_REQUEST.name] += 1
+                    self._ended_at = self._now
+
+    def _find_disagreements(self):
+        ledger = self._cluster.invariants.latest
+        if ledger.maintenance:
+            yield f"the maintenance of {', '.join(ledger.maintenance)} does not expire"
+        yield from (f"{name} stays unhealthy" for name, entry in ledger.groups.items() if entry.is_unhealthy)
+        excused = self._find_excused_nodes()
+        for machine in (one for one in self._cluster.machines if one not in excused):
+            if not _is_member(machine):
+                yield f"{machine.name} is not in the cluster"
+            elif machine.run.node.cluster.digest != ledger.config_digest:
+                yield f"{machine.name} lacks configuration {ledger.config_version}"
+            for name in self._cluster.config.groups:
+                entry = self._cluster.entry(machine.name, name)
+                if (entry.state, entry.owner) != ("online", self._cluster.owner(name)):
+                    yield f"{machine.name} says that {name} is {entry.state} on {entry.owner}"
+
+    # ---- single nodes that need an operator, although every group serves
+
+    def _find_excused_nodes(self):
+        excused = {}
+        for machine in self._cluster.machines:
+            is_behind = machine.run.node.cluster.digest != self._cluster.invariants.latest.config_digest
+            if not machine.has_power and self._is_left_off(machine):
+                excused[machine] = exemptions.LEFT_OFF
+            elif is_behind and machine.is_running and machine.name in self._faults.configured_locally:
+                excused[machine] = exemptions.LOCAL_TIMEOUT
+            elif is_behind and _is_member(machine) and self._list_unchanged_groups(machine):
+                excused[machine] = exemptions.FAILED_CHANGE
+        return excused
+
+    def _is_left_off(self, machine):
+        """Return whether the coordinator that fenced the machine has ended, or could not reach the device again."""
+        fencer = self._cluster.fencers.get(machine.name)
+        return fencer is not None and (not fencer.is_alive or machine.name in self._faults.failed_fence_devices)
+
+    def _list_unchanged_groups(self, machine):
+        return [group for group in machine.active_groups() if (machine.name, group) in self._faults.hindered_stops]
+
+    async def _follow_advice(self, machine, exemption):
+        """Do what the manual says, which ends the exemption. The outputs of all nodes can then be compared."""
+        if exemption == exemptions.LEFT_OFF:
+            machine.power_on()
+        elif exemption == exemptions.LOCAL_TIMEOUT:
+            self._faults.configured_locally.remove(machine.name)
+            configs = (one.run.node.cluster for one in self._cluster.machines)
+            active = next((one for one in configs if one.digest == self._cluster.invariants.latest.config_digest), None)
+            assert active, "agreement: no node has the active configuration"
+            install(active.source, active.files, machine.paths.etc)
+            machine.terminate()
+        else:
+            for group in self._list_unchanged_groups(machine):
+                self._faults.hindered_stops.remove((machine.name, group))
+                await self._faults.run_command(machine, f"group restart {group}")
+
+
+def _is_member(machine):
+    node = machine.run.node
+    is_up = machine.is_running and not machine.is_shutting_down
+    return is_up and node.leader is not None and node.lease_until is not None
