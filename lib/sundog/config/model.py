@@ -168,7 +168,7 @@ class Steps:
     script: str = ""  # runs before each recovery action in `script_before`
     script_before: tuple[str, ...] = ("restart", "move", "final")
     script_environment: str = "sundog"  # or "clusterpro"
-    is_final_given: bool = False  # then even `nothing` takes the place of retries (core/recovery/retries.py)
+    forbids_retries: bool = False  # `final: nothing` is written, and not just the default (core/recovery/retries.py)
 
 
 @dataclass(frozen=True)

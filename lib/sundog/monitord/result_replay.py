@@ -9,6 +9,7 @@ from typing import Any, Iterable, NamedTuple, Optional
 
 from sundog.config.model import Monitor, Steps
 from sundog.core.recovery.restart_limit import RestartBudget
+from sundog.core.recovery.retries import can_retry_restart
 from sundog.kinds import MONITORS, MOVE, RESTART
 from sundog.messages import msg
 from sundog.monitor import PATIENT
@@ -152,6 +153,8 @@ def predict_actions(
         elif len(moves) < steps.moves:
             action = MOVE
             moves.append(failure)
+        elif can_retry_restart(steps):
+            action = RESTART
         rows.append({"time": failure.time, "node": failure.node, "why": failure.why + unless, "action": action})
     return rows
 

@@ -1,7 +1,6 @@
 """With default settings and no operator, a dead application starts again wherever its fault has passed."""
 
 import os
-import time
 
 import pytest
 
@@ -53,10 +52,8 @@ def test_application_that_fails_on_its_second_node_returns_to_the_first(site):
     break_on(site, "n1", "shop")
     await_online(site, "n2", "shop", "shop")
     site.sh("n1", "rm /var/tmp/shop.broken")
-    began_at = time.monotonic()
     break_on(site, "n2", "shop")
     await_online(site, "n1", "shop", "shop")
-    print(f"down for {time.monotonic() - began_at:.1f} s")
 
 
 def test_instance_in_maintenance_is_retried_beside_the_application_that_works(site):

@@ -260,7 +260,7 @@ class RecoveryChecker:
 
 
 def _is_strict(steps: Steps, limit: int) -> bool:
-    return limit == 0 or steps.is_final_given or steps.final != "nothing"
+    return limit == 0 or steps.forbids_retries or steps.final != "nothing"
 
 
 def _online_failure_count(entry: GroupEntry) -> int:

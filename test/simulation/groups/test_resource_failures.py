@@ -12,7 +12,7 @@ from sundog.core.messages.requests import BeginMaintenance, EndMaintenance
 from sundog.kinds import MOVE, RESET, RESTART
 
 NEVER = float("-inf")
-STRICT = Steps(restart_window_s=30.0, is_final_given=True)
+STRICT = Steps(restart_window_s=30.0, forbids_retries=True)
 
 
 def three_nodes(seed: int = 1, **options) -> World:

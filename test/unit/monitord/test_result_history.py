@@ -115,7 +115,8 @@ def test_laxer_settings_are_undecided_where_a_restart_came_first():
 
 def test_failures_escalate_through_the_recovery_actions_and_expire():
     failures = [result_replay.ReplayedFailure(at, "") for at in (0, 10, 20, 30, 5000)]
-    assert [one["action"] for one in result_replay.predict_actions(failures, Steps(), 3600)] == [
+    assert result_replay.predict_actions(failures, Steps(), 3600)[3]["action"] == "restart"
+    assert [one["action"] for one in result_replay.predict_actions(failures, Steps(forbids_retries=True), 3600)] == [
         "restart",
         "restart",
         "move",

@@ -64,6 +64,7 @@ def test_service_returns_when_a_fault_passes_on_one_node(tmp_path, fault, size, 
 @pytest.mark.parametrize(
     "size, fault, seconds", [(1, NO_START, 7200), (1, CRASHES, 900), (2, NO_START, 900), (2, CRASHES, 900)]
 )
+@pytest.mark.timeout(900)
 def test_lasting_fault_is_one_incident_with_few_records(tmp_path, size, fault, seconds):
     async def scene(shop):
         machine = shop.cluster["n1"]

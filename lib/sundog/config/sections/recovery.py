@@ -192,7 +192,7 @@ def build_recovery_policy(record: ParsedSection, inherited: Steps) -> Steps:
         moves=record.value("moves", inherited.moves),
         restart_window_s=inherited.restart_window_s if window is None else window.seconds,
         final=str(record.value("final", inherited.final)),
-        is_final_given=inherited.is_final_given or record.value("final") is not None,
+        forbids_retries=inherited.forbids_retries or record.value("final") == "nothing",
         script=str(record.value("script", inherited.script)),
         script_before=inherited.script_before if steps is None else tuple(str(step.value) for step in steps),
         script_environment=str(record.value("script_environment", inherited.script_environment)),

@@ -56,7 +56,7 @@ def can_retry_move(steps: Steps) -> bool:
 
 
 def _has_strict_limits(steps: Steps) -> bool:
-    return steps.is_final_given or steps.final != "nothing"
+    return steps.forbids_retries or steps.final != "nothing"
 
 
 def transitive_dependencies(group: Group, resource: Resource) -> set[str]:
