@@ -96,6 +96,7 @@ class LeaderHandlers:
         self._following.become_leader(ballot, self._state.ledger.version)
         early = [waiting for waiting in self.early_heartbeats if now < waiting[0] + self._state.timing.timeout_s]
         self._state.leadership = Leadership(now, self.name, ballot, voting.led_at, self._state.asking, early, self._out)
+        self._state.leadership.long_leased_at = voting.long_leased_at
         self._state.log(
             "LEADER-ELECTED",
             "notice",

@@ -130,7 +130,8 @@ def test_accepted_confirmation_survives_the_death_of_the_leader(world: World, af
     if not world.await_reply(world.confirm("n1")).ok:
         world.run(2)
         assert world.await_reply(world.confirm("n1")).ok
-    world.run(0.02).power_off(world.leader() or "").run(until=lambda: world.online("web") is not None)
+    world.run(0.02).power_off(world.leader() or "")  # one of the last three, so it has a long lease
+    world.run(until=lambda: world.online("web") is not None, within_s=90)
 
 
 def test_the_next_leader_fences_again(world: World) -> None:

@@ -63,6 +63,25 @@ def test_two_of_three_nodes_outlast_a_split() -> None:
     assert not world.invariants.latest.long_leases
 
 
+@pytest.mark.parametrize("is_leader", (True, False))
+@pytest.mark.parametrize("after_s", (10, 100))
+def test_long_lease_counts_from_the_owners_loss_if_a_third_node_saw_it(after_s: int, is_leader: bool) -> None:
+    world = World(1).nodes("n1", "n2", "n3").group("web", on="n1").settle()
+    without_standby(world.lead_elsewhere("n2" if is_leader else "n1"), "n3")
+    world.cut("n1").run(after_s).boot("n3")
+    assert seconds_until_assigned(world, "n2") == pytest.approx(max(77 - after_s, 2), abs=3)
+    assert world.resets == 1
+
+
+def test_second_host_with_the_owners_name_does_not_shorten_the_wait() -> None:
+    world = World(1).nodes("n1", "n2", "n3").group("web", on="n1").settle().lead_elsewhere("n1")
+    without_standby(world, "n3").run(80).boot("n3").run(until=lambda: world.joined("n3"))
+    namesake = world.add_machine("namesake", "n1", "hostid-namesake")
+    world.cut("n1").run(25)
+    namesake.power_on()
+    assert world.run(20).entry("web").epoch == 1 and world.resets == 0
+
+
 def test_failover_stays_fast_while_the_other_nodes_have_a_majority() -> None:
     world = without_standby(World(1).nodes("n1", "n2", "n3", "n4").disk().group("web", on="n1"), "n4")
     assert seconds_until_assigned(world.power_off("n1"), "n2") < 3

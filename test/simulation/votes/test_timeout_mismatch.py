@@ -1,12 +1,17 @@
 """Nodes with different values of `timing.timeout` no longer hear each other, and still no group has two owners."""
 
+from unittest import mock
+
 import pytest
 
 from simulation.world import World
+from sundog.core.ledger import formats
 from sundog.core.vote import paxos
 
 LONG_S = 6.0
 SHORT_S = 2.0
+#: A long lease would cover the difference between the two timeouts, and format 4 has none.
+WITHOUT_LONG_LEASES = mock.patch.object(formats, "SHOWN", {"/format": str(formats.FOURTH)})
 
 
 class Site(World):
@@ -37,6 +42,7 @@ def test_node_with_the_shorter_timeout_waits_for_the_leases_of_the_other(holder:
 
 
 @pytest.mark.parametrize("seed", range(8))
+@WITHOUT_LONG_LEASES
 def test_quorum_disk_reveals_a_longer_timeout_that_a_node_has_missed(seed: int) -> None:
     world = Site(seed, "n1", "n2")
     world.disk().group("web", on="n1").build()
@@ -72,6 +78,7 @@ def test_with_a_ping_arbiter_only_the_node_with_the_old_timeout_continues_alone(
 
 
 @pytest.mark.parametrize("seed", range(8))
+@WITHOUT_LONG_LEASES
 def test_a_leader_that_loses_its_disk_keeps_its_groups_for_the_whole_of_its_longer_lease(seed: int) -> None:
     """n2 may be elected before that lease expires, but takes no group yet."""
     world = Site(seed, "n1", "n2")
@@ -82,6 +89,7 @@ def test_a_leader_that_loses_its_disk_keeps_its_groups_for_the_whole_of_its_long
 
 
 @pytest.mark.parametrize("seed", range(8))
+@WITHOUT_LONG_LEASES
 def test_leases_of_the_longer_timeout_are_awaited_before_a_ballot_begins(seed: int) -> None:
     """n1 restarts and shows that it no longer leads. n2, which may then lead, restarts and finds only its
     own timeout.

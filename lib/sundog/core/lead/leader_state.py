@@ -62,6 +62,7 @@ class Leadership:
         self.ballot = ballot
         self.elected_at = now
         self.led_at = led_at
+        self.long_leased_at = led_at  # as in LeaderView
         self.dirty = True  # an event may have changed the plan
         self.plan_at = now
         self._asking = asking
@@ -116,6 +117,7 @@ class Leadership:
             operator_placed=self._operator_placed,
             configured_s=configured_s,
             retimed_at=self._retimed_at,
+            long_leased_at=self.long_leased_at,
             cold_start=self._cold_start,
             unchanged_inputs=self._unchanged_inputs,
             load=self._load[1],

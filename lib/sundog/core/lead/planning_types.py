@@ -69,6 +69,7 @@ class LeaderView:
     # the groups for which this leader has accepted a request that names a manual standby
     takeover_requests: set[str] = field(default_factory=set)
     retries: defaultdict[str, GroupRetries] = field(default_factory=lambda: defaultdict(GroupRetries))  # by group
+    long_leased_at: float = float("inf")  # like `led_at`, for long leases only
 
     def formats_by_node(self) -> dict[str, int]:
         """Return the newest ledger format that each node has announced in its heartbeats."""

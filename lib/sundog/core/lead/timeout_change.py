@@ -161,7 +161,8 @@ def may_hold_long_lease(view: LeaderView, ledger: Ledger, node: str) -> bool:
     beat = view.peers.peers[node].beat
     if beat is not None and (beat.boot_id, beat.lease_shortened_in) == (record.boot_id, record.ended_in):
         return False
-    return view.now < view.retimed_at + record.wait_s
+    granted_at = max(view.long_leased_at, view.peers.last_frame_at(node, record.boot_id))
+    return view.now < min(granted_at, view.retimed_at) + record.wait_s
 
 
 def _find_lone_owners(view: LeaderView, ledger: Ledger, answering: Container[str], length_s: float) -> list[str]:

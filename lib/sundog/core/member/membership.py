@@ -107,7 +107,8 @@ class Membership:
         if boot_id not in peer.boots:
             peer.since[boot_id] = now
             for old in [known_boot for known_boot, at in peer.boots.items() if at < now - 10 * self._timeout_s]:
-                del peer.boots[old], peer.since[old]
+                if old not in self._boots.get(node, [])[-1:]:  # the member's lease may be longer than that
+                    del peer.boots[old], peer.since[old]
         elif now - peer.boots[boot_id] > self._timeout_s:
             peer.since[boot_id] = now
         peer.boots[boot_id] = now

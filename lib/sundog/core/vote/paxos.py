@@ -156,6 +156,19 @@ class PaxosWriter:
         """
         return max(promise.led_at for promise in self.promises.values())
 
+    def long_leased_at(self) -> float:
+        """Return the same time for the probes on which a long lease can rest (claim 112).
+
+        A voter whose ledger has no long lease has acknowledged no such probe, however recently it has started. One whose
+        newest block is ours may have it from phase 1, and our own voter knows when we last led.
+        """
+        times = [
+            self.promises[self.name].led_at if promise.newest.writer == self.name else promise.led_at
+            for promise in self.promises.values()
+            if promise.newest is not None and promise.newest.ledger is not None and promise.newest.ledger.long_leases
+        ]
+        return max(times, default=self.led_at())
+
     def has_successor(self) -> bool:
         """Return whether another node has written a ledger under a higher ballot than the one under which we led.
 

@@ -74,6 +74,7 @@ class Voting:
         self.authority_s = self._proposed_s = cluster.timing.authority_s
         self.acknowledged_at = -inf  # send time of the newest probe that a majority acknowledged
         self.led_at = -inf  # last acknowledgement of any earlier leader, on our clock
+        self.long_leased_at = inf  # the last one on which a long lease can rest
         self.leads = self.elected = False
         self.sends_disk_heartbeat = False  # true while we hold a lease, or run groups that need one
         self.has_lease = False  # as of the current heartbeat interval
@@ -195,6 +196,7 @@ class Voting:
         if not self.leads or writer.has_successor():  # another node led during a pause that no clock shows
             self.resign(now)
             self.led_at = writer.led_at()
+            self.long_leased_at = writer.long_leased_at()
         writer.begun_at = now
         self.propose(now, self.alone.mark_if_needed(writer.inherited_ledger()))
 
