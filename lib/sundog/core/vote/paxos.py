@@ -159,8 +159,8 @@ class PaxosWriter:
     def long_leased_at(self) -> float:
         """Return the same time for the probes on which a long lease can rest (claim 112).
 
-        A voter whose ledger has no long lease has acknowledged no such probe, however recently it has started. One whose
-        newest block is ours may have it from phase 1, and our own voter knows when we last led.
+        A voter whose ledger has no long lease has acknowledged no such probe, however recently it has started. One
+        whose newest block is ours may have it from phase 1, and our own voter knows when we last led.
         """
         times = [
             self.promises[self.name].led_at if promise.newest.writer == self.name else promise.led_at
