@@ -10,24 +10,25 @@ from sundog.core.group import group_agent
 from sundog.core.lead import failover, failure_clearing
 from sundog.core.messages.effects import Restart
 from sundog.core.messages.events import PreflightChecked
-from sundog.core.recovery import failure_records
+from sundog.core.recovery import failure_records, retries
 from sundog.kinds import MOVE, RESET
 
 
-def checked_world(seed: int = 1) -> World:
-    world = test_resource_failures.three_nodes(seed)
+def checked_world(seed: int = 1, **options) -> World:
+    world = test_resource_failures.three_nodes(seed, **options)
     LivenessChecker(world)
     return world.run(25)
 
 
 def test_r1_detects_an_offline_group_that_a_host_could_start(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(failure_records, "last_resort_nodes", lambda *_: [])
+    monkeypatch.setattr(retries.GroupRetries, "choose_start", lambda *_: None)
     world = checked_world()
     world.failing |= {(host, "web", "start") for host in ("n2", "n3")}
     test_resource_failures.make_unhealthy(world, MOVE, "n1")
     with pytest.raises(InvariantViolation, match="^R1: web is offline"):
         world.run(5).failing.clear()
-        world.run(30)
+        world.run(90)
 
 
 def test_r2_detects_endless_failovers(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -35,7 +36,13 @@ def test_r2_detects_endless_failovers(monkeypatch: pytest.MonkeyPatch) -> None:
         failover, "_choose_failover_target", lambda draft, group, entry, *_: ("n3" if entry.owner == "n2" else "n2", "")
     )
     with pytest.raises(InvariantViolation, match="^R2: web fails over 2 times"):
-        test_resource_failures.make_unhealthy(checked_world()).run(60)
+        test_resource_failures.make_unhealthy(checked_world(steps=test_resource_failures.STRICT)).run(60)
+
+
+def test_r2_detects_endless_retries_of_a_running_group(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(retries.GroupRetries, "choose_move", lambda self, now, entry, able, *_: able[0])
+    with pytest.raises(InvariantViolation, match="^R2: web fails over 4 times"):
+        test_resource_failures.make_unhealthy(checked_world()).run(90)
 
 
 def test_r6_detects_a_group_without_a_link_beside_a_repaired_host(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -132,7 +132,9 @@ def test_server_that_fails_soon_after_each_restart_reaches_the_limit_despite_lon
             await asyncio.sleep(75)
         assert count_starts(owner) == [1, 1, 3]
 
-    run_cluster(tmp_path, with_keys("tries: 3, retry_every: 30s, recovery: {restart_window: 2m}"), scene)
+    run_cluster(
+        tmp_path, with_keys("tries: 3, retry_every: 30s, recovery: {restart_window: 2m, final: nothing}"), scene
+    )
 
 
 def test_tries_outlast_a_change_of_the_configuration(tmp_path):
@@ -162,7 +164,7 @@ def test_checks_that_never_return_do_not_pile_up(tmp_path, on_timeout, checks, s
         await asyncio.sleep(150)
         assert (len(began), count_starts(owner)[-1]) == (checks, starts)
 
-    run_cluster(tmp_path, with_keys(f"start_wait: 1s, on_timeout: {on_timeout}"), scene)
+    run_cluster(tmp_path, with_keys(f"start_wait: 1s, on_timeout: {on_timeout}, recovery: {{final: nothing}}"), scene)
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,7 @@ from sundog.monitord.health_state import BAD, ProbeResult
 from virtual.cluster import run_cluster
 from virtual.shapes import build_source
 
-GROUPS = """recovery: {moves: 2}
+GROUPS = """recovery: {moves: 2, final: nothing}
 groups:
   web:
     nodes: [n1, n2, n3]
