@@ -130,7 +130,7 @@ class GenerationFilter:
         state = self._state
         self._voting.leave_generation(now, generation)
         self._confirmed_boots.clear()
-        if state.following.has_lease(now):
+        if state.remaining_lease_s(now) > 0:
             # The survivors may already run these groups, and an orderly stop would write to their pools.
             state.out += state.agent.self_fence(
                 msg("quorum was forced without it, and its groups may run on another node")
@@ -213,7 +213,7 @@ class GenerationFilter:
             block,
             state.leader or "",
             max(0.0, now - led_at),
-            max(0.0, (state.following.lease_until or now) - now),
+            state.remaining_lease_s(now),
             heard,
             self._reachable_voters(now),
         )

@@ -76,6 +76,13 @@ class NodeState:
         is_armed = self.inherited_deadline is not None and self.now < self.inherited_deadline
         return is_armed or self.agent.has_online_group
 
+    def remaining_lease_s(self, now: float) -> float:
+        """Return what is left of this run's lease, or of the earlier run's lease under which groups are active."""
+        until = self.following.lease_until
+        if until is None and self.agent.active:
+            until = self.inherited_deadline
+        return 0.0 if until is None else max(0.0, until - now)
+
     def log(self, code: str, severity: str, text: str, group: str = "", node: str = "") -> None:
         """Add a journal entry to the effects of this step."""
         self.out.append(JournalMessage(code, severity, text, group, node or self.name))

@@ -299,3 +299,20 @@ def test_node_that_lost_its_vote_file_keeps_the_disk_that_its_peer_has_not_heard
     assert world.await_reply(world.apply(replace(world.cluster, holders=holders), "n2")).ok
     world.run(until=lambda: "disk2" in world.voters()).run(2).power_off("n2").machines["n2"].lose_vote_file()
     world.boot("n1").boot("n2").run(until=lambda: world.has_all_voters() and bool(world.online("web")))
+
+
+def restarted_under_a_long_lease() -> World:
+    """n1 runs db without quorum, under the lease of its previous coordinator. n2 does not know this boot of n1."""
+    world = World(1).nodes("n1", "n2").witness().group("db", on="n1").settle().run(5)
+    world.power_off("n2").power_off("n1").boot("n1").run(until=lambda: world.online("db") == "n1").run(L)
+    return world.disk_fails(*world.cluster.holders).kill_daemon("n1").run(L)
+
+
+def test_force_is_refused_under_the_lease_of_an_earlier_coordinator() -> None:
+    assert try_force(restarted_under_a_long_lease(), "n1") == forced_quorum.HOLDS_LEASE
+
+
+def test_later_generation_resets_a_host_under_the_lease_of_an_earlier_coordinator() -> None:
+    world = restarted_under_a_long_lease().cut("n1").boot("n2")
+    assert try_force(world, "n2") == ""
+    assert world.heal().run(L).resets == 1
