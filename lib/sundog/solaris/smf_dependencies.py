@@ -112,8 +112,11 @@ def _list_instances(run: Run, fmris: list[str]) -> dict[str, ListedInstance]:
         fields = dict(rows)
         if "fmri" in fields and "state" in fields:
             next_state = fields.get("next_state", "none")
+            state = fields["state"]
+            if state == _UNINITIALIZED and fields.get("enabled", "").startswith("false"):
+                state = smf.DISABLED  # only its restarter changes the state, and inetd may never run
             instances[fields["fmri"]] = ListedInstance(
-                smf.InstanceState(fields["state"], "-" if next_state == "none" else next_state),
+                smf.InstanceState(state, "-" if next_state == "none" else next_state),
                 [(value.partition("/")[0], dict(_ENTITY.findall(value))) for key, value in rows if key == "dependency"],
             )
     return instances

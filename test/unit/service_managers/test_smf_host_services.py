@@ -12,6 +12,8 @@ from sundog.units import SERVICE_BLOCKED, SERVICE_DISABLED, SERVICE_FAILED, SERV
 
 INITIATOR = "svc:/network/iscsi/initiator:default"
 APP = "svc:/site/app:default"
+#: A disabled instance of inetd, which stays uninitialized while inetd does not run.
+UNCLAIMED = "svc:/network/rpc/gss:default"
 #: Each instance has its state, followed by its dependencies as svcs prints them.
 OTHERS = {
     "svc:/slow:default": ["offline*"],
@@ -19,6 +21,7 @@ OTHERS = {
     "svc:/never:default": ["offline", "require_all/none svc:/broken (maintenance)"],
     "svc:/two:off": ["disabled"],
     "svc:/two:on": ["offline*"],
+    UNCLAIMED: ["uninitialized"],
     "svc:/system/fcoe_initiator:default": ["disabled"],
 }
 
@@ -27,6 +30,7 @@ def make_run(instances, managed=APP):
     def describe(fmri, state, *dependencies):
         next_state = "online" if "*" in state else "none"
         lines = [f"fmri         {fmri}", f"state        {state.rstrip('*')}", f"next_state   {next_state}"]
+        lines.insert(1, "enabled      " + ("false" if state == "disabled" or fmri == UNCLAIMED else "true"))
         return "\n".join([*lines, "contract_id  ", *(f"dependency   {one}" for one in dependencies), ""])
 
     def run(argv, **options):
@@ -88,6 +92,11 @@ def test_service_resource_waits_for_the_dependencies_of_its_disabled_service():
     late = {APP: ["disabled", "require_all/none svc:/late (offline)"]}
     assert find_problems("service", service.Params(APP), late) == [(SERVICE_PENDING, "svc:/slow:default")]
     assert find_problems("service", service.Params(APP), {APP: ["disabled"]}) == []
+
+
+def test_disabled_instance_is_not_awaited_although_its_restarter_has_never_run():
+    instances = {APP: ["disabled", "optional_all/none svc:/network/rpc/gss (uninitialized)"]}
+    assert find_problems("service", service.Params(APP), instances) == []
 
 
 def test_service_resource_fails_early_unless_another_resource_starts_its_dependency(monkeypatch):
