@@ -8,6 +8,7 @@ A server may start well and exit a moment later, again and again. Its start coun
 clearly longer than the earlier ones. Times are seconds on the host's monotonic clock.
 """
 
+import re
 from collections import Counter, deque
 from typing import Any, Callable, Optional
 
@@ -22,6 +23,10 @@ _REPEATS = 5
 #: The trouble is over when the group has run this long, or has had no entry for _IDLE_S.
 _RECOVERED_S = 50.0
 _IDLE_S = 300.0
+#: An entry repeats no earlier one that is older than this.
+_FORGET_S = 1800.0
+#: So many different errors of methods are written for one trouble. Some commands never print the same twice.
+_MAX_ERRORS = 10
 _MARGIN_S = 5.0
 _REMINDER_S = 3600.0
 _MAX_HELD = 100
@@ -63,11 +68,29 @@ class _Trouble:
         self.began_at = now
         self.active_at = now
         self.remind_at = now
-        self.counts: Counter[tuple[str, ...]] = Counter()
+        self._counts: Counter[tuple[str, ...]] = Counter()
+        self._counted_at: dict[tuple[str, ...], float] = {}
+        self._errors: set[str] = set()
         self.held: deque[Entry] = deque(maxlen=_MAX_HELD)
         self.has_failed = True  # the current attempt
         self.up_since: Optional[float] = None
         self.longest_up_s = 0.0
+
+    def count(self, now: float, key: tuple[str, ...]) -> int:
+        """Count an entry, and return the length of its series."""
+        if now >= self._counted_at.get(key, now) + _FORGET_S:
+            self._counts[key] = 0
+        self._counted_at[key] = now
+        self._counts[key] += 1
+        return self._counts[key]
+
+    def record_error(self, text: str) -> bool:
+        """Return whether a method's error is new, apart from numbers such as times and process IDs."""
+        error = re.sub(r"\d+", "", text)
+        is_new = error not in self._errors and len(self._errors) < _MAX_ERRORS
+        if is_new:
+            self._errors.add(error)
+        return is_new
 
     def advance(self, now: float, code: str) -> bool:
         """Follow the group's state, and return whether this entry is the first of an attempt."""
@@ -114,12 +137,14 @@ class RepeatedAttempts:
             self._release(self._troubles.pop(group))
             return False
         is_first = trouble.advance(now, code)
-        key = code, entry["node"], cause.code, cause.resource, cause.monitor
-        trouble.counts[key] += 1
+        count = trouble.count(now, (code, entry["node"], cause.code, cause.resource, cause.monitor))
+        if code == "METHOD-FAILED" and trouble.record_error(entry["text"]):
+            return False
         if trouble.held and is_first and (code in _BEGINNINGS or any(one["code"] == code for one in trouble.held)):
             self._discard(now, group, trouble)
-        is_repeated = trouble.counts[key] > _REPEATS and now >= trouble.began_at + _HOLD_AFTER_S
-        if is_repeated and (trouble.held or is_first):
+        is_repeated = count > _REPEATS and now >= trouble.began_at + _HOLD_AFTER_S
+        has_lost_writes = "lost_writes" in entry.get("fields", {})
+        if is_repeated and not has_lost_writes and (trouble.held or is_first):
             trouble.held.append(entry)
             return True
         if code not in _DETAILS:

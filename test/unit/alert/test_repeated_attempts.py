@@ -12,8 +12,14 @@ class Recorder:
         self.reminders = []
         self.attempts = RepeatedAttempts(lambda entry: self.written.append(entry["code"]), self.reminders.append)
 
-    def log(self, code, then_s=0.0, cause=codes.FAILED, group="db"):
-        entry = {"code": code, "group": group, "node": "n1", "fields": {"cause": {"code": cause}}}
+    def log(self, code, then_s=0.0, cause=codes.FAILED, group="db", text="", **fields):
+        entry = {
+            "code": code,
+            "group": group,
+            "node": "n1",
+            "text": text,
+            "fields": {"cause": {"code": cause}, **fields},
+        }
         self.attempts.offer(self.now, entry)
         self.now += then_s
         self.attempts.release_due(self.now)
@@ -58,6 +64,33 @@ def test_requests_new_causes_and_other_groups_are_written_at_once():
         recorder = Recorder().fail_starts(20)
         recorder.log("STOPPING", **news)
         assert recorder.written[-1] == "STOPPING"
+
+
+def test_rare_entries_are_written_however_long_the_retries_last():
+    recorder = Recorder()
+    for _ in range(20):
+        recorder.fail_starts(90).log("REPLICA-BEHIND")
+    assert recorder.written.count("REPLICA-BEHIND") == 20
+
+
+def test_start_that_loses_writes_is_always_written():
+    recorder = Recorder().fail_starts(20)
+    recorder.log("ASSIGNED", lost_writes={"max_s": 5})
+    assert recorder.written[-1] == "ASSIGNED"
+
+
+def count_written_errors(texts):
+    recorder = Recorder()
+    for text in texts:
+        recorder.fail_starts(1).log("METHOD-FAILED", text=text)
+    return recorder.written.count("METHOD-FAILED")
+
+
+def test_new_error_of_a_method_is_written_once_but_changing_output_floods_nothing():
+    alike = [f"process {pid}: disk full" for pid in range(50)]
+    assert count_written_errors(alike) == 6
+    assert count_written_errors(alike + ["data file is corrupt"] * 50) == 7
+    assert count_written_errors("x" * length for length in range(500)) == 10
 
 
 def test_crashing_server_makes_few_messages_and_the_last_is_true(tmp_path, monkeypatch):
