@@ -197,9 +197,12 @@ def test_an_open_alert_is_closed_when_its_incident_leaves_the_history(site):
 
 
 def test_unexpected_exception_of_an_alert_type_leaves_the_message_queued(site):
-    site.refuse = lambda *_: 1 / 0
+    def raise_defect(*_):
+        raise ArithmeticError("a defect")
+
+    site.refuse = raise_defect
     restart_quickly(site, 10)
-    assert site["n2"].channel()["error"] == "division by zero"
+    assert site["n2"].channel()["error"] == "a defect"
 
 
 def test_a_receiver_that_asks_for_a_pause_gets_it_from_all_nodes_and_across_a_restart(tmp_path, monkeypatch):

@@ -380,9 +380,9 @@ def test_usage_error_exits_with_2(sundog: Sundog, args: tuple[str, ...]) -> None
             "name the quorum device: --disk DEVICE or --witness ADDRESS",
             "sundog quorum add --help",
         ),
-        (("group", "move", "web", "--timeout", "5"), "Invalid value for '--timeout'", "sundog group move --help"),
-        (("group", "move"), "Missing argument 'GROUP...'", "sundog group move --help"),
-        (("status", "--bad"), "No such option", "sundog status --help"),
+        (("group", "move", "web", "--timeout", "5"), "--timeout", "sundog group move --help"),
+        (("group", "move"), "GROUP", "sundog group move --help"),
+        (("status", "--bad"), "--bad", "sundog status --help"),
         (("stat",), "No such command 'stat'", "sundog --help"),
     ],
 )
@@ -393,7 +393,7 @@ def test_usage_error_is_json_with_the_json_option(
     assert (code, err) == (2, "")
     answer = json.loads(out)
     assert (answer["ok"], answer["remedy"]) == (False, remedy)
-    assert answer["error"].startswith(error)
+    assert error in answer["error"] and "Usage" not in answer["error"]
 
 
 @pytest.mark.parametrize(

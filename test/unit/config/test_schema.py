@@ -31,7 +31,8 @@ def resource_schema(schema: Any) -> Any:
 
 def errors(schema: Any, text: str) -> list[str]:
     jsonschema = pytest.importorskip("jsonschema")
-    return [error.message for error in jsonschema.Draft7Validator(schema).iter_errors(yaml.safe_load(text))]
+    found = jsonschema.Draft7Validator(schema).iter_errors(yaml.safe_load(text))
+    return [f"{'.'.join(map(str, error.absolute_path))}: {error.validator}" for error in found]
 
 
 def test_schema_is_valid_json_schema(schema: Any) -> None:
@@ -57,12 +58,12 @@ def test_schema_accepts_the_examples_in_the_manual(schema: Any, page: str) -> No
 @pytest.mark.parametrize(
     ("old", "new", "said"),
     [
-        ("pool: tank", "pol: tank", "'pol' was unexpected"),
-        ("zpool", "zpol", "'zpol' is not one of"),
+        ("pool: tank", "pol: tank", "data: additionalProperties"),
+        ("zpool", "zpol", "data.type: enum"),
         ("pool: tank", "pool: tank, watch: off", ""),
         ("pool: tank", "pool: tank, watch: {every: 5s}", ""),
-        ("[n1]", "n1", "'n1' is not of type 'array'"),
-        ("pool: tank", "needs: []", "'pool' is a required property"),
+        ("[n1]", "n1", "web.nodes: type"),
+        ("pool: tank", "needs: []", "data: required"),
     ],
 )
 def test_schema_rejects_unknown_keys_unknown_types_and_non_lists(schema: Any, old: str, new: str, said: str) -> None:

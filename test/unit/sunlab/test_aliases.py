@@ -29,4 +29,5 @@ def test_a_released_module_name_gives_the_module(released, now):
 
 
 def test_unknown_module_name_is_not_found():
-    assert "ModuleNotFoundError: No module named 'sunlab.machine'" in run_python("import sunlab.machine").stderr
+    error = run_python("import sunlab.machine").stderr.splitlines()[-1]
+    assert error.startswith("ModuleNotFoundError") and "sunlab.machine" in error

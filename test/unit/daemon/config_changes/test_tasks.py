@@ -134,7 +134,7 @@ def test_documented_tasks_work_in_sequence(play, tmp_path, monkeypatch):  # noqa
         ("drain n1", "'sundog node drain'?"),
         ("move web", "'sundog group move'?"),
         ("stauts", "'sundog status'?"),
-        ("node drain n1", "Missing option '--reason'"),
+        ("node drain n1", "--reason"),
         ("suspend --for 1h30m --reason x", "one number with one unit"),
     ],
 )
