@@ -78,6 +78,12 @@ async def apply_a_server_that_never_answers(sequence):
     await expect_named_change(sequence)
 
 
+async def roll_back_before_svcs_has_answered(sequence):
+    checks = sequence.cluster["n1"].run.daemon.health_tracker
+    checks._poll_if_older = lambda at, then: True
+    await apply_a_server_that_never_answers(sequence)
+
+
 async def apply_a_server_that_fails_to_start(sequence):
     await sequence.faults.apply_defect(sequence.cluster["n1"], "web", FAILS, "--no-rollback")
     await expect_named_change(sequence)
@@ -150,6 +156,7 @@ async def cut_all_power(sequence):
         fail_a_late_first_check,
         stop_before_the_confirmation,
         apply_a_server_that_never_answers,
+        roll_back_before_svcs_has_answered,
         apply_a_server_that_fails_to_start,
         lose_the_leader_after_a_move,
         lose_the_leader_during_a_start,

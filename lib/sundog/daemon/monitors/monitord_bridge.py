@@ -613,9 +613,11 @@ class HealthTracker:
         online = self._online.get(group)
         if online is None:
             return
+        # `apply` rolls back at a bad result even while that is deferred, and the rollback discards the result.
+        is_on_probation = bool(self._ledger().groups.get(group, GroupEntry()).probation)
         for resource in online.group.resources:
             failure = self._failures.get((group, resource.name))
-            if failure is not None and failure.run == online.run:
+            if is_on_probation or (failure is not None and failure.run == online.run):
                 yield from self._failed_checks_of(online, resource.name)
 
     def _failed_checks_of(self, online: OnlineRun, resource: str) -> Iterator[Cause]:
