@@ -81,7 +81,7 @@ def test_type_without_the_hook_has_no_blocking_processes(monkeypatch: pytest.Mon
     ],
 )
 def test_lingering_processes_are_listed_with_their_programs(ps: Any, named: str) -> None:
-    pids: list[int] = [os.getppid(), 1]
+    pids: list[int] = [os.getpid(), 1]
 
     def run(argv: Any, **_: Any) -> CommandResult:
         if argv[0] == fuser.PS:
