@@ -49,9 +49,9 @@ class GroupHandlers:
             announcement = self._proofs.build_announcement()
             self._out += [] if announcement is None else [announcement]
         self._out += self._standing.update(now, self._agent, self._following.lease_until, self.detached)
+        self._out += orders
         if self._state.ledger.long_leases:
             self._confirm_short_lease(now)
-        self._out += orders
 
     def _confirm_short_lease(self, now: float) -> None:
         state = self._state

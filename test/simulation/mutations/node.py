@@ -37,8 +37,8 @@ MUTATIONS: tuple[Mutation, ...] = (
         ),
         ("self._peers.forget_heartbeats(now, self.name)", "pass"),
         (
-            "if self._state.is_member(self.name, self.boot.boot_id):\n    self._following",
-            "if True:\n    self._following",
+            "if self._state.is_member(self.name, self.boot.boot_id):\n    lease_s",
+            "if True:\n    lease_s",
             "defence in depth: no group is assigned to a leader that is not a member, and its unassigned groups "
             "are stopped",
         ),
