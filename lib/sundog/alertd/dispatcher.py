@@ -36,7 +36,7 @@ UNANSWERED_S = 30.0
 
 
 class Coordinator(Protocol):
-    def ask(self, *, op: str, **request: Any) -> dict[str, Any]:
+    def ask(self, *args: Any, **request: Any) -> dict[str, Any]:
         """Send a control request, and return the reply. Raises SundogError."""
 
 
