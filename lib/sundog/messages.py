@@ -142,13 +142,6 @@ def plain(text: str) -> str:
     return str.__str__(text)
 
 
-def register_with_yaml() -> None:
-    """Let PyYAML, if it is loaded, write a message as its English. By itself it refuses a subclass of `str`."""
-    module = sys.modules.get("yaml.representer")
-    for representer in (module.SafeRepresenter, module.Representer) if module else ():
-        representer.add_representer(Message, lambda dumper, text: dumper.represent_data(plain(text)))
-
-
 def _create(wording: str, template: str, arguments: dict[str, object]) -> Message:
     message = Message(wording.format_map(arguments) if arguments else wording)
     message.template = template
@@ -163,4 +156,25 @@ def _has_placeholder(template: str, name: str, ends: str = "}:!") -> bool:
     return any("{" + name + end in template for end in ends)
 
 
-register_with_yaml()
+def _register_with_yaml() -> None:
+    """Let PyYAML, if it is loaded, write a message as its English. By itself it refuses a subclass of `str`."""
+    base = getattr(sys.modules.get("yaml.representer"), "SafeRepresenter", None)
+    pending = [base] if base else []
+    while pending:
+        representer = pending.pop()
+        pending += representer.__subclasses__()
+        # A class that has added a representer has a copy of the table, and no longer inherits entries.
+        if representer is base or "yaml_multi_representers" in vars(representer):
+            representer.add_multi_representer(Message, lambda dumper, text: dumper.represent_data(plain(text)))
+
+
+class _YamlImportObserver:
+    """An entry of `sys.meta_path` that finds no module, but notices that PyYAML is imported after this module."""
+
+    def find_spec(self, name: str, path: object = None, target: object = None) -> None:
+        if name == "yaml.cyaml":  # PyYAML tries this last, even without libyaml
+            _register_with_yaml()
+
+
+_register_with_yaml()
+sys.meta_path.insert(0, _YamlImportObserver())

@@ -161,7 +161,8 @@ class PeerClient:
         finally:
             for task in tasks:
                 task.cancel()
-        raise Unreachable(msg("no other node returned a usable reply"), said=last_error)
+        with error_texts(self._message_ids):
+            raise Unreachable(msg("no other node returned a usable reply"), said=last_error)
 
     async def _outcome(self, node: str, request: Mapping[str, Any], within_s: float) -> tuple[str, Answer]:
         try:

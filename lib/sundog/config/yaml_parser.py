@@ -12,9 +12,7 @@ from yaml.nodes import Node
 
 from sundog.config import size_limits
 from sundog.config.validation_errors import ERROR, ConfigError, Problem, SourcePosition
-from sundog.messages import msg, register_with_yaml
-
-register_with_yaml()
+from sundog.messages import msg
 
 MAX_DEPTH = 20
 EMPTY_FILE_REMEDY = msg("begin with 'cluster: NAME'; see docs/reference/configuration.md")

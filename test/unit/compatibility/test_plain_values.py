@@ -15,10 +15,12 @@ import pytest
 import yaml
 
 from sundog.config.load import load, validate_file
+from sundog.config.model import Cluster
 from sundog.control.client import Control, NoDaemon, Refused
+from sundog.incident.entry_messages import encode_entry, unpack_entry
 from sundog.message_codec import describe, find_messages
 from sundog.messages import msg
-from sundog.peer_requests import PeerClient
+from sundog.peer_requests import PeerClient, Unreachable
 from sundog.resource import parameters
 from virtual.three_nodes import run_on_three_nodes, wait_until_online
 
@@ -70,6 +72,14 @@ def test_the_clients_own_errors_have_ids_only_on_request(tmp_path, message_ids):
         assert xmlrpc.client.loads(xmlrpc.client.dumps((texts,)))[0] == (texts,)
 
 
+@pytest.mark.parametrize("message_ids", [False, True])
+def test_the_error_that_no_peer_replied_has_ids_only_on_request(message_ids):
+    peers = PeerClient(lambda: Cluster("shop", "", {}, {}, {}), "n1", b"key", message_ids=message_ids)
+    with pytest.raises(Unreachable) as raised:
+        asyncio.run(peers.ask_any({"op": "status"}))
+    assert bool(find_messages(raised.value.answer())) == message_ids
+
+
 def test_sundogs_own_clients_decide_whether_they_need_ids():
     """A command that forgot them would show English in every language."""
     undecided = []
@@ -89,8 +99,25 @@ def test_yaml_writes_a_message_as_its_english(tmp_path, dump):
     assert dump(texts) == dump(json.loads(json.dumps(texts)))
 
 
-def test_yaml_does_so_in_a_program_that_reads_no_configuration():
-    program = "import yaml; from sundog.kinds import *; print(yaml.safe_dump([str(State(Condition.ONLINE))]))"
+@pytest.mark.parametrize("dump", [yaml.safe_dump, yaml.dump])
+def test_yaml_writes_an_entry_that_was_read_from_a_file(dump):
+    entry = unpack_entry(json.loads(encode_entry({"text": msg("there is no node {node}", node="n9")})))
+    assert dump(entry) == "text: there is no node n9\n"
+
+
+IMPORT_ORDERS = {
+    "yaml first": "import yaml; {sundog}",
+    "yaml last": "{sundog}; import yaml",
+    "without libyaml": "import sys; sys.modules['yaml._yaml'] = None; {sundog}; import yaml",
+    "own representer": "import yaml; yaml.SafeDumper.add_representer(range, None); {sundog}",
+    "own multi-representer": "import yaml; yaml.SafeDumper.add_multi_representer(range, None); {sundog}",
+}
+
+
+@pytest.mark.parametrize("order", IMPORT_ORDERS)
+def test_yaml_writes_a_message_whatever_the_order_of_imports(order):
+    imports = IMPORT_ORDERS[order].format(sundog="from sundog.kinds import Condition, State")
+    program = f"{imports}; print(yaml.safe_dump([str(State(Condition.ONLINE))]))"
     assert subprocess.check_output([sys.executable, "-c", program], cwd=TOP / "lib", text=True) == "- online\n\n"
 
 
