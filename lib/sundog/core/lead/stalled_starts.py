@@ -16,11 +16,11 @@ def move_if_stalled(draft: PlanDraft, group: Group, nodes: group_placement.NodeC
     """The entry may also be online: a restarted coordinator completes a group that it finds partly running."""
     entry = draft.entry(group.name)
     owner = entry.owner or ""
-    reasons = nodes.not_ready.get(owner, {})
-    if entry.state not in (STARTING, ONLINE) or STALLED_PREFIX + group.name not in reasons:
+    not_ready = nodes.not_ready.get(owner, {})
+    if entry.state not in (STARTING, ONLINE) or STALLED_PREFIX + group.name not in not_ready:
         return
     for node in group_placement.other_nodes(group, nodes, draft.ledger):
         if group_placement.objection(group, node, nodes, draft.ledger) is None:
-            cause = Cause(codes.CANNOT_START, owner, detail=reasons.get(group.name, ""))
+            cause = Cause(codes.CANNOT_START, owner, detail=not_ready.get(group.name, ""))
             draft.put(group.name, state_transitions.begin_stop(entry, cause, node))
             return
