@@ -6,7 +6,8 @@ L is `timing.timeout`. Stable hosts are defined in checks/liveness.py.
   checked in checks/liveness.py.
 * R2: No group fails over for resource failures more often within `recovery.window` than its `moves` allow. A failover
   does not count if the host had a fault or has booted since, if the configuration has changed, or if a forced
-  quorum has lost its record. Unless the limit is strict, a retry may also leave each host once in an outage.
+  quorum has lost its record. Unless the limit is strict, a retry may also leave each host once in an outage, and
+  again after 15 minutes.
 * R3: One run of a coordinator and SMF together restart no resource more often within its window than its `restarts`
   allow. The count starts again after a fault of the host or of a required group. Unless the limit is strict,
   the coordinator may also retry, at least 5 s after the last restart.
@@ -31,6 +32,7 @@ if TYPE_CHECKING:
 
 _SHORTEST_WINDOW = 0.9  # as a fraction of the window, measured by the fastest clock
 _RETRY_PAUSE_S = 5.0
+_ROUND_PAUSE_S = 900.0
 _CLEAR_DELAY_S = 30.0  # a requested `clear` may take effect this much later
 _ABORT_TIMEOUTS = 3  # in L: until the ledger shows that a group is still online
 _NEWS_TIMEOUTS = 2  # in L: until a leader knows the state of a host
@@ -135,7 +137,8 @@ class RecoveryChecker:
         if len(moves) <= max(limits.moves for limits in steps):
             return
         left = self._retried_from.setdefault(name, {})
-        is_repeated = left.get(owner, since) > max(since, world.machines[owner].booted_at)
+        round_since = world.now - _SHORTEST_WINDOW * _ROUND_PAUSE_S
+        is_repeated = left.get(owner, since) > max(since, round_since, world.machines[owner].booted_at)
         left[owner] = world.now
         if is_repeated or all(_is_strict(limits, limits.moves) for limits in steps):
             self.world.invariants.fail("R2", f"{name} fails over {len(moves)} times within the window ({entry.reason})")

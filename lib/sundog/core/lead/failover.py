@@ -121,7 +121,7 @@ def _decide_recovery(
     if target is not None:
         draft.failed_over.add(backoff_key(group.name, host_fault))
         if report.has_served:
-            view.retries[group.name].begin_round(entry.epoch)
+            view.retries[group.name].begin_outage(entry.epoch)
         return _begin_failover(entry, report, target)
     # A fault that a node has had from the group's arrival may affect all hosts. Their preflights show when it ends.
     if report.outage and retries.can_retry_move(steps) and (report.has_served or not host_fault):
@@ -163,8 +163,10 @@ def _choose_retry_target(
     others = group_placement.other_nodes(group, nodes, ledger)
     able = [node for node in others if group_placement.objection(group, node, nodes, ledger) is None]
     followers = {*group.rules.together, *pool_ties.list_tied_groups(group, view.cluster.groups)} - {group.name}
-    is_down = report.outage == retries.DOWN and not any(_may_serve(view, draft, name) for name in followers)
-    return view.retries[group.name].choose_move(view.now, entry, able, is_down, report.has_served)
+    has_working_follower = any(_may_serve(view, draft, name) for name in followers)
+    is_down = report.outage == retries.DOWN and not has_working_follower
+    spared_s = None if is_down else retries.first_round_pause_s(group, report.finding.resource, has_working_follower)
+    return view.retries[group.name].choose_move(view.now, entry, able, spared_s, report.has_served)
 
 
 def _may_serve(view: LeaderView, draft: PlanDraft, name: str) -> bool:

@@ -85,6 +85,7 @@ class LocalRecovery:
         self._reported_groups: set[str] = set()  # the groups for which a failure is reported to the leader
         self._online_at: dict[str, float] = {}  # by group, unless it was adopted
         self._retries: dict[str, dict[str, retries.ResourceRetries]] = {}  # group -> resource
+        self._earlier_starts: dict[tuple[str, str], int] = {}  # each resource's starts in vain when its group left
 
     @property
     def has_failures(self) -> bool:
@@ -102,7 +103,8 @@ class LocalRecovery:
     def _retries_of(self, group: str, resource: str) -> retries.ResourceRetries:
         known = self._retries.setdefault(group, {})
         if resource not in known:
-            known[resource] = retries.ResourceRetries(self._online_at.get(group, _NEVER))
+            earlier_starts = self._earlier_starts.pop((group, resource), 0)
+            known[resource] = retries.ResourceRetries(self._online_at.get(group, _NEVER), earlier_starts)
         return known[resource]
 
     # ---- events
@@ -219,8 +221,7 @@ class LocalRecovery:
         steps = failure_records.recovery_settings(group, resource, "")
         is_allowed = self._budgets[group.name, resource].take_restart(now, steps)
         if is_allowed:
-            self._retries_of(group.name, resource).record_start(now)
-            self._retries_of(group.name, resource).record_healthy()
+            self._retries_of(group.name, resource).record_automatic_restart(now)
         else:
             self._retries_of(group.name, resource).is_stopped = True
         return is_allowed
@@ -228,7 +229,10 @@ class LocalRecovery:
     def forget(self, group: str) -> None:
         """Forget the failures of a group that is no longer online here. Its restarts still count against the limit."""
         self._failures.pop(group, None)
-        self._retries.pop(group, None)
+        for resource, history in self._retries.pop(group, {}).items():
+            starts = history.count_starts_in_vain()
+            if starts and not history.is_stopped:
+                self._earlier_starts[group, resource] = starts + 1  # the group's next start counts too
         self._unsuccessful_restarts = {
             key: count for key, count in self._unsuccessful_restarts.items() if key[0] != group
         }

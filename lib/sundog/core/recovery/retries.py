@@ -10,7 +10,8 @@ round tries every node once. A fault that passes on any one node is thus noticed
 A retry may also do harm, so there are three restrictions:
 
 * A limit of 0 forbids its action, and a written `final` makes both limits strict.
-* A move interrupts whatever still works. A group in which something may work gets one round for each outage.
+* A move interrupts whatever still works. A group in which something may work gets one round at once, and the pauses
+  before its further rounds keep doubling (`first_round_pause_s`).
 * A server that starts but fails its check may only be slow, or the check may be wrong. Its pauses keep doubling.
 
 All state is in memory, and times are seconds on one node's clock. A new leader or coordinator begins with the shortest
@@ -25,6 +26,9 @@ from sundog.core.ledger.ledger import GroupEntry
 FIRST_PAUSE_S = 5.0
 #: This leaves a third of a minute for the start, and for the groups that wait for it.
 LONGEST_PAUSE_S = 40.0
+#: An application that serves its own clients is left alone for this long after the first round.
+_SPARED_S = 900.0
+_DAY_S = 86400.0
 #: A resource that stops sooner after its start has not recovered.
 _STABLE_S = 60.0
 #: A failure that no restart addresses must last this long before it moves a group beyond its limit.
@@ -85,6 +89,19 @@ def has_working_part(group: Group, stopped: Collection[str]) -> bool:
     )
 
 
+def first_round_pause_s(group: Group, failed: str, has_working_follower: bool) -> float:
+    """Return the pause after the first round of a group in which something may work.
+
+    A monitor shows what the operator regards as the service. The applications below it, such as its database, are
+    taken to run for its sake.
+    """
+    is_monitored = any(monitor.resource == failed for monitor in group.monitors)
+    service = {failed}.union(*(transitive_dependencies(group, one) for one in group.resources if one.name == failed))
+    others = (one for one in group.resources if one.name not in service and _is_application(one))
+    has_other_service = any(failed not in transitive_dependencies(group, one) for one in others)
+    return LONGEST_PAUSE_S if is_monitored and not (has_other_service or has_working_follower) else _SPARED_S
+
+
 def _is_application(resource: Resource) -> bool:
     return resource.type not in _SUPPORTING_TYPES
 
@@ -128,7 +145,7 @@ class _Pauses:
 class ResourceRetries:
     """What the restarts of one resource have achieved since its group came online on this node."""
 
-    def __init__(self, started_at: float = _NEVER) -> None:
+    def __init__(self, started_at: float = _NEVER, earlier_starts: int = 0) -> None:
         self.is_stopped = False  # it is known not to run
         self.has_served = False  # it has worked here, so failures on other nodes belong to an earlier outage
         # It was unhealthy when an outside fault seemed to end. If that fault returns, restarts would only interrupt it.
@@ -137,18 +154,26 @@ class ResourceRetries:
         self._started_at = started_at
         self._failed_at: Optional[float] = None  # None while it is healthy, or a restart may still help
         self._ran_s = 0.0  # from its last start to its failure
+        self._longest_run_s = 0.0  # before a restart by the service manager
         self._has_failed_restart = False
         self._starts_in_vain = 0  # successful starts since its last good result
+        self._earlier_starts = earlier_starts  # the same, in the group's earlier visits to this node
+
+    def count_starts_in_vain(self) -> int:
+        """A group that returns continues with this count, or its moves would never leave a slow server its time."""
+        return self._earlier_starts + self._starts_in_vain
 
     def record_failure(self, now: float, has_passed: bool) -> None:
         """Record that the resource is unhealthy. `has_passed` means that the failed check was once good here."""
+        if has_passed:
+            self._earlier_starts = 0
         if self._failed_at is None:
             self._failed_at = now
             self._ran_s = now - self._started_at
             self.has_served |= self._ran_s >= _STABLE_S if self.is_stopped else has_passed and self._has_run()
 
     def _has_run(self) -> bool:
-        return self._ran_s >= FIRST_PAUSE_S
+        return max(self._ran_s, self._longest_run_s) >= FIRST_PAUSE_S
 
     def record_retry(self, now: float) -> None:
         self._pauses.record_retry(now)
@@ -160,12 +185,20 @@ class ResourceRetries:
         self._failed_at = None
         self._starts_in_vain += 1
 
+    def record_automatic_restart(self, now: float) -> None:
+        """Record that the resource has exited, and that the service manager starts it again."""
+        self._longest_run_s = max(self._longest_run_s, now - self._started_at)
+        self.has_served |= self._longest_run_s >= _STABLE_S
+        self._started_at = now
+        self.record_healthy()
+
     def record_failed_restart(self, now: float) -> None:
         self.has_served |= self._has_run()
         self.is_stopped = True
         self._has_failed_restart = True
         self._failed_at = now
         self._starts_in_vain = 0
+        self._earlier_starts = 0
 
     def record_healthy(self) -> None:
         self.has_outlasted_fault = False
@@ -173,12 +206,14 @@ class ResourceRetries:
         self._has_failed_restart = False
         self._failed_at = None
         self._starts_in_vain = 0
+        self._earlier_starts = 0
 
     def is_due(self, now: float, steps: Steps) -> bool:
         """Return whether the resource is restarted now, although it has reached its limit."""
         if self._failed_at is None or not can_retry_restart(steps):
             return False
-        if not self.is_stopped and now < self._started_at + pause_s(self._starts_in_vain, steps.restart_window_s):
+        patience_s = pause_s(self.count_starts_in_vain(), steps.restart_window_s)
+        if not self.is_stopped and now < self._started_at + patience_s:
             return False
         return self._pauses.is_due(now, self._failed_at)
 
@@ -190,7 +225,7 @@ class ResourceRetries:
             return self.is_stopped or now >= self._failed_at + _LASTING_S
         if self.is_stopped:
             return self._has_failed_restart or self._ran_s < _STABLE_S
-        return self._starts_in_vain > 0
+        return self.count_starts_in_vain() > 0
 
 
 class GroupRetries:
@@ -202,8 +237,15 @@ class GroupRetries:
         self._tried: set[str] = set()
         self._offline_at = (0, _NEVER)  # the latest epoch after which no node could run the group, and since when
         self._served_epoch = 0
+        self._impaired_at = (0, _NEVER)  # the latest epoch in which the group needed another node, and since when
+        self._repeats = 0  # the further rounds of this outage that may have interrupted something
 
-    def begin_round(self, first_epoch: int) -> None:
+    def begin_outage(self, epoch: int) -> None:
+        """Begin anew, because the failed resource has worked in this epoch."""
+        self._repeats = 0
+        self._begin_round(epoch)
+
+    def _begin_round(self, first_epoch: int) -> None:
         """Disregard the failures from before this epoch."""
         self._first_epoch = first_epoch
         self._tried = set()
@@ -215,24 +257,36 @@ class GroupRetries:
         return self._choose_node(now, entry, able, self._pauses.is_due(now, self._offline_at[1]))
 
     def choose_move(
-        self, now: float, entry: GroupEntry, able: Sequence[str], is_down: bool, has_served: bool
+        self, now: float, entry: GroupEntry, able: Sequence[str], spared_s: Optional[float], has_served: bool
     ) -> Optional[str]:
-        """Return the node of `able` to which an online group moves now, beyond its limits, or None."""
+        """Return the node of `able` to which an online group moves now, beyond its limits, or None.
+
+        `spared_s` is None if nothing works, and otherwise the `first_round_pause_s`.
+        """
         is_due = self._pauses.is_due(now, _NEVER)
         if able and has_served and self._served_epoch != entry.epoch:
             if not is_due:
                 return None
             self._served_epoch = entry.epoch
             self._pauses.record_retry(now)
-            self.begin_round(entry.epoch)
-        return self._choose_node(now, entry, able, is_down and is_due)
+            self.begin_outage(entry.epoch)
+        if self._impaired_at[0] != entry.epoch:
+            self._impaired_at = entry.epoch, now
+        node = self._choose_node(now, entry, able, spared_s is None and is_due)
+        if node is not None or spared_s is None or not able:
+            return node
+        if now < self._impaired_at[1] + min(spared_s * 2.0 ** min(self._repeats, 20), _DAY_S):
+            return None
+        self._repeats += 1
+        self._begin_round(entry.epoch)
+        return self._choose_node(now, entry, able, False)
 
     def _choose_node(self, now: float, entry: GroupEntry, able: Sequence[str], may_repeat: bool) -> Optional[str]:
         """Take the round's next node: one without a failure, or else the one with the oldest."""
         self._tried.update(failure.node for failure in entry.failures if failure.epoch >= self._first_epoch)
         if able and may_repeat and self._tried.issuperset(able):
             self._pauses.record_retry(now)
-            self.begin_round(entry.epoch + 1)
+            self._begin_round(entry.epoch + 1)
         order = {failure.node: position for position, failure in enumerate(entry.failures)}
         node = min((one for one in able if one not in self._tried), key=lambda one: order.get(one, -1), default=None)
         if node is not None:
