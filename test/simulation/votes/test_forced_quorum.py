@@ -166,7 +166,7 @@ def test_forced_quorum_outlasts_reboots_of_the_survivors_and_a_second_force() ->
     force(lose_all_but(world, "n4", "n5"), "n4").kill_daemon("n4").run(5 * L)
     world.power_off("n4").power_off("n5").boot("n4").boot("n5").run(L).run(until=lambda: world.online("db"))
     assert try_force(world.power_off("n4").run(2 * L), "n5") == ""
-    assert world.run(70).owner("db") == "n4", "n4 could not be succeeded, so it may still hold a long lease"
+    assert world.run(35).owner("db") == "n4", "n4 could not be succeeded, so it may still hold a long lease"
     world.run(until=lambda: world.online("db") == "n5", within_s=15).power_off("n5").boot("n5").run(L)
     assert world.run(until=lambda: world.online("db")).online("db") == "n5"
     bring_all_back(world)

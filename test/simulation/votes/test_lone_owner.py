@@ -58,7 +58,7 @@ def test_owner_that_boots_alone_starts_at_once_and_gets_a_long_lease() -> None:
 
 def test_two_of_three_nodes_outlast_a_split() -> None:
     world = without_standby(World(1).nodes("n1", "n2", "n3").group("web", on="n1").group("db", on="n2"), "n3")
-    world.cut("n1").run(45).boot("n3").heal().run(5)
+    world.cut("n1").run(30).boot("n3").heal().run(5)
     assert (world.resets, world.online("web"), world.online("db")) == (0, "n1", "n2")
     assert not world.invariants.latest.long_leases
 
@@ -69,7 +69,7 @@ def test_long_lease_counts_from_the_owners_loss_if_a_third_node_saw_it(after_s: 
     world = World(1).nodes("n1", "n2", "n3").group("web", on="n1").settle()
     without_standby(world.lead_elsewhere("n2" if is_leader else "n1"), "n3")
     world.cut("n1").run(after_s).boot("n3")
-    assert seconds_until_assigned(world, "n2") == pytest.approx(max(77 - after_s, 2), abs=3)
+    assert seconds_until_assigned(world, "n2") == pytest.approx(max(42 - after_s, 2), abs=3)
     assert world.resets == 1
 
 
@@ -79,7 +79,12 @@ def test_second_host_with_the_owners_name_does_not_shorten_the_wait() -> None:
     namesake = world.add_machine("namesake", "n1", "hostid-namesake")
     world.cut("n1").run(25)
     namesake.power_on()
-    assert world.run(20).entry("web").epoch == 1 and world.resets == 0
+    assert world.run(10).entry("web").epoch == 1 and world.resets == 0
+
+
+def test_owner_outlasts_a_minute_without_a_third_node_that_only_votes() -> None:
+    world = without_standby(World(1).nodes("n1", "n2", "n3").group("web", on="n1", nodes=("n1", "n2")))
+    assert world.power_off("n3").run(60).boot("n3").run(20).resets == 0
 
 
 def test_failover_stays_fast_while_the_other_nodes_have_a_majority() -> None:

@@ -19,7 +19,14 @@ from sundog.core.lead.operator_requests import RequestOutcome
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
-from sundog.core.ledger.timeouts import LONG_LEASE_EXTRA_S, LongLease, Timeouts, describe_subject, effective_factor
+from sundog.core.ledger.timeouts import (
+    LONG_LEASE_EXTRA_S,
+    LONG_LEASE_EXTRA_WITH_STANDBY_S,
+    LongLease,
+    Timeouts,
+    describe_subject,
+    effective_factor,
+)
 from sundog.core.member import join
 from sundog.core.messages.requests import ResetTimeouts, StretchTimeouts
 from sundog.core.vote import voters
@@ -133,13 +140,12 @@ def next_timeouts(old: Timeouts, timeout_s: float, times: float, age_s: float) -
 def update_long_leases(view: LeaderView, draft: PlanDraft, answering: Container[str]) -> None:
     """Begin and end the long leases. `answering` has the voters that currently acknowledge the leader."""
     ledger = draft.ledger
-    length_s = view.cluster.timing.timeout_s + LONG_LEASE_EXTRA_S
-    wanted = _find_lone_owners(view, ledger, answering, length_s)
+    wanted = _find_lone_owners(view, ledger, answering)
     leases = {node: old for node, old in ledger.long_leases.items() if may_hold_long_lease(view, ledger, node)}
     for node, old in leases.items():
         if node not in wanted and not old.ended_in:
             leases[node] = replace(old, ended_in=ledger.version + 1)
-    for node in wanted:
+    for node, length_s in wanted.items():
         if _is_alive(view, ledger, node):  # otherwise the longer wait would only delay its failover
             wait_s = max(length_s, leases[node].wait_s) if node in leases else length_s
             leases[node] = LongLease(ledger.members[node].boot_id, wait_s)
@@ -165,27 +171,38 @@ def may_hold_long_lease(view: LeaderView, ledger: Ledger, node: str) -> bool:
     return view.now < min(granted_at, view.retimed_at) + record.wait_s
 
 
-def _find_lone_owners(view: LeaderView, ledger: Ledger, answering: Container[str], length_s: float) -> list[str]:
-    """Return the owners without which no leader could be elected, while some node is away."""
+def _find_lone_owners(view: LeaderView, ledger: Ledger, answering: Container[str]) -> dict[str, float]:
+    """Return the owners without which no leader could be elected while some node is away, and each one's lease."""
     joined = {node for node, member in ledger.members.items() if member.joined}
     leaving = {node for node in joined if view.peers.has_announced_shutdown(node, ledger.members[node])}
     away = {node for node in view.peers.peers if node not in joined and node not in answering}
     if ledger.format < formats.FIFTH or not (away or leaving):
-        return []
+        return {}
     sets = voters.active_sets(ledger, {})
     if view.cluster.arbiter is not None or any(voters.ARBITER in voter_set for voter_set in sets):
-        return []  # the other node could lead without learning of the long lease
+        return {}  # the other node could lead without learning of the long lease
     owners = ledger.active_owners()
     away |= leaving - owners
     silent = {node for node in away if node not in answering}  # one that shuts down takes no group, but may still vote
-    return [
-        node
+    lengths = {
+        node: _long_lease_s(view.cluster, ledger, node, away)
         for node in sorted(joined - leaving)
         if away
         and (node in owners or node in ledger.long_leases)  # it keeps the lease between two attempts to start a group
         and (view.peers.peers.keys() - away == {node} or not voters.can_reach_quorum(sets, {node, *silent}))
-        and not _has_standby_to_keep_in_step(view.cluster, ledger, node, away, length_s)
-    ]
+    }
+    return {
+        node: length_s
+        for node, length_s in lengths.items()
+        if not _has_standby_to_keep_in_step(view.cluster, ledger, node, away, length_s)
+    }
+
+
+def _long_lease_s(cluster: Cluster, ledger: Ledger, owner: str, away: set[str]) -> float:
+    owned = ledger.groups_assigned_to(owner, ledger.members[owner].boot_id)
+    groups = [group for name, group in cluster.groups.items() if name in owned or not owned]
+    has_standby = any(node != owner and node not in away for group in groups for node in group.nodes)
+    return cluster.timing.timeout_s + (LONG_LEASE_EXTRA_WITH_STANDBY_S if has_standby else LONG_LEASE_EXTRA_S)
 
 
 def _has_standby_to_keep_in_step(cluster: Cluster, ledger: Ledger, owner: str, away: set[str], length_s: float) -> bool:

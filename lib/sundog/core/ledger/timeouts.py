@@ -14,6 +14,8 @@ MAX_MULTIPLIER = 100
 #: A long lease is this much longer than the timeout. Less its guard, it covers a voter's absence of one minute, the
 #: reconnection and an election. A node that returns to a dead owner waits as long, so it is no longer than that.
 LONG_LEASE_EXTRA_S = 75.0
+#: The same while a standby is up and lacks only a vote. It then takes over within a minute of that vote's return.
+LONG_LEASE_EXTRA_WITH_STANDBY_S = 40.0
 
 
 @dataclass(frozen=True)
