@@ -10,6 +10,7 @@ from math import inf
 from typing import Mapping, Optional
 
 from sundog.config.model import Cluster
+from sundog.core.disk_relay import DISK_LINK_PREFIX, DiskRelay
 from sundog.core.dispatch_tables import build_dispatch_table
 from sundog.core.frame_handlers import FrameHandlers
 from sundog.core.group import pool_device_records
@@ -46,8 +47,6 @@ from sundog.core.replica_handlers import ReplicaHandlers
 from sundog.kinds import FIRST_IMPORT
 from sundog.messages import msg
 
-_DISK_LINK_PREFIX = "disk:"  # a disk heartbeat is recorded as traffic on the link with this prefix
-
 
 class Node:
     """The core of one coordinator.
@@ -61,6 +60,7 @@ class Node:
         self.boot = boot
         self.voting = state.voting
         self.links = state.links
+        self.disk_relay = DiskRelay(state)
         self._out = state.out
         self._peers = state.peers
         self._following = state.following
@@ -244,6 +244,7 @@ class Node:
             self._state.log("LEADER-LOST", "warning", self._describe_lost_leadership(now, event))
         if not self._is_routine_heartbeat(now, event):
             if now >= self._heartbeats.next_at:
+                self.disk_relay.update_relaying(now, self._heartbeats.unfit)
                 self._heartbeats.run_interval(now)
                 self._proofs.run_interval(now)
             self._finish_step(now)
@@ -251,6 +252,7 @@ class Node:
             self._heartbeats.next_at = now
         effects = self._out.copy()
         self._out.clear()
+        self.disk_relay.attach_notes(now, effects)
         voting = self.voting
         if (
             voting.blocks is not self._stored.blocks
@@ -347,9 +349,14 @@ class Node:
 
     def on_disk_replied(self, now: float, event: events.DiskReplied) -> None:
         self._state.look_for_eviction(event.blocks or ())
-        for node in self.voting.handle_device_reply(now, self._generation.screen_blocks(now, event)):
+        event = self._generation.screen_blocks(now, event)
+        for node in self.voting.handle_device_reply(now, event):
             if node in self._peers.peers:
-                self._peers.record_disk_heartbeat(now, _DISK_LINK_PREFIX + event.device, node)
+                self._peers.record_disk_heartbeat(now, DISK_LINK_PREFIX + event.device, node)
+        for frame in self.disk_relay.read_notes(now, event.device, event.blocks or ()):
+            self._hearing.on_frame_received(now, frame)
+            if isinstance(frame.body, Heartbeat) and self.voting.is_leading(now):
+                self.voting.run_interval(now)  # a grant needs a later probe, and should be in the next interval's note
         self._leading.yield_to_cut_off_owner(now)
 
     def on_operator_disabled(self, now: float, event: events.OperatorDisabled) -> None:
@@ -395,6 +402,9 @@ class Node:
 
     def on_rechecked(self, now: float, event: events.Rechecked) -> None:
         self._heartbeats.rechecks = event.results
+
+    def on_contacts_listed(self, now: float, event: events.ContactsListed) -> None:
+        self.disk_relay.record_contacts(now, event)
 
     def on_networks_checked(self, now: float, event: events.NetworksChecked) -> None:
         self._heartbeats.lost_networks = event.lost

@@ -32,6 +32,10 @@ class Contact(NamedTuple):
     def is_silent(self) -> bool:
         return self.last_s > self.silent_after_s
 
+    def aged(self, by_s: float) -> "Contact":
+        """Return the contact as it is this much later, without another answer."""
+        return self._replace(last_s=self.last_s + by_s, first_s=self.first_s + by_s)
+
 
 Contacts = Mapping[str, Contact]  # by the neighbour's address
 

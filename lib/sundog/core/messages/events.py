@@ -260,6 +260,13 @@ class Rechecked:
 
 
 @dataclass(frozen=True)
+class ContactsListed:
+    """This node's contacts by subnet and neighbour, each with the fields of `reachability.Contact`."""
+
+    contacts: Mapping[str, Mapping[str, tuple[float, float, bool, float]]]
+
+
+@dataclass(frozen=True)
 class NetworksChecked:
     """All networks from which this node is cut off. Replaces the previous list."""
 
@@ -333,6 +340,7 @@ Event = Union[
     DeadlineAcknowledged,
     PreflightChecked,
     Rechecked,
+    ContactsListed,
     NetworksChecked,
     StraysFound,
     ClockJumped,

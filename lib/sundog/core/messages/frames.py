@@ -42,6 +42,7 @@ class Block:
     led: int = 0  # the counter of the newest block that the writer wrote as leader, or the counter at its start
     timeout_s: float = 0.0  # `timing.timeout` of the leader that wrote `ledger`, which bounds its leases
     begun_timeout_s: float = 0.0  # `timing.timeout` of the node that began `mbal`
+    note: Optional["DiskNote"] = field(default=None, metadata=formats.IN_FIFTH)  # only on a quorum disk
 
     def with_ledger(self, ledger: Optional[Ledger]) -> "Block":
         """Return a copy with another ledger.
@@ -60,6 +61,7 @@ class Block:
             self.led,
             self.timeout_s,
             self.begun_timeout_s,
+            self.note,
         )
 
 
@@ -270,3 +272,27 @@ class Resetting:
 Body = Union[
     Heartbeat, Grant, Refused, Elected, LedgerIs, Write, Blocks, Ask, Told, AskController, ControllerIs, Resetting
 ]
+
+
+@dataclass(frozen=True)
+class DiskNote:
+    """What one node of a pair tells the other through a quorum disk (core/disk_relay.py)."""
+
+    run: tuple[str, int]  # the writer's boot ID and incarnation
+    written_at: float
+    echo_run: Optional[tuple[str, int]]  # with `echo_at`: the same of the newest note that the writer has read
+    echo_at: float
+    is_asking: bool  # the writer misses its neighbours, and needs the reader's contacts
+    is_relaying: bool
+    hears_reader: bool  # on a network or a serial line
+    contacts: Mapping[str, Mapping[str, tuple[float, float, bool, float]]]  # as in `ContactsListed`
+    elections: tuple[Elected, ...] = ()
+    grants: tuple[Grant, ...] = ()
+    refusals: tuple[Refused, ...] = ()
+    heartbeats: tuple[Heartbeat, ...] = ()
+    requests: tuple[Ask, ...] = ()
+    replies: tuple[Told, ...] = ()
+
+    @property
+    def frames(self) -> tuple[Body, ...]:
+        return (*self.elections, *self.grants, *self.refusals, *self.heartbeats, *self.requests, *self.replies)

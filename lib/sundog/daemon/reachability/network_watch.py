@@ -1,7 +1,8 @@
 """Collects the evidence for core/member/reachability.py, and passes its findings on.
 
 A finding fails the health check of the addresses in that network as a fault of the host, like a pulled cable, and the
-heartbeats report it for placement. Other nodes are asked for their contacts only while this node misses its own.
+heartbeats report it for placement. Other nodes are asked for their contacts only while this node misses its own. In a
+pair, the contacts also travel through the quorum disk (core/disk_relay.py).
 """
 
 import asyncio
@@ -13,7 +14,7 @@ from sundog.core.ledger import formats
 from sundog.core.member.membership import NEVER
 from sundog.core.member.reachability import Contact, Contacts, NetworkLoss, find_missed_neighbours, judge_network
 from sundog.core.messages.check_result import failed_check
-from sundog.core.messages.events import NetworksChecked
+from sundog.core.messages.events import ContactsListed, NetworksChecked
 from sundog.core.messages.frames import LostNetwork
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.monitors.monitord_bridge import HealthTracker, NetworkFault
@@ -104,11 +105,18 @@ class NetworkWatch:
         try:
             while True:
                 self._tracker.run_round(self._networks)
+                self._share_contacts()
                 if self._tracker.socket_error is not None:
                     self._log_error_once("socket", strerror(self._tracker.socket_error))
                 await sleep_aligned(ROUND_INTERVAL_S)
         finally:
             self._tracker.close()
+
+    def _share_contacts(self) -> None:
+        daemon = self._daemon
+        contacts = self.list_contacts()
+        if daemon.node.disk_relay.is_in_use(daemon.loop.time()) or any(map(find_missed_neighbours, contacts.values())):
+            daemon.submit(ContactsListed(contacts))
 
     def _log_error_once(self, subject: str, error: str) -> None:
         if subject not in self._errors:
@@ -139,6 +147,8 @@ class NetworkWatch:
         self._findings = {}
         for subnet, own in self.list_contacts().items():
             others = {node: _read_contacts(reply, subnet, age_s) for node, reply in replies.items()}
+            for node, theirs in daemon.node.disk_relay.list_peer_contacts(daemon.loop.time(), subnet).items():
+                others[node] = others.get(node) or theirs
             loss = judge_network(own, others, subnet in earlier, daemon.cluster.timing.timeout_s)
             if loss is not None:
                 fault = earlier[subnet].fault if subnet in earlier else self._begin_fault(subnet, loss)
@@ -192,6 +202,6 @@ def _read_contacts(reply: Answer, subnet: str, age_s: float) -> Optional[Contact
     if not reply["ok"]:
         return None
     return {
-        address: Contact(row["last_s"] + age_s, row["first_s"] + age_s, row["is_router"], row["silent_after_s"])
+        address: Contact(row["last_s"], row["first_s"], row["is_router"], row["silent_after_s"]).aged(age_s)
         for address, row in reply["contacts"].get(subnet, {}).items()
     }

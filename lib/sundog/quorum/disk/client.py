@@ -19,6 +19,7 @@ import hmac
 import os
 import struct
 from binascii import hexlify
+from dataclasses import replace
 from typing import Optional
 
 from sundog.core.messages.frames import Block
@@ -245,6 +246,8 @@ class QuorumDiskClient(QuorumDeviceClient):
 
     def _write(self, block: Block) -> None:
         packed = pack(block)
+        if _SLOT_HEAD.size + len(packed) + _MAC_BYTES > SLOT_BYTES:
+            packed = pack(replace(block, note=None))  # a note may be lost like any frame, but must not cost the vote
         sequence = self._sequence + 1
         text = _SLOT_HEAD.pack(_SLOT_MAGIC, self.cluster, sequence, len(packed)) + packed
         raw = text + self._mac(self.name, text)
