@@ -15,7 +15,8 @@ from hypothesis import strategies as st
 from sundog.config.model import Group, Resource
 from sundog.core.cause.codes import NO_NODE, RESOURCE_FAILED, Cause
 from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
-from sundog.core.messages.frames import Block
+from sundog.core.member.reachability import Contact
+from sundog.core.messages.frames import Block, DiskNote, Grant, Heartbeat, Told
 from sundog.core.placement import group_placement
 from sundog.core.recovery import failure_records
 from sundog.net.frame import cluster_id
@@ -51,6 +52,16 @@ def test_each_node_reads_what_every_node_wrote_last(partition):
     assert two.exchange(block("n2", 1)) == (block("n1", 1), block("n2", 1))
     assert one.exchange(block("n1", 2)) == (block("n1", 2), block("n2", 1))
     assert two.exchange(block("n2", 2)) == (block("n1", 2), block("n2", 2))
+
+
+def test_note_is_stored_with_the_block_unless_it_overfills_the_slot(partition):
+    contacts = {"192.0.2.0/24": {"192.0.2.254": Contact(1.0, 60.0, True)}}
+    note = DiskNote(("boot", 1), 5.0, None, 0.0, True, True, False, contacts)
+    small = replace(note, grants=(Grant(1, 2.0, (1, "n1"), 3),), heartbeats=(Heartbeat(1, 2.0, 3, "hostid"),))
+    large = replace(note, replies=(Told("n2:1", True, random.Random(0).randbytes(SLOT_BYTES).hex()),))
+    for written, read in [(small, small), (large, None)]:
+        disk(partition).exchange(replace(block("n1", 1), note=written))
+        assert disk(partition, "n2").exchange(None) == (replace(block("n1", 1), note=read),)
 
 
 def test_older_slot_is_used_when_the_newer_is_torn(partition):

@@ -236,7 +236,7 @@ def node_availability(view: LeaderView, ledger: Ledger) -> group_placement.NodeC
         elif view.proofs.barred_at(node, member.boot_id) is not None:
             down[node] = msg("it is fenced from its disks until it reboots")
         elif node != view.me and (
-            peer.beat is None or view.peers.heard_at(node, member.boot_id) < view.now - _QUIET_FRACTION * timeout_s
+            peer.beat is None or view.peers.last_frame_at(node, member.boot_id) < view.now - _QUIET_FRACTION * timeout_s
         ):
             down[node] = msg("the leader receives no heartbeats from it")
         elif (
@@ -515,6 +515,9 @@ def _move_groups(view: LeaderView, draft: PlanDraft, nodes: group_placement.Node
         entry = draft.entry(group.name)
         if entry.state == STARTING and entry.cause.code != codes.FINAL_ROUND_FAILED:
             view.in_use_backoff.forget([group.name])  # the group did stop, so it is no longer in use
+        if entry.state == STARTING and all(node == entry.owner or node in nodes.down for node in group.nodes):
+            # A failover whose target was lost on the way does not show that the fault affects every host.
+            view.failover_backoff.forget([failover.backoff_key(group.name, host_fault=True)])
         tied = pool_ties.list_tied_groups(group, groups)
         is_kept = any(name in draft.stop_aborted or view.in_use_backoff.is_waiting(view.now, name) for name in tied)
         if not is_kept and not view.in_use_backoff.is_waiting(view.now, group.name):

@@ -105,13 +105,19 @@ def test_group_moves_once_to_the_standby_that_hears_the_router(play, source, own
     play(scene, source, owner)
 
 
-@pytest.mark.parametrize("owner", ["n1", "n2"])
+@pytest.mark.parametrize(
+    ("owner", "delay_s", "start_error"), [("n1", 0, ""), ("n1", 2, ""), ("n1", 2, "no link"), ("n2", 0, "")]
+)
 @pytest.mark.full
-def test_group_moves_to_the_standby_that_has_a_link_without_a_router(play, owner):
+def test_group_moves_to_the_standby_that_has_a_link_without_a_router(play, owner, delay_s, start_error):
+    """The delay decides how far a failover gets before the leader misses its target."""
+
     async def scene(cluster):
+        await asyncio.sleep(delay_s)
         pull_cables(cluster, owner)
+        cluster[owner].resource("db", "ip").start_error = start_error
         await until_on(cluster, other(owner))
-        await check_stays(cluster, other(owner), 200)
+        await check_stays(cluster, other(owner))
 
     play(scene, owner=owner, has_router=False)
 
