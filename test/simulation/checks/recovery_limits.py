@@ -3,7 +3,7 @@
 L is `timing.timeout`. Stable hosts are defined in checks/liveness.py.
 
 * R1: No group is offline for 10 L while a stable host could start it, even if it is unhealthy there. This one is
-  checked in checks/liveness.py.
+  checked in checks/group_waits.py.
 * R2: No group fails over for resource failures more often within `recovery.window` than its `moves` allow. A failover
   does not count if the host had a fault or has booted since, if the configuration has changed, or if a forced
   quorum has lost its record. Unless the limit is strict, a retry may also leave each host once in an outage, and

@@ -229,6 +229,7 @@ class SimulatedSmf:
         if running and instance.order == UP:
             name = self.random.choice(running)
             instance.states[name] = DEAD
+            self.machine.world.recovery_checker.begin_outage(group)
             self._send_event(events.GroupFailed(group, name, "the process died"))
             self.machine.monitor.schedule_check(group)
 
@@ -237,6 +238,7 @@ class SimulatedSmf:
         instance = self.groups[group]
         if instance.is_serving and instance.is_settled:
             instance.states[resource] = DEAD
+            self.machine.world.recovery_checker.begin_outage(group)
             self.machine.handle_event(events.RestartRequested(group, resource))
             self.machine.monitor.schedule_check(group)
 
