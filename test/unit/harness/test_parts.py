@@ -1,6 +1,7 @@
 """The parts of the full tier take about the same time, and together run every test, seed and check once."""
 
 import functools
+import json
 import sys
 from collections import Counter
 from pathlib import Path
@@ -45,7 +46,7 @@ def list_work(part, has_new_seeds=False):
 
 @pytest.mark.parametrize("count", [2, 6, pytest.param(MAX_PARTS, marks=pytest.mark.full)])
 def test_the_parts_run_everything_once_even_on_different_machines(monkeypatch, count):
-    monkeypatch.setattr(durations, "count_test_functions", functools.cache(durations.count_test_functions))
+    monkeypatch.setattr(durations, "estimate_file", functools.cache(durations.estimate_file))
     done = Counter()
     for part in list_parts(count):
         monkeypatch.setattr(tiers, "CORES", part.number % 6 + 1)
@@ -99,10 +100,53 @@ def test_pytest_runs_only_the_files_of_its_part(checkout, monkeypatch):
     assert len(run.results) == len({result.name for result in run.results}) == 6
 
 
-def test_a_new_file_is_estimated_from_the_recorded_ones(checkout):
-    report = Path("labs.xml")
-    cases = [f'<testcase file="lab/test_a.py" name="{seconds}" time="{seconds}"/>' for seconds in (5, 35)]
+def write_report(stage, file, *seconds, body=""):
+    cases = (
+        f'<testcase file="{file}" name="test_{number}[x]" time="{time}">{body}</testcase>'
+        for number, time in enumerate(seconds)
+    )
+    report = Path(f"{stage}.xml")
     report.write_text(f"<testsuite>{''.join(cases)}</testsuite>")
+    return report
+
+
+def test_a_record_replaces_the_estimate_of_its_own_file_only(checkout):
+    before = durations.estimate_durations("labs", ["lab/test_a.py", "lab/test_b.py"])
+    report = write_report("labs", "lab/test_a.py", 5, 35)
     durations.record_durations([report, report])
-    expected = {"lab/test_a.py": 40, "lab/test_b.py": 60}
-    assert durations.estimate_durations("labs", list(expected)) == expected
+    assert durations.estimate_durations("labs", before) == {**before, "lab/test_a.py": 40}
+
+
+def test_recording_keeps_other_files_and_stages_and_forgets_deleted_files(checkout):
+    durations.TABLE.write_text(json.dumps({"labs": {"lab/test_a.py": 7, "test_c.py": 8, "test_gone.py": 9}}))
+    durations.record_durations([write_report("unit", "test_c.py", 0.2)])
+    durations.record_durations([write_report("labs", "test_c.py", 30)])
+    expected = {"labs": {"lab/test_a.py": 7, "test_c.py": 30}, "unit": {"test_c.py": 0.2}}
+    assert json.loads(durations.TABLE.read_text()) == expected
+
+
+@pytest.mark.parametrize("seconds, body", [([1], ""), ([600, 1], "<failure/>"), ([0, 0], "<skipped/>")])
+def test_an_interrupted_failed_or_skipped_file_keeps_its_record(checkout, seconds, body):
+    durations.record_durations([write_report("labs", "lab/test_a.py", 5, 35)])
+    assert durations.record_durations([write_report("labs", "lab/test_a.py", *seconds, body=body)]) == ["lab/test_a.py"]
+    assert durations.estimate_durations("labs", ["lab/test_a.py"]) == {"lab/test_a.py": 40}
+
+
+def test_a_report_must_have_the_name_of_a_stage(checkout):
+    assert durations.SECONDS_PER_TEST.keys() == {stage.name for stage in tiers.build_full_pytest_stages([])}
+    with pytest.raises(ValueError, match="results.xml"):
+        durations.record_durations([write_report("results", "test_c.py", 1)])
+
+
+def test_a_file_without_a_record_is_estimated_by_its_kind(checkout):
+    def estimate(stage, directory, header=""):
+        file = Path("test", directory, "test_new.py")
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.write_text(f"{header}\ndef test_a(): pass\ndef test_b(): pass\n")
+        return durations.estimate_durations(stage, [str(file)])[str(file)]
+
+    assert estimate("labs", "lab") > estimate("labs", "conformance") > estimate("unit", "unit")
+    assert estimate("unit", "unit", "pytestmark = pytest.mark.slow") > estimate("unit", "unit")
+    headers = ["", "@pytest.mark.full", "pytestmark = [\n    pytest.mark.full,\n]"]
+    unmarked, one_marked, all_marked = (estimate("servers", "unit", header) for header in headers)
+    assert unmarked < one_marked < all_marked
