@@ -181,7 +181,8 @@ def find_undocumented_keys(top):
 
 
 def test_every_key_is_in_the_manual():
-    assert find_undocumented_keys(schema.cluster_shape(parameters())) == []
+    remedy = "name each key in backticks, on a page of docs/reference that also names its section or type"
+    assert find_undocumented_keys(schema.cluster_shape(parameters())) == [], remedy
 
 
 def test_a_new_key_without_an_entry_in_the_manual_is_found(monkeypatch):
