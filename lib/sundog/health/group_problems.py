@@ -259,7 +259,7 @@ def _recorded_problems(name: str, entry: GroupEntry) -> Iterator[Problem]:
             template.format(
                 group=name, nodes=join_names(nodes), count=count, reason=last.reason or msg("no reason given")
             ),
-            msg("to clear the failure, run 'sundog group clear {name}'", name=name),
+            msg("the fail count expires by itself; 'sundog group clear {name}' resets it now", name=name),
             name,
         )
     for stray in entry.strays:

@@ -265,7 +265,9 @@ def test_running_group_tries_each_node_once_and_stays_if_it_is_unhealthy_on_all(
     assert site.nodes_with_effect(Restart) == ["n1", "n1", "n2", "n2", "n3", "n3"]
     assert site.run(15.0).nodes_with_effect(Activate) == ["n1", "n2", "n3"]
     assert (site.web.state, site.web.owner) == ("online", "n3")
-    assert site.web.reason == f"health check failed on n3: db: {SILENT}; no failover: db has failed on n2 as well"
+    assert site.web.reason == (
+        f"health check failed on n3: db: {SILENT}; no failover: db has failed on n2 as well; Sundog keeps retrying"
+    )
     site.sick.clear()
     site.submit("n3", ResourceHealthy("web", "db"))
     assert site.run(1.0).web.reason == "recovered after a failed health check"

@@ -136,6 +136,8 @@ def _decide_recovery(
                 msg("run 'sundog group online {group} --accept-loss'", group=group.name),
             ],
         )
+    elif retries.can_retry_restart(steps) and action != RESET and not host_fault:
+        reason = join("; ", [reason, msg("Sundog keeps retrying")])
     final = steps.final if action == MOVE and not host_fault else "nothing"
     if final == "stop-group":
         return replace(

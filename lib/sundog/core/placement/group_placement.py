@@ -110,13 +110,37 @@ def evaluate_nodes(
     group: Group, home: Optional[str], nodes: NodeConditions, ledger: Ledger, fits: str = FITS
 ) -> Placement:
     """Return the placement that chooses `home`, with a verdict on each of the group's other nodes."""
+    failed = _describe_failed_nodes(group, nodes, ledger) if home is None else {}
     return Placement(
         home,
         tuple(
-            Candidate(node, CHOSEN if node == home else objection(group, node, nodes, ledger) or fits)
+            Candidate(
+                node, CHOSEN if node == home else failed.get(node) or objection(group, node, nodes, ledger) or fits
+            )
             for node in group.nodes
         ),
     )
+
+
+def _describe_failed_nodes(group: Group, nodes: NodeConditions, ledger: Ledger) -> dict[str, str]:
+    """Return the verdicts on the nodes where an unplaced group has failed, and where no operator need clear that.
+
+    Each says that the node is retried, or what else keeps the group off it.
+    """
+    entry = ledger.groups.get(group.name, NEW_ENTRY)
+    if not entry.failures or entry.state != OFFLINE or entry.wanted != ONLINE:
+        return {}
+    if find_failover_block(ledger.maintenance, group.name) is not None:
+        return {}
+    retried = list_retry_nodes(group, nodes, ledger)
+    verdicts: dict[str, str] = {}
+    for node in group.nodes:
+        failure = failure_records.describe_failure(node, entry)
+        obstacle = nodes.down.get(node) or nodes.not_ready.get(node, {}).get(group.name)
+        outlook = msg("Sundog keeps retrying") if node in retried else obstacle
+        if failure and outlook:
+            verdicts[node] = join("; ", [failure, outlook])
+    return verdicts
 
 
 def other_nodes(group: Group, nodes: NodeConditions, ledger: Ledger) -> list[str]:

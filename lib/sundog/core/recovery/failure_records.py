@@ -26,12 +26,20 @@ FailureTimes = dict[tuple[str, str, int], float]  # (group, node, count) -> when
 
 def failure_objection(group: str, node: str, entry: GroupEntry) -> Optional[str]:
     """Return the reason why a recorded failure keeps the group off `node`, or None (rule 13)."""
+    problem = describe_failure(node, entry)
+    if problem is None:
+        return None
+    return join("; ", [problem, msg("to clear the failure, run 'sundog group clear {group}'", group=group)])
+
+
+def describe_failure(node: str, entry: GroupEntry) -> Optional[str]:
+    """Return how often and why the group has failed on `node`, or None if it has not."""
     failure = next((recorded for recorded in entry.failures if recorded.node == node), None)
     if failure is None:
         return None
     problem = msg_plural("failed here once", "failed here {count} times", failure.count)
     detail = msg(" ({reason})", reason=failure.reason) if failure.reason else ""
-    return join("; ", [problem + detail, msg("to clear the failure, run 'sundog group clear {group}'", group=group)])
+    return problem + detail
 
 
 def counted_failures(entry: GroupEntry) -> list[Failure]:
