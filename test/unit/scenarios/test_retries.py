@@ -205,3 +205,13 @@ def test_written_limits_hold(tmp_path, size, limits, starts):
         assert shop.count_starts("app") == starts
 
     play(tmp_path, size, scene, f"recovery: {{{limits}}}\n")
+
+
+@full
+def test_rounds_leave_a_slow_server_its_time(tmp_path):
+    async def scene(shop):
+        shop.warm_up_s = 150
+        shop.kill("n1")
+        await shop.expect_service(within_s=600)
+
+    play(tmp_path, 2, scene)

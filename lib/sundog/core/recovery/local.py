@@ -85,7 +85,7 @@ class LocalRecovery:
         self._reported_groups: set[str] = set()  # the groups for which a failure is reported to the leader
         self._online_at: dict[str, float] = {}  # by group, unless it was adopted
         self._retries: dict[str, dict[str, retries.ResourceRetries]] = {}  # group -> resource
-        self._earlier_starts: dict[tuple[str, str], int] = {}  # each resource's starts in vain when its group left
+        self._left_unhealthy: set[tuple[str, str]] = set()  # the resources that ran in vain when their group left
 
     @property
     def has_failures(self) -> bool:
@@ -103,8 +103,9 @@ class LocalRecovery:
     def _retries_of(self, group: str, resource: str) -> retries.ResourceRetries:
         known = self._retries.setdefault(group, {})
         if resource not in known:
-            earlier_starts = self._earlier_starts.pop((group, resource), 0)
-            known[resource] = retries.ResourceRetries(self._online_at.get(group, _NEVER), earlier_starts)
+            has_returned = (group, resource) in self._left_unhealthy
+            self._left_unhealthy.discard((group, resource))
+            known[resource] = retries.ResourceRetries(self._online_at.get(group, _NEVER), has_returned)
         return known[resource]
 
     # ---- events
@@ -230,9 +231,8 @@ class LocalRecovery:
         """Forget the failures of a group that is no longer online here. Its restarts still count against the limit."""
         self._failures.pop(group, None)
         for resource, history in self._retries.pop(group, {}).items():
-            starts = history.count_starts_in_vain()
-            if starts and not history.is_stopped:
-                self._earlier_starts[group, resource] = starts + 1  # the group's next start counts too
+            if history.has_started_in_vain and not history.is_stopped:
+                self._left_unhealthy.add((group, resource))
         self._unsuccessful_restarts = {
             key: count for key, count in self._unsuccessful_restarts.items() if key[0] != group
         }

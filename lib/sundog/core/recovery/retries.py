@@ -145,7 +145,7 @@ class _Pauses:
 class ResourceRetries:
     """What the restarts of one resource have achieved since its group came online on this node."""
 
-    def __init__(self, started_at: float = _NEVER, earlier_starts: int = 0) -> None:
+    def __init__(self, started_at: float = _NEVER, has_returned: bool = False) -> None:
         self.is_stopped = False  # it is known not to run
         self.has_served = False  # it has worked here, so failures on other nodes belong to an earlier outage
         # It was unhealthy when an outside fault seemed to end. If that fault returns, restarts would only interrupt it.
@@ -157,16 +157,16 @@ class ResourceRetries:
         self._longest_run_s = 0.0  # before a restart by the service manager
         self._has_failed_restart = False
         self._starts_in_vain = 0  # successful starts since its last good result
-        self._earlier_starts = earlier_starts  # the same, in the group's earlier visits to this node
+        self._has_returned = has_returned  # it also started in vain during the group's last stay on this node
 
-    def count_starts_in_vain(self) -> int:
-        """A group that returns continues with this count, or its moves would never leave a slow server its time."""
-        return self._earlier_starts + self._starts_in_vain
+    @property
+    def has_started_in_vain(self) -> bool:
+        return self._has_returned or self._starts_in_vain > 0
 
     def record_failure(self, now: float, has_passed: bool) -> None:
         """Record that the resource is unhealthy. `has_passed` means that the failed check was once good here."""
         if has_passed:
-            self._earlier_starts = 0
+            self._has_returned = False
         if self._failed_at is None:
             self._failed_at = now
             self._ran_s = now - self._started_at
@@ -198,7 +198,7 @@ class ResourceRetries:
         self._has_failed_restart = True
         self._failed_at = now
         self._starts_in_vain = 0
-        self._earlier_starts = 0
+        self._has_returned = False
 
     def record_healthy(self) -> None:
         self.has_outlasted_fault = False
@@ -206,13 +206,15 @@ class ResourceRetries:
         self._has_failed_restart = False
         self._failed_at = None
         self._starts_in_vain = 0
-        self._earlier_starts = 0
+        self._has_returned = False
 
     def is_due(self, now: float, steps: Steps) -> bool:
         """Return whether the resource is restarted now, although it has reached its limit."""
         if self._failed_at is None or not can_retry_restart(steps):
             return False
-        patience_s = pause_s(self.count_starts_in_vain(), steps.restart_window_s)
+        # The rounds restart a group that has returned. More restarts would not leave a slow server its time.
+        window_s = steps.restart_window_s
+        patience_s = window_s if self._has_returned else pause_s(self._starts_in_vain, window_s)
         if not self.is_stopped and now < self._started_at + patience_s:
             return False
         return self._pauses.is_due(now, self._failed_at)
@@ -225,7 +227,7 @@ class ResourceRetries:
             return self.is_stopped or now >= self._failed_at + _LASTING_S
         if self.is_stopped:
             return self._has_failed_restart or self._ran_s < _STABLE_S
-        return self.count_starts_in_vain() > 0
+        return self.has_started_in_vain
 
 
 class GroupRetries:
