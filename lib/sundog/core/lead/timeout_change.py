@@ -194,7 +194,7 @@ def _find_lone_owners(view: LeaderView, ledger: Ledger, answering: Container[str
     return {
         node: length_s
         for node, length_s in lengths.items()
-        if not _has_standby_to_keep_in_step(view.cluster, ledger, node, away, length_s)
+        if not _has_standby_to_keep_in_step(view.cluster, ledger, node, away, leaving, length_s)
     }
 
 
@@ -205,14 +205,20 @@ def _long_lease_s(cluster: Cluster, ledger: Ledger, owner: str, away: set[str]) 
     return cluster.timing.timeout_s + (LONG_LEASE_EXTRA_WITH_STANDBY_S if has_standby else LONG_LEASE_EXTRA_S)
 
 
-def _has_standby_to_keep_in_step(cluster: Cluster, ledger: Ledger, owner: str, away: set[str], length_s: float) -> bool:
-    """Return whether a lease of this length would use up most of the `max_loss` of a standby that may take over."""
+def _has_standby_to_keep_in_step(
+    cluster: Cluster, ledger: Ledger, owner: str, away: set[str], leaving: set[str], length_s: float
+) -> bool:
+    """Return whether a lease of this length would use up most of the `max_loss` of a standby that may take over.
+
+    A standby that shuts down is about to fall behind anyway, and its absence does not end the lease later.
+    """
+    given_up = away if owner in ledger.long_leases else away & leaving
     for name, entry in ledger.groups_assigned_to(owner, ledger.members[owner].boot_id).items():
         record = entry.replica
         if record is None:
             continue
         present = set(cluster.groups[name].nodes if name in cluster.groups else ()) - away - {owner}
-        if any(0 < record.max_loss_of(node) < 2 * length_s for node in present.union(record.in_step)):
+        if any(0 < record.max_loss_of(node) < 2 * length_s for node in present.union(record.in_step) - given_up):
             return True
     return False
 
