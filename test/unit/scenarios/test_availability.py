@@ -6,7 +6,7 @@ from typing import Callable, NamedTuple, Optional
 
 import pytest
 
-from virtual.availability import troubles
+from virtual.availability import application_troubles, quorum_troubles, troubles
 from virtual.availability.service import run_service
 
 #: The client must then be served without a gap for this long, which also reveals a late reset.
@@ -74,8 +74,39 @@ MATRIX = [
     *row(troubles.fence_device_dies_in_blackout, "fencing"),
     *row(troubles.standby_returns_first, "three"),
     *row(troubles.standby_returns_first, "replica", before=troubles.peer_down),
+    *row(application_troubles.stuck_until_restart, "disk", 60),
+    *row(application_troubles.stuck_until_restart, "impatient", 420),
+    # The group has just left the node that heals. Its new node first uses up its restarts, each with its `start_wait`.
+    *row(application_troubles.answers_only_on_idle_node, "disk", 130, within_s=150),
+    *row(application_troubles.starts_only_on_idle_node, "stack", 20),
+    *row(application_troubles.starts_only_on_idle_node, "replica", 100),
+    # The sidecar may have its own clients, so it is left alone for 15 minutes.
+    *row(application_troubles.starts_only_on_idle_node, "sidecar", 20, within_s=960),
+    *row(troubles.starts_fail, "disk", 200, before=application_troubles.slow_starts),
+    *row(application_troubles.starts_hang, "disk", 200),
+    *row(application_troubles.base_of_chain_fails, "chain", 150),
+    *row(application_troubles.starts_fail_during_switchover, "replica", 100),
+    *row(application_troubles.data_fails_during_switchover, "replica", 100),
+    *row(application_troubles.owner_dies_while_starts_fail, "replica", 100),
+    *row(application_troubles.takeover_fails, "replica", 100),
+    *row(application_troubles.coordinators_restart_while_starts_fail, "single sidecar", 100),
+    *row(application_troubles.starts_and_stops_fail, "disk", 20, before=troubles.peer_down),
+    *row(quorum_troubles.device_pauses_as_standby_is_off, "disk replica", 45, before=troubles.on_leader),
+    *row(quorum_troubles.device_pauses_as_standby_is_off, "disk replica", 45, before=troubles.off_leader),
+    *row(quorum_troubles.standby_returns_during_pause, "disk", 45, before=troubles.peer_down),
+    *row(quorum_troubles.device_pauses_as_standby_returns, "disk", 45, before=troubles.peer_down),
+    *row(quorum_troubles.coordinator_restarts_during_pause, "disk", 45, before=troubles.peer_down),
+    *row(quorum_troubles.device_is_slow, "disk", 45, before=troubles.peer_down),
+    *row(quorum_troubles.standby_shuts_down_during_pause, "disk", 45, before=troubles.off_leader),
+    *row(quorum_troubles.packets_are_lost, "witness three", 60, before=troubles.off_leader),
+    *row(quorum_troubles.networks_flap, "witness three", 60, before=troubles.off_leader),
+    *row(quorum_troubles.standby_is_deaf, "witness", 60, before=troubles.off_leader),
+    *row(quorum_troubles.standby_is_mute, "witness", 60, before=troubles.off_leader),
+    *row(quorum_troubles.clocks_step, "disk"),
+    *row(quorum_troubles.all_hosts_stall, "disk", 4),
 ]
 IN_DEFAULT_TIER = {
+    "starts_only_on_idle_node-20-stack",
     "breaks_on_owner-disk-failed_over",
     "checks_and_starts_fail-20-single",
     "starts_fail-70-disk",

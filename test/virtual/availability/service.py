@@ -39,6 +39,16 @@ SHAPES = {
     "replica": _build_source(2, WITNESS).replace("zpool, pool: tank", "zfs-replica, dataset: tank/db"),
     "three": _build_source(3),
 }
+_HELPER = "      helper: {type: exec, start: /opt/helper, needs: [data]}\n"
+_CHAIN = """    after: [middle]
+  middle: {nodes: [n2, n1], after: [base], resources: {app: {type: exec, start: /opt/middle}}}
+  base: {nodes: [n1, n2], resources: {app: {type: exec, start: /opt/base}}}
+"""
+#: The group has a second application: beside the client's, or below it as a database is.
+SHAPES["sidecar"] = SHAPES["disk"].replace("      app:", _HELPER + "      app:")
+SHAPES["stack"] = SHAPES["sidecar"].replace("[data, ip]", "[helper, ip]")
+SHAPES["impatient"] = SHAPES["disk"].replace("resource: app}", "resource: app, recovery: {restart_window: 40s}}")
+SHAPES["chain"] = SHAPES["disk"] + _CHAIN
 
 
 class _ReplicaCluster(SiteCluster):
@@ -51,12 +61,13 @@ class Service:
         self.machines = cluster.machines
         self.has_backend = True  # without it, the application runs but does not answer
         self.has_public_network = True
+        self.is_stuck = lambda machine: False  # the application runs on this machine, but does not answer
         self.owner = None  # the machine that answered last
         self.unanswered_at = 0.0
         self.resets = []  # the names of the hosts that Sundog has reset or fenced
         for machine in self.machines:
             machine.reboot_s = BOOT_S
-            machine.run_check = partial(self._run_check, machine.run_check)
+            machine.run_check = partial(self._run_check, machine, machine.run_check)
             machine.power_off = partial(self._record_reset, machine)
 
     @property
@@ -77,10 +88,10 @@ class Service:
             self.resets.append(machine.name)
         self.cut_power(machine)
 
-    def _run_check(self, run_check, order):
+    def _run_check(self, machine, run_check, order):
         if order.resource == "ip" and not self.has_public_network:
             return ProbeResult(BAD, "net0 has no link", MOVE)
-        if order.resource == "query" and not self.has_backend:
+        if order.resource == "query" and (not self.has_backend or self.is_stuck(machine)):
             return ProbeResult(BAD, "the backend does not answer")
         return run_check(order)
 
@@ -89,6 +100,8 @@ class Service:
         if not (self.has_backend and self.has_public_network):
             return None
         for machine in self.machines:
+            if self.is_stuck(machine):
+                continue
             resources = [machine.resource(GROUP, name) for name in ("data", "ip", "app")]
             if not machine.is_paused and all(one.is_active and one.has_started for one in resources):
                 return machine
@@ -109,7 +122,7 @@ class Service:
         assert self.find_server()
 
 
-def run_service(tmp_path, shape, scene):
+def run_service(tmp_path, shape, scene, timeout_s=NEW_CLUSTER_TIMEOUT_S):
     """Return the result of `await scene(service)`, which begins when the service has settled."""
 
     async def play(cluster):
@@ -120,4 +133,5 @@ def run_service(tmp_path, shape, scene):
         return await scene(service)
 
     kind = _ReplicaCluster if shape == "replica" else VirtualCluster
-    return run_cluster(tmp_path, SHAPES[shape], play, boots=False, kind=kind)
+    source = SHAPES[shape].replace(f"timeout: {NEW_CLUSTER_TIMEOUT_S:g}s", f"timeout: {timeout_s:g}s")
+    return run_cluster(tmp_path, source, play, within_s=86400.0, boots=False, kind=kind)
