@@ -222,7 +222,8 @@ def forced_after_a_failover_to_n2():
     world = in_step().power_off("n1")
     await_online(world, "n2").run(10).power_off("n2").run(10)
     assert world.invariants.generations.force("n3") is None
-    return world.run(5)
+    world.run(5)
+    return world.run(until=lambda: "n2" not in world.invariants.latest.long_leases, within_s=90)
 
 
 def test_the_last_owner_is_not_removed_while_the_source_is_unknown():
