@@ -8,6 +8,7 @@ import pytest
 
 from lab.serving_site import ServingSite, write_lab_files
 from lab.site import COORDINATOR, RESTARTS_WITHIN_S
+from sundog.core.ledger import formats
 from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400), pytest.mark.xdist_group("restarts")]
@@ -86,7 +87,9 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ServingSite]:
             lab.wait_booted(node, 60)
         built = ServingSite(lab, NET)
         built.start()
-        built.until("the format is the newest", lambda: built.journal("FORMAT"), 90)
+        built.until(
+            "the format is the newest", lambda: f"format {formats.NEWEST}," in " ".join(built.journal("FORMAT")), 90
+        )
         yield built
 
 

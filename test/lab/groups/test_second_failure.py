@@ -6,6 +6,7 @@ import pytest
 
 from lab.serving_site import ServingSite, write_lab_files
 from lab.site import RESTARTS_WITHIN_S
+from sundog.core.ledger import formats
 from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(500), pytest.mark.xdist_group("second-failure")]
@@ -26,7 +27,9 @@ def site(tmp_path_factory):
             lab.wait_booted(node, 60)
         built = ServingSite(lab, NET)
         built.start()
-        built.until("the format is the newest", lambda: built.journal("FORMAT"), 90)
+        built.until(
+            "the format is the newest", lambda: f"format {formats.NEWEST}," in " ".join(built.journal("FORMAT")), 90
+        )
         yield built
 
 

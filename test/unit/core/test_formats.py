@@ -161,6 +161,31 @@ def test_absent_node_keeps_the_ledger_in_format_1() -> None:
     assert [one.text.partition(":")[0] for one in told] == ["n3"]
 
 
+@pytest.mark.parametrize("needed", range(formats.FIRST, formats.NEWEST + 1))
+def test_new_cluster_uses_the_format_of_its_configuration_before_its_last_node_joins(needed: int) -> None:
+    class Incomplete(InstantCluster):
+        cluster = replace(InstantCluster.cluster, setting_formats={"key": needed})
+        unheard = "n3"  # it votes, because the first election needs every voter
+
+        def submit(self, name: str, event: events.Event) -> list[Effect]:
+            is_heartbeat = isinstance(event, events.FrameReceived) and isinstance(event.body, Heartbeat)
+            return [] if is_heartbeat and event.sender == self.unheard else super().submit(name, event)
+
+    cell = Incomplete().run(5.0)
+    assert set(cell.nodes["n1"].ledger.members) == {"n1", "n2"}
+    assert cell.nodes["n1"].ledger.format == needed
+    cell.unheard = ""
+    assert {node.ledger.format for node in cell.run(5.0).nodes.values()} == {formats.NEWEST}
+
+
+def test_setting_that_an_earlier_guard_missed_does_not_lock_out_an_older_member() -> None:
+    cell = Upgrade("n3").settled()
+    cell.cluster = replace(cell.cluster, setting_formats={"groups.web.manual_nodes": formats.FOURTH})
+    for name in NODES:
+        cell.restart_daemon(name, {})
+    assert {node.ledger.format for node in cell.run(10.0).nodes.values()} == {formats.FIRST}
+
+
 def test_node_that_returns_with_the_first_release_is_refused_with_a_reason() -> None:
     cell = Upgrade().settled()
     stopped = cell.nodes.pop("n3")

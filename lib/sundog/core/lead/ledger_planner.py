@@ -383,9 +383,11 @@ def _raise_format(view: LeaderView, draft: PlanDraft) -> None:
     """
     if draft.ledger.format < formats.NEWEST and view.cluster.digest == draft.ledger.config_digest:
         known = view.formats_by_node()
-        if view.cluster.sites or any(group.manual_nodes for group in view.cluster.groups.values()):
-            # No earlier version reads this configuration, so a new cluster need not wait for a remote node.
-            known = {node: max(newest, formats.FOURTH) for node, newest in known.items()}
+        for node, peer in view.peers.peers.items():
+            member = draft.ledger.members.get(node)
+            if peer.beat is None and (member is None or not member.joined):
+                # An absent node needs a version that reads this configuration. A member may still run an earlier one.
+                known[node] = max(view.cluster.setting_formats.values(), default=formats.FIRST)
         draft.ledger = replace(draft.ledger, format=formats.agreed_format(draft.ledger.format, known.values()))
         if view.now >= view.elected_at + _FORMAT_WAIT_TIMEOUTS * view.cluster.timing.timeout_s:
             draft.outdated_nodes = ", ".join(sorted(node for node, newest in known.items() if newest < formats.NEWEST))

@@ -38,7 +38,9 @@ from sundog.messages import join, msg
 
 VERSION_REFUSAL = (
     msg("not every node is known to run a version of Sundog that supports maintenance"),
-    msg("upgrade the nodes that 'sundog log' names under FORMAT-WAITS; just after a start, wait a few seconds"),
+    msg(
+        "start or upgrade the nodes that 'sundog log' names under FORMAT-WAITS; just after a start, wait a few seconds"
+    ),
 )
 _VACATE_PAUSE_S = 30.0
 
