@@ -165,7 +165,7 @@ GROUPS: dict[str, JournalCode] = {
         ERROR,
         "owner",
         "a group failed to start, or started only in part; it is stopped on this node and fails over",
-        msg("read the log of the failed resource on that node: 'svcs -xv', 'svcs -L FMRI'"),
+        msg("run 'sundog explain {group}' to see the log of the failed start", group="GROUP"),
     ),
     "RESOURCE-ILL": JournalCode(
         37,

@@ -391,4 +391,6 @@ def _failure(resource: str, detail: str) -> Cause:
 
 
 def _restart_cause(resource: str) -> Cause:
-    return _failure(resource, msg("{manager_name} is restarting it", manager_name=platforms.current().manager_name))
+    manager_name = platforms.current().manager_name
+    detail = msg("it stopped unexpectedly, and {manager_name} is restarting it", manager_name=manager_name)
+    return _failure(resource, detail)

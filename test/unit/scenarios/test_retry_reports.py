@@ -42,6 +42,19 @@ def test_offline_group_names_the_nodes_that_are_retried(tmp_path):
     play(tmp_path, 2, scene)
 
 
+def test_node_of_a_successful_retry_is_shown_as_chosen(tmp_path):
+    async def scene(shop):
+        shop.break_on(NO_START)
+        await sleep(5)
+        shop.faults.clear()
+        await shop.expect_service()
+        out = await wait_for_output(shop, "is online", "explain", "web")
+        assert verdict_of(out, shop.server()).endswith("chosen")
+
+    play(tmp_path, 2, scene)
+
+
+@pytest.mark.full
 @pytest.mark.parametrize("recovery", ["", "final: nothing", "restarts: 0"])
 def test_unhealthy_group_says_whether_it_is_retried(tmp_path, recovery):
     async def scene(shop):

@@ -75,9 +75,10 @@ def with_current_owner(candidates: Iterable[Candidate], entry: GroupEntry) -> li
     stays = entry.state in (STARTING, ONLINE)
     if not stays and entry.wanted == ONLINE:
         return list(candidates)
+    is_retry = stays and any(failure.node == entry.owner for failure in entry.failures)
     return [
         replace(candidate, verdict=CHOSEN if stays and candidate.node == entry.owner else FITS)
-        if candidate.verdict in (CHOSEN, FITS)
+        if candidate.verdict in (CHOSEN, FITS) or (is_retry and candidate.node == entry.owner)
         else candidate
         for candidate in candidates
     ]
