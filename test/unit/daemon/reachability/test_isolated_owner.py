@@ -69,19 +69,28 @@ def drop_traffic(cluster, node):
 
 def pull_cables(cluster, node):
     drop_traffic(cluster, node)
+    lose_link(cluster, node)
+
+
+def lose_link(cluster, node):
     machine = cluster[node]
     machine.check_results["db.ip"] = ProbeResult(BAD, "net0 has no link", MOVE)
     machine.smf.network = machine.smf.problems = {"db": "ip: net0 has no link"}
 
 
+def is_serving(cluster, node):
+    """Ask only that node, because the other one may have an outdated ledger."""
+    return cluster[node].resource("db", "ip").is_active and cluster.entry(node, "db").state == "online"
+
+
 async def until_on(cluster, node):
-    await cluster.until(lambda: cluster.is_online("db", node), FAILOVER_S)
+    await cluster.until(lambda: is_serving(cluster, node), FAILOVER_S)
 
 
 async def check_stays(cluster, node, for_s=FAILOVER_S):
     epoch = cluster.entry(node, "db").epoch
     await asyncio.sleep(for_s)
-    assert cluster.is_online("db", node)
+    assert is_serving(cluster, node)
     assert cluster.entry(node, "db").epoch == epoch
 
 
@@ -106,16 +115,19 @@ def test_group_moves_once_to_the_standby_that_hears_the_router(play, source, own
 
 
 @pytest.mark.parametrize(
-    ("owner", "delay_s", "start_error"), [("n1", 0, ""), ("n1", 2, ""), ("n1", 2, "no link"), ("n2", 0, "")]
+    ("owner", "delay_s", "stop_s", "start_error"),
+    [("n1", 0, 0, ""), ("n1", 4, 0, ""), ("n1", 4, 6, ""), ("n1", 4, 6, "no link"), ("n2", 0, 0, "")],
 )
 @pytest.mark.full
-def test_group_moves_to_the_standby_that_has_a_link_without_a_router(play, owner, delay_s, start_error):
-    """The delay decides how far a failover gets before the leader misses its target."""
+def test_group_moves_to_the_standby_that_has_a_link_without_a_router(play, owner, delay_s, stop_s, start_error):
+    """After a delay, the heartbeats end just before the failover. With a slow stop, it loses its target."""
 
     async def scene(cluster):
+        lose_link(cluster, owner)
         await asyncio.sleep(delay_s)
-        pull_cables(cluster, owner)
+        drop_traffic(cluster, owner)
         cluster[owner].resource("db", "ip").start_error = start_error
+        cluster[owner].resource("db", "data").stop_s = stop_s
         await until_on(cluster, other(owner))
         await check_stays(cluster, other(owner))
 
