@@ -42,7 +42,7 @@ def test_offline_group_names_the_nodes_that_are_retried(tmp_path):
     play(tmp_path, 2, scene)
 
 
-def test_node_of_a_successful_retry_is_shown_as_chosen(tmp_path):
+def test_recorded_failures_hide_neither_the_owner_nor_a_drain(tmp_path):
     async def scene(shop):
         shop.break_on(NO_START)
         await sleep(5)
@@ -50,6 +50,10 @@ def test_node_of_a_successful_retry_is_shown_as_chosen(tmp_path):
         await shop.expect_service()
         out = await wait_for_output(shop, "is online", "explain", "web")
         assert verdict_of(out, shop.server()).endswith("chosen")
+
+        standby = "n2" if shop.server() == "n1" else "n1"
+        await shop.cluster["n1"].sundog("node", "drain", standby, "--reason", "memory")
+        assert "drained" in verdict_of(await wait_for_output(shop, "is online", "explain", "web"), standby)
 
     play(tmp_path, 2, scene)
 

@@ -95,8 +95,8 @@ def _host_objection(group: Group, node: str, nodes: NodeConditions, entry: Group
     if node not in group.nodes:
         return msg("not among the nodes of {group}: {nodes}", group=group.name, nodes=", ".join(group.nodes))
     return (
-        (failure_records.failure_objection(group.name, node, entry) if entry.failures else None)
-        or nodes.down.get(node)
+        nodes.down.get(node)
+        or (failure_records.failure_objection(group.name, node, entry) if entry.failures else None)
         or nodes.blocked_groups.get(group.name)
         or stray_objection(entry, node)
         or nodes.not_ready.get(node, _NONE).get(group.name)
