@@ -215,3 +215,13 @@ def test_rounds_leave_a_slow_server_its_time(tmp_path):
         await shop.expect_service(within_s=600)
 
     play(tmp_path, 2, scene)
+
+
+def test_group_that_starts_nowhere_does_not_drag_its_partner_back_and_forth(tmp_path):
+    async def scene(shop):
+        shop.break_on(NO_START)
+        await sleep(10)
+        assert shop.count_starts("side", "partner") <= 3
+
+    partner = "  partner: {nodes: [n1, n2], together: [web], resources: {side: {type: exec, start: /opt/side}}}\n"
+    play(tmp_path, 2, scene, partner)

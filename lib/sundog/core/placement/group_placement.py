@@ -209,6 +209,9 @@ def list_retry_nodes(group: Group, nodes: NodeConditions, ledger: Ledger) -> lis
         and not data_placement.awaits_source(entry, node)
         and not pool_ties.start_waits_for(group, node, ledger)
     ]
+    if nodes.load is not None:
+        # The checks have put the entry without failures into the index, which is also the scheduler's ledger.
+        nodes.load.update({**ledger.groups, group.name: entry})
     # Only a source that cannot run the group at all leaves standbys that lack writes. The newest one takes over.
     complete = [node for node in able if not data_placement.is_lossy_failover(entry, node)]
     return complete or list(data_placement.rank_by_history(entry, able, nodes.copies.get(group.name, {}))[:1])
