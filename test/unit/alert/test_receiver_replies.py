@@ -194,7 +194,8 @@ def test_an_answer_that_comes_a_byte_at_a_time_is_cut_off(monkeypatch, receiver,
 @pytest.mark.parametrize(
     ("receiver", "start", "piece", "said"),
     [
-        ("webhook", b"", b"HTTP/1.1 100 Continue\r\n\r\n", "larger than 64 KiB"),
+        # Some patch levels of Python allow only 100 interim replies. With these, Sundog's own limit comes first.
+        pytest.param("webhook", b"", b"HTTP/1.1 100 " + b"x" * 1000 + b"\r\n\r\n", "larger than 64 KiB", id="interim"),
         ("https", b"", b"HTTP/1.1 103 Early Hints\r\n\r\n", "larger than 64 KiB"),
         ("proxy", b"HTTP/1.1 200 OK\r\nX: ", b"x", "larger than 64 KiB"),
         ("mail", b"", b"220-hello\r\n", "larger than 64 KiB"),
