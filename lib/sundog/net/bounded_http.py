@@ -91,11 +91,15 @@ def request(
 def read_head(source: Any, method: str = "GET") -> HTTPResponse:
     """Read the status and headers of the final reply. `source` has `makefile`, and enforces the limits."""
     response = HTTPResponse(source, method=method)
-    response.begin()
-    # http.client skips only status 100 of the interim replies.
-    while response.status < 200 and response.status != HTTPStatus.SWITCHING_PROTOCOLS:
-        response.headers = None  # type: ignore[assignment]  # otherwise begin() does nothing
+    try:
         response.begin()
+        # http.client skips only status 100 of the interim replies.
+        while response.status < 200 and response.status != HTTPStatus.SWITCHING_PROTOCOLS:
+            response.headers = None  # type: ignore[assignment]  # otherwise begin() does nothing
+            response.begin()
+    except BaseException:
+        response.close()  # Python 3.13 prints a traceback if it collects the response's file first
+        raise
     return response
 
 
