@@ -45,9 +45,11 @@ def with_group(
 ) -> Cluster:
     """Return the cluster with one more group, which has an address and, if `pool` is set, a pool under it."""
     address = Cidr(f"fd00::{crc32(name.encode()) >> 16:x}:{crc32(name.encode()) & 0xFFFF:x}/64")
-    resources = [Resource("ip", "floating-ip", ("data",) if pool else (), (address,), steps=steps)]
+    resources = [
+        Resource("ip", "floating-ip", ("data",) if pool else (), (address,), steps=steps, recovery_role="support")
+    ]
     if pool:
-        resources.insert(0, Resource("data", "zpool", (), (PoolName(name),), steps=steps))
+        resources.insert(0, Resource("data", "zpool", (), (PoolName(name),), steps=steps, recovery_role="storage"))
     group = Group(name, order, tuple(resources), failback)
     return replace(cluster, groups={**cluster.groups, name: group})
 
@@ -56,7 +58,7 @@ def with_replica(cluster: Cluster, name: str, max_loss_s: float, every_s: float)
     """Return the cluster in which the group has the replicated dataset tank/NAME under its address."""
     address = replace(cluster.groups[name].resources[-1], needs=("data",))
     dataset = DatasetName(f"tank/{name}")
-    data = Resource("data", "zfs-replica", (), (dataset,), steps=address.steps)
+    data = Resource("data", "zfs-replica", (), (dataset,), steps=address.steps, recovery_role="storage")
     spec = ReplicaSpec(data.name, dataset, every_s, max_loss_s)
     group = replace(cluster.groups[name], resources=(data, address), replica=spec)
     return replace(cluster, groups={**cluster.groups, name: group})

@@ -49,6 +49,8 @@ def round_trip_through_smf(params: Any) -> Any:
 def test_resource_type_example_is_valid_and_survives_smf(name: str) -> None:
     resource = example(name)
     assert resource.type == name
+    assert resource.recovery_role == RESOURCES.trait(name, "RECOVERY_ROLE")
+    assert resource.recovery_role in ("application", "container", "storage", "support")
     assert str(round_trip_through_smf(resource.params)).replace("/etc/sundog/files/", "") == str(resource.params)
     for method in ("start", "stop", "probe", "preflight"):
         assert callable(getattr(RESOURCES.module(name), method))

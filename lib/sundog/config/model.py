@@ -279,6 +279,7 @@ class Resource:
     steps: Steps = field(default=Steps(), compare=False)
     # The parameters at each site, if they depend on it. `params` is then one of them: see `Cluster.at_node`.
     site_params: Mapping[str, Any] = field(default_factory=dict, compare=False, repr=False)
+    recovery_role: str = field(default="application", compare=False, repr=False)  # the type's trait RECOVERY_ROLE
 
     def at_site(self, site: str) -> "Resource":
         params = self.site_params.get(site, next(iter(self.site_params.values()), self.params))

@@ -43,8 +43,13 @@ class PluginSections(ByType[Section]):
 
 
 def with_resource_formats(section: Section, type_name: str) -> Section:
-    """Add the formats that a resource type declares. Its module was imported with its parameter class."""
-    return _with_formats(section, sys.modules.get(f"sundog.resource.{type_name.replace('-', '_')}"))
+    """Add the formats that a resource type declares."""
+    return _with_formats(section, find_resource_module(type_name))
+
+
+def find_resource_module(type_name: str) -> object:
+    """Return the module of a resource type, which was imported with its parameter class, or None."""
+    return sys.modules.get(f"sundog.resource.{type_name.replace('-', '_')}")
 
 
 def _with_formats(section: Section, module: object) -> Section:

@@ -22,6 +22,7 @@ TITLE = "ZFS dataset"
 DRILL_ROLE = "dataset"
 EXAMPLE = "{type: dataset, dataset: shopweb/orders, quota: 200G}"
 SINCE = 2
+RECOVERY_ROLE = "support"
 STARTING = msg("is being mounted")
 STOPPING = msg("is being unmounted")
 CARRIES = True

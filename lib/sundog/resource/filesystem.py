@@ -24,6 +24,7 @@ EXAMPLE = "{type: filesystem, device: /dev/dsk/c0t1d0s0, mountpoint: /shop}"
 SINCE = 2
 #: Without logging, fsck reads the whole disk.
 METHODS_S = (7200, 600)
+RECOVERY_ROLE = "support"
 STARTING = msg("is being mounted")
 STOPPING = msg("is being unmounted")
 CARRIES = True

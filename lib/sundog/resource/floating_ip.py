@@ -24,6 +24,7 @@ DRILL_ROLE = "address"
 EXAMPLE = "{type: floating-ip, address: 10.0.0.100/24}"
 KEYS_SINCE = {"zone": 2}
 METHODS_S = (120, 120)
+RECOVERY_ROLE = "support"
 STARTING = msg("is being configured")
 STOPPING = msg("is being removed")
 ON_NETWORK = CLUSTER_WIDE = STOP_MAY_MISS = True

@@ -27,6 +27,7 @@ TITLE = "DNS name"
 EXAMPLE = "{type: hostname, name: shop.example.com, server: 10.0.0.53, key_file: /etc/sundog/dns.key}"
 SINCE = 2
 METHODS_S = (120, 60)
+RECOVERY_ROLE = "support"
 STARTING = msg("is being updated in DNS")
 ASKS_ALONE = MAY_FINISH_LATER = True
 NEEDS = ("dns",)

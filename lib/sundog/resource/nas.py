@@ -21,6 +21,7 @@ DRILL_ROLE = "other-storage"
 EXAMPLE = "{type: nas, source: 'filer:/export/shop', mountpoint: /shop}"
 SINCE = 2
 METHODS_S = (120, 300)
+RECOVERY_ROLE = "support"
 STARTING = msg("is being mounted")
 STOPPING = msg("is being unmounted")
 

@@ -23,6 +23,7 @@ TITLE = "virtual network interface"
 EXAMPLE = "{type: vnic, vnic: shop0, over: net0, mac: '2:8:20:1:2:3'}"
 SINCE = 2
 METHODS_S = (120, 120)
+RECOVERY_ROLE = "support"
 STARTING = msg("is being created")
 STOPPING = msg("is being deleted")
 ON_NETWORK = True

@@ -35,6 +35,7 @@ EXAMPLE = "{type: zfs-replica, dataset: tank/shop}"
 SINCE = 3
 KEYS_SINCE = {"standbys": 4}
 METHODS_S = (1800, 1800)
+RECOVERY_ROLE = "storage"
 STARTING = msg("is being taken over")
 STOPPING = msg("is being unmounted")
 CARRIES = True

@@ -36,6 +36,7 @@ TITLE = "zone"
 DRILL_ROLE = "zone"
 EXAMPLE = "{type: zone, zone: web1, config: zones/web1.cfg}"
 METHODS_S = (2400, 1800)
+RECOVERY_ROLE = "container"
 STARTING = msg("is booting")
 STOPPING = msg("is shutting down")
 USES_METHOD_SERVER = True

@@ -28,6 +28,7 @@ TITLE = "ZFS pool"
 DRILL_ROLE = "other-storage"
 EXAMPLE = "{type: zpool, pool: shopweb}"
 METHODS_S = (1800, 1800)
+RECOVERY_ROLE = "storage"
 STARTING = msg("is being imported")
 STOPPING = msg("is being exported")
 CARRIES = CLUSTER_WIDE = True

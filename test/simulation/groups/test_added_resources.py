@@ -16,7 +16,7 @@ def site(seed):
 
 def extended(cluster, name, pool="logs"):
     group = cluster.groups[name]
-    resources = (*group.resources, Resource("more", "zpool", (), (PoolName(pool),)))
+    resources = (*group.resources, Resource("more", "zpool", (), (PoolName(pool),), recovery_role="storage"))
     return replace(cluster, groups={**cluster.groups, name: replace(group, resources=resources)})
 
 

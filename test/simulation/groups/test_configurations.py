@@ -22,7 +22,7 @@ def with_pool(cluster: Cluster, group: str, *pools: str) -> Cluster:
     """Return the cluster in which the group has its address and these pools."""
     one = cluster.groups[group]
     own = [resource for resource in one.resources if resource.type != "zpool"]
-    data = tuple(Resource(pool, "zpool", (), (PoolName(pool),)) for pool in pools)
+    data = tuple(Resource(pool, "zpool", (), (PoolName(pool),), recovery_role="storage") for pool in pools)
     return replace(cluster, groups={**cluster.groups, group: replace(one, resources=(*data, *own))})
 
 

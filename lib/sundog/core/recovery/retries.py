@@ -42,9 +42,6 @@ _NEVER = float("-inf")
 DOWN = "down"
 IMPAIRED = "impaired"
 
-#: The resource types that serve no client by themselves.
-_SUPPORTING_TYPES = ("dataset", "filesystem", "floating-ip", "hostname", "nas", "vnic", "zfs-replica", "zpool")
-
 
 def pause_s(retries: int, longest_s: float = LONGEST_PAUSE_S) -> float:
     """Return the pause that follows this many retries."""
@@ -83,7 +80,7 @@ def has_working_part(group: Group, stopped: Collection[str]) -> bool:
     needed = {name for one in group.resources if one.name in stopped for name in one.needs}
     return any(
         _is_application(one)
-        and not (one.name in needed and (one.type == "zone" or getattr(one.params, "oneshot", None) == "true"))
+        and not (one.name in needed and _may_only_prepare(one))
         and transitive_dependencies(group, one).union([one.name]).isdisjoint(stopped)
         for one in group.resources
     )
@@ -103,7 +100,11 @@ def first_round_pause_s(group: Group, failed: str, has_working_follower: bool) -
 
 
 def _is_application(resource: Resource) -> bool:
-    return resource.type not in _SUPPORTING_TYPES
+    return resource.recovery_role in ("application", "container")
+
+
+def _may_only_prepare(resource: Resource) -> bool:
+    return resource.recovery_role == "container" or getattr(resource.params, "oneshot", None) == "true"
 
 
 def list_dispensable(group: Group, entry: GroupEntry, node: str) -> tuple[str, ...]:
@@ -122,7 +123,7 @@ def list_dispensable(group: Group, entry: GroupEntry, node: str) -> tuple[str, .
 
 
 def _is_needed_by_storage(group: Group, resource: Resource) -> bool:
-    storage = (one for one in group.resources if one.type in ("zpool", "zfs-replica"))
+    storage = (one for one in group.resources if one.recovery_role == "storage")
     return any(resource.name in transitive_dependencies(group, one) for one in storage)
 
 
