@@ -95,8 +95,11 @@ class DiskRelay:
         return [FrameReceived(DISK_LINK_PREFIX + disk, block.writer, *note.run, body) for body in bodies]
 
     def _is_fresh(self, now: float, note: DiskNote) -> bool:
-        """Return whether the note answers one that this run has written within the timeout."""
-        return note.echo_run == self._run and now < note.echo_at + self._state.timing.timeout_s
+        """Return whether the note answers one that this run has written within the timeout.
+
+        An echo from the future answers this run as it was before its virtual machine was reverted.
+        """
+        return note.echo_run == self._run and note.echo_at <= now < note.echo_at + self._state.timing.timeout_s
 
     def _recent_note(self, now: float) -> Optional[DiskNote]:
         return self._peer_note if now < self._read_at + self._state.timing.timeout_s else None
@@ -115,6 +118,8 @@ class DiskRelay:
             self._is_relaying = False
         elif (note is not None and note.is_relaying) or self._is_faulty_leader(not_ready):
             self._is_relaying = True
+        elif note is None and (self._peer_note is None or self._peer_note.echo_run != self._run):
+            self._is_relaying = False  # nobody has answered, so the request may have been left by a dead node
 
     def _hears_partner(self, now: float) -> bool:
         return any(

@@ -58,8 +58,13 @@ def test_note_is_stored_with_the_block_unless_it_overfills_the_slot(partition):
     contacts = {"192.0.2.0/24": {"192.0.2.254": Contact(1.0, 60.0, True)}}
     note = DiskNote(("boot", 1), 5.0, None, 0.0, True, True, False, contacts)
     small = replace(note, grants=(Grant(1, 2.0, (1, "n1"), 3),), heartbeats=(Heartbeat(1, 2.0, 3, "hostid"),))
-    large = replace(note, replies=(Told("n2:1", True, random.Random(0).randbytes(SLOT_BYTES).hex()),))
-    for written, read in [(small, small), (large, None)]:
+    filler = random.Random(0).randbytes(SLOT_BYTES).hex()
+    for written, read in [
+        (small, small),
+        (replace(small, replies=(Told("n2:1", True, filler),)), small),
+        (replace(small, contacts={filler: {}}), replace(small, contacts={})),
+        (replace(small, heartbeats=(Heartbeat(1, 2.0, 3, filler),)), None),
+    ]:
         disk(partition).exchange(replace(block("n1", 1), note=written))
         assert disk(partition, "n2").exchange(None) == (replace(block("n1", 1), note=read),)
 

@@ -245,9 +245,7 @@ class QuorumDiskClient(QuorumDeviceClient):
         self._flushed = 0
 
     def _write(self, block: Block) -> None:
-        packed = pack(block)
-        if _SLOT_HEAD.size + len(packed) + _MAC_BYTES > SLOT_BYTES:
-            packed = pack(replace(block, note=None))  # a note may be lost like any frame, but must not cost the vote
+        packed = _pack_for_slot(block)
         sequence = self._sequence + 1
         text = _SLOT_HEAD.pack(_SLOT_MAGIC, self.cluster, sequence, len(packed)) + packed
         raw = text + self._mac(self.name, text)
@@ -373,6 +371,20 @@ def reject_pool_disk(device: str) -> None:
             ),
             msg("choose a partition of another disk, or create the pool on a slice instead of the whole disk"),
         )
+
+
+def _pack_for_slot(block: Block) -> bytes:
+    """Encode the block with as much of its note as fits. The vote comes first, and then the frames for a lease."""
+    packed = pack(block)
+    room = SLOT_BYTES - _SLOT_HEAD.size - _MAC_BYTES
+    if block.note is None or len(packed) <= room:
+        return packed
+    without_requests = replace(block.note, requests=(), replies=())
+    for note in without_requests, replace(without_requests, contacts={}), None:
+        packed = pack(replace(block, note=note))
+        if len(packed) <= room:
+            break
+    return packed
 
 
 def _needs_flush(previous: Optional[Block], block: Block) -> bool:
