@@ -165,6 +165,8 @@ class CheckScheduler:
             run = int(definition.get("first_run", definition.get("run", 0)))
             same = old is not None and old.epoch == epoch and (first or old.run == run)
             items = old.items if old is not None and same else {}
+            if old is not None and not same and (old.epoch, old.run) == (epoch, definition.get("previous_run")):
+                items = {check: item for check, item in old.items.items() if check in definition["continued"]}
             self.groups[name] = CheckedGroup(
                 epoch,
                 run,
@@ -183,6 +185,9 @@ class CheckScheduler:
                 },
             )
             for item in self.groups[name].items.values():
+                if not same and item.resource in items:
+                    item.reported = None  # the coordinator begins each run without results
+                    self._report(item, now)
                 if item.resource in definition.get("awaited", ()) and not item.is_awaited:
                     item.is_awaited = True
                     if item.checked_at < item.since:

@@ -212,6 +212,13 @@ class GroupStateMachine(PartialGroup):
             RESTARTING, tuple(unit for unit in self._units if self.names.get(unit) in names or unit in broken)
         )
 
+    @property
+    def restarting_resources(self) -> set[str]:
+        """The resources in the restart that is under way, if any. A configuration change is no restart."""
+        if self.phase not in (RESTARTING, RETURNING) or self._restarted_resource in ("", _CHANGE):
+            return set()
+        return {self.names[unit] for unit in self._scope if unit in self.names}
+
     def start_withheld(self, epoch: int, resource: str) -> list[GroupAction]:
         """Start a resource that was kept stopped. The start ends like a restart."""
         self.epoch = epoch

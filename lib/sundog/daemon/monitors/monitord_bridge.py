@@ -6,7 +6,7 @@ The coordinator also works without monitord, and then logs a warning. Times are 
 import asyncio
 import contextlib
 from functools import partial
-from typing import Any, Callable, Iterable, Iterator, Mapping, NamedTuple, Optional
+from typing import Any, Callable, Container, Iterable, Iterator, Mapping, NamedTuple, Optional
 
 from sundog import platforms
 from sundog.config import start_stop_timeouts
@@ -37,7 +37,7 @@ from sundog.daemon.monitors.first_good_result_records import VerifiedMonitors
 from sundog.daemon.monitors.first_result_times import FirstResultTimer
 from sundog.daemon.monitors.host_monitors import HostMonitors
 from sundog.daemon.monitors.monitord_liveness import MonitordLiveness
-from sundog.daemon.monitors.online_run import OnlineRun, check_names, decisive_checks, run_fields
+from sundog.daemon.monitors.online_run import OnlineRun, RetriedRun, check_names, decisive_checks, run_fields
 from sundog.daemon.monitors.smf_restarts import SmfRestartLog, affected_checks
 from sundog.daemon.monitors.specs_and_status_rows import OFF, WAITING, status_row
 from sundog.daemon.tasks import TaskSet, in_thread
@@ -117,6 +117,7 @@ class HealthTracker:
         self._submit = submit
         self._log = log
         self._online: dict[str, OnlineRun] = {}
+        self._retried: dict[str, RetriedRun] = {}
         self._runs = 0
         self._awaited: dict[str, list[str]] = {}
         #: Called with a group's name when one of its checks has a new result.
@@ -183,7 +184,7 @@ class HealthTracker:
 
     def handle_event(self, event: Event) -> None:
         """Update the checks after an event, and notify monitord at once if a group has come online or gone offline."""
-        if isinstance(event, (Restarted, Deactivated)):
+        if isinstance(event, Deactivated) or (isinstance(event, Restarted) and event.group not in self._retried):
             self.end_checks(event.group)  # if the group is still online, a new run begins
         self._update_online_groups()
         if isinstance(event, GroupFailed) and event.group in self._online:
@@ -204,7 +205,7 @@ class HealthTracker:
 
     def end_checks(self, group: str) -> None:
         """End the current run of a group's checks."""
-        if self._online.pop(group, None) is not None:
+        if self._online.pop(group, None) or self._retried.pop(group, None):
             self.notify_monitord()
             self._update_missing_timer()
 
@@ -237,6 +238,10 @@ class HealthTracker:
 
         Return False if the resource is not part of an online group.
         """
+        retried = self._retried.get(group)
+        if retried is not None:
+            checks = retried.checks - affected_checks(retried.ended.group, resource)
+            self._retried[group] = retried._replace(checks=checks)
         online = self._online.get(group)
         if online is None or all(one.name != resource for one in online.group.resources):
             return False
@@ -283,16 +288,21 @@ class HealthTracker:
 
     def _update_online_groups(self) -> None:
         active = [track.checked_group for track in self._execution.tracks.values() if track.phase == ACTIVE]
-        if len(active) == len(self._online) and all(map(self._is_known, active)):
+        finished = {name: self._retried.pop(name) for name in list(self._retried) if not self._list_restarting(name)}
+        if not finished and len(active) == len(self._online) and all(map(self._is_known, active)):
             return
         before = self._online
         self._online = {}
+        for online in before.values():
+            self._keep_checks_during_retry(online)
         for group in active:
             old = before.get(group.name)
             epoch = self._epoch(group.name)
             if old is None or old.epoch != epoch:
                 self._runs += 1
                 old = OnlineRun(group, epoch, self._runs, self._loop.time())
+                if group.name in finished:
+                    old = finished[group.name].continue_in(old)
             unchanged = unchanged_monitors(old.group.monitors, group.monitors)
             changed_monitors = {monitor.name for monitor in group.monitors} - unchanged
             for name in changed_monitors:
@@ -305,6 +315,21 @@ class HealthTracker:
         for changed in self._subscribers:
             changed.set()
         self._update_missing_timer()
+
+    def _list_restarting(self, group: str) -> set[str]:
+        track = self._execution.tracks.get(group)
+        return set() if track is None else track.restarting_resources
+
+    def _keep_checks_during_retry(self, online: OnlineRun) -> None:
+        """Keep the other resources' checks running if the group, which stays although unhealthy, has begun a restart.
+
+        Any other restart ends all checks, because it may disturb resources that do not declare their dependency.
+        """
+        group = online.group
+        entry = self._ledger().groups.get(group.name)
+        if entry is not None and entry.is_unhealthy and (restarting := self._list_restarting(group.name)):
+            checks = check_names(group).difference(*(affected_checks(group, name) for name in restarting))
+            self._retried[group.name] = RetriedRun(online, frozenset(checks))
 
     def _forget_removed_checks(self, online: OnlineRun) -> None:
         """Drop the results of checks that are no longer configured, so that they keep no resource unhealthy."""
@@ -332,24 +357,8 @@ class HealthTracker:
 
     def check_list(self) -> Plain:
         """Return the checks to run, as the control operation `watched` reports them (docs/reference/control.md)."""
-        groups = {
-            name: {
-                "epoch": one.epoch,
-                **run_fields(one),
-                **({"awaited": self._awaited[name]} if self._awaited.get(name) else {}),
-                "resources": {
-                    resource.name: {
-                        **specs_and_status_rows.resource_spec(self._execution.manager, one.group, resource),
-                        **self._probe_variables(one.group, resource),
-                        **self._surroundings(one.group, resource),
-                    }
-                    for resource in one.group.resources
-                    if resource.watch.on
-                },
-                **({"monitors": self._specs(name, one.group.monitors)} if one.group.monitors else {}),
-            }
-            for name, one in self._online.items()
-        }
+        groups = {name: self._list_checks(one, check_names(one.group)) for name, one in self._online.items()}
+        groups.update({name: self._list_checks(one.ended, one.checks) for name, one in self._retried.items()})
         if self._host_monitors is not None and self._host_monitors.monitors:
             groups[HOST] = {
                 "epoch": 0,
@@ -361,16 +370,34 @@ class HealthTracker:
         specs_and_status_rows.apply_timeout_multipliers(groups, self._ledger().stretches)
         return {"node": self._node, "groups": groups, **verified}
 
-    def _specs(self, group: str, monitors: tuple[Monitor, ...]) -> Plain:
+    def _list_checks(self, online: OnlineRun, names: Container[str]) -> Plain:
+        group = online.group
+        specs = self._specs(group.name, group.monitors, group)
+        monitors = {name: spec for name, spec in specs.items() if name in names}
+        return {
+            "epoch": online.epoch,
+            **run_fields(online),
+            **({"awaited": self._awaited[group.name]} if self._awaited.get(group.name) else {}),
+            "resources": {
+                resource.name: {
+                    **specs_and_status_rows.resource_spec(self._execution.manager, group, resource),
+                    **self._probe_variables(group, resource),
+                    **self._surroundings(group, resource),
+                }
+                for resource in group.resources
+                if resource.name in names
+            },
+            **({"monitors": monitors} if group.monitors else {}),
+        }
+
+    def _specs(self, group: str, monitors: tuple[Monitor, ...], definition: Optional[Group] = None) -> Plain:
         specs = specs_and_status_rows.monitor_specs(monitors)
         for one in monitors if self.verified is not None else ():
             if one.name in specs:
                 specs[one.name]["question"] = monitor_key(group, one)
-        for one in monitors if group in self._online else ():
-            if one.name in specs:
-                specs[one.name].update(
-                    specs_and_status_rows.locate_processes(self._execution.manager, self._online[group].group, one)
-                )
+        for one in monitors:
+            if definition is not None and one.name in specs:
+                specs[one.name].update(specs_and_status_rows.locate_processes(self._execution.manager, definition, one))
         for one in monitors:
             if MONITORS.hook(one.type, "RUNS_COMMANDS"):
                 specs[one.name]["variables"] = self._execution.variables.for_monitor(group, one)

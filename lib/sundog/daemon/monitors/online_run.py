@@ -15,6 +15,8 @@ class OnlineRun(NamedTuple):
     since: float
     restart_runs: Mapping[str, int] = {}  # by resource or monitor: the run number of its last restart by SMF
     reset_at: Mapping[str, float] = {}  # by resource or monitor: when its check was last added, changed or restarted
+    previous_run: int = 0
+    continued: frozenset[str] = frozenset()  # the checks that keep their state from `previous_run`
 
     def with_reset_checks(self, names: Iterable[str], now: float) -> "OnlineRun":
         return self._replace(reset_at={**self.reset_at, **dict.fromkeys(names, now)})
@@ -22,6 +24,20 @@ class OnlineRun(NamedTuple):
     def waiting_since(self, name: str) -> float:
         """Return the time from which a check without a result has been waiting for its first one."""
         return self.reset_at.get(name, self.since)
+
+
+class RetriedRun(NamedTuple):
+    """A run that has ended with a retry, and the checks that go on because the retry does not concern them.
+
+    To confirm a hang may take longer than the pause between two retries.
+    """
+
+    ended: OnlineRun
+    checks: frozenset[str]
+
+    def continue_in(self, online: OnlineRun) -> OnlineRun:
+        restart_runs = {name: run for name, run in self.ended.restart_runs.items() if name in self.checks}
+        return online._replace(previous_run=self.ended.run, continued=self.checks, restart_runs=restart_runs)
 
 
 def check_names(group: Group) -> set[str]:
@@ -40,6 +56,9 @@ def run_fields(online: OnlineRun) -> Plain:
 
     `run` also grows with each SMF restart, because an earlier monitord reads only that.
     """
-    if not online.restart_runs:
-        return {"run": online.run}
-    return {"run": max(online.restart_runs.values()), "first_run": online.run, "again": dict(online.restart_runs)}
+    fields: dict[str, object] = {"run": max([online.run, *online.restart_runs.values()])}
+    if online.restart_runs:
+        fields.update(first_run=online.run, again=dict(online.restart_runs))
+    if online.continued:
+        fields.update(previous_run=online.previous_run, continued=sorted(online.continued))
+    return fields
