@@ -39,6 +39,8 @@ def recover_group(view: LeaderView, draft: PlanDraft, group: Group, nodes: group
     if entry.state != ONLINE or report is None or (report.epoch, report.state) != (entry.epoch, "online"):
         return
     if report.finding.code in (codes.NONE, codes.ADOPTED):  # the first release reports ADOPTED for any group
+        if group.name in view.retries:
+            view.retries[group.name].disruptive.record_healthy(view.now, entry.epoch)
         if entry.is_unhealthy:
             draft.put(group.name, entry.with_causes(Cause(codes.RECOVERED)))
     elif report.action != RecoveryAction.WAIT and not nodes.awaited:
@@ -164,11 +166,16 @@ def _choose_retry_target(
     ledger = draft.ledger.with_group(group.name, _without_failures(entry, group.nodes))
     others = group_placement.other_nodes(group, nodes, ledger)
     able = [node for node in others if group_placement.objection(group, node, nodes, ledger) is None]
-    followers = {*group.rules.together, *pool_ties.list_tied_groups(group, view.cluster.groups)} - {group.name}
-    has_working_follower = any(_may_serve(view, draft, name) for name in followers)
+    has_working_follower = has_serving_follower(view, draft, group)
     is_down = report.outage == retries.DOWN and not has_working_follower
     spared_s = None if is_down else retries.first_round_pause_s(group, report.finding.resource, has_working_follower)
     return view.retries[group.name].choose_move(view.now, entry, able, spared_s, report.has_served)
+
+
+def has_serving_follower(view: LeaderView, draft: PlanDraft, group: Group) -> bool:
+    """Return whether a move of this group may interrupt the clients of another."""
+    followers = {*group.rules.together, *pool_ties.list_tied_groups(group, view.cluster.groups)} - {group.name}
+    return any(_may_serve(view, draft, name) for name in followers)
 
 
 def _may_serve(view: LeaderView, draft: PlanDraft, name: str) -> bool:

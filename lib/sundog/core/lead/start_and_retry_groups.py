@@ -1,16 +1,19 @@
 """Starts the groups for which placement has chosen a node, and retries groups that have failed on all their nodes."""
 
 from dataclasses import replace
+from typing import Optional
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.group import exclusive_resources
-from sundog.core.lead import fencing
+from sundog.core.lead import failover, fencing
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
+from sundog.core.ledger import failure_causes
 from sundog.core.ledger.ledger import STARTING, GroupEntry
 from sundog.core.ledger.maintenance import find_failover_block
-from sundog.core.placement import group_placement, manual_standbys, scheduler, state_transitions
+from sundog.core.placement import group_placement, manual_standbys, ranking, scheduler, state_transitions
+from sundog.core.recovery import failure_records, retries
 
 
 def start_due_groups(view: LeaderView, draft: PlanDraft, nodes: group_placement.NodeConditions) -> None:
@@ -94,6 +97,10 @@ def _retry_failed_group(
 
     Such a group probably lacks something external, which may return long before the failures expire.
     """
+    chosen = _choose_disruptive_retry(view, draft, group, nodes)
+    if chosen is not None:
+        _begin_disruptive_retry(view, draft, group, nodes, chosen)
+        return
     able = group_placement.list_retry_nodes(group, nodes, draft.ledger)
     node = view.retries[group.name].choose_start(view.now, draft.entry(group.name), able)
     if node is not None:
@@ -102,3 +109,36 @@ def _retry_failed_group(
             entry, node, draft.ledger.members[node].boot_id, (Cause(codes.RETRIED),), group.holds
         )
         draft.put(group.name, _force_import_if_alone(view, draft, entry))
+
+
+def _choose_disruptive_retry(
+    view: LeaderView, draft: PlanDraft, group: Group, nodes: group_placement.NodeConditions
+) -> Optional[ranking.NodeChoice]:
+    """Return the retry that is due on a node for which other groups must stop or move, or None."""
+    failures = draft.entry(group.name).failures
+    for failure in failures:
+        steps = failure_records.recovery_settings(group, failure.resource, failure.finding.monitor)
+        if failure.cause == failure_causes.FINAL_RESET or not retries.can_retry_move(steps):
+            return None
+    choices = {choice.node: choice for choice in ranking.list_disruptive_retries(group, nodes, draft.ledger)}
+    if not choices or any(draft.entry(name).state == STARTING for name in group.rules.together):
+        return None
+    order = {failure.node: position for position, failure in enumerate(failures)}
+    node = view.retries[group.name].disruptive.choose_start(
+        view.now,
+        sorted(choices, key=lambda one: order.get(one, -1)),
+        displaces=any(choice.displaced for choice in choices.values()),
+        has_working_partner=failover.has_serving_follower(view, draft, group),
+    )
+    return None if node is None else choices[node]
+
+
+def _begin_disruptive_retry(
+    view: LeaderView, draft: PlanDraft, group: Group, nodes: group_placement.NodeConditions, chosen: ranking.NodeChoice
+) -> None:
+    """Drop the node's failure, so that placement starts the group there once the other groups have stopped."""
+    entry = draft.entry(group.name)
+    failures = tuple(failure for failure in entry.failures if failure.node != chosen.node)
+    draft.put(group.name, replace(entry, failures=failures, target=None).with_causes(Cause(codes.RETRIED)))
+    for name, decision in scheduler.assign_group(view.cluster, nodes, draft.ledger, group, chosen).items():
+        draft.put(name, _force_import_if_alone(view, draft, decision.entry))

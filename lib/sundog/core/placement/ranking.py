@@ -119,6 +119,23 @@ def should_wait_for_node(group: Group, chosen: Optional[NodeChoice], nodes: Node
     return any(node in nodes.down and node in automatic for node in better)
 
 
+def list_disruptive_retries(group: Group, nodes: NodeConditions, ledger: Ledger) -> list[NodeChoice]:
+    """Return where an unplaced group could start but for its failures, if other groups stopped or moved for it."""
+    if nodes.load is None or group.rules.is_independent or constraints.groups_to_wait_for(group, ledger):
+        return []
+    entry = ledger.groups[group.name]
+    cleared = ledger.with_group(group.name, failure_records.clear_failures(entry))
+    load = nodes.load.update(cleared.groups)
+    choices = [
+        _choose_with_constraints(group, [node], nodes, load, cleared)
+        for node in group.nodes
+        if constraints.constraint_objection(group, node, nodes, cleared)
+        and not data_placement.is_lossy_failover(entry, node)
+    ]
+    load.update({**ledger.groups, group.name: entry})
+    return [choice for choice in choices if choice is not None]
+
+
 def _choose_with_constraints(
     group: Group, order: Sequence[str], nodes: NodeConditions, load: LoadIndex, ledger: Ledger
 ) -> Optional[NodeChoice]:
@@ -162,7 +179,7 @@ def _choose_with_constraints(
 def _may_displace(group: Group, load: LoadIndex) -> bool:
     """Return whether running groups may be stopped for this one.
 
-    They may not after a configuration change or repeated failures.
+    They may not after a configuration change or repeated failures. Only a retry stops them after the latter.
     """
     entry = load.entries[group.name]
     return not entry.reconfigured and len(failure_records.counted_failures(entry)) < 2

@@ -48,6 +48,15 @@ def place_groups(
     return placer.decisions
 
 
+def assign_group(
+    cluster: Cluster, nodes: NodeConditions, ledger: Ledger, group: Group, chosen: ranking.NodeChoice
+) -> dict[str, PlacementDecision]:
+    """Return the decisions that bring one offline group to a node that the caller has chosen."""
+    placer = _Placer(cluster, nodes, ledger, {})
+    placer.assign(group, chosen)
+    return placer.decisions
+
+
 class _Placer:
     """Places groups one by one.
 
@@ -80,7 +89,7 @@ class _Placer:
         elif chosen is not None and not ranking.should_wait_for_node(group, chosen, nodes, ledger):
             newcomers = (node for node in nodes.newcomers if not manual_standbys.is_manual_standby(group, entry, node))
             if not data_placement.awaits_standby_report(entry, chosen.node, nodes.copies.get(name, {}), newcomers):
-                self._assign(group, chosen)
+                self.assign(group, chosen)
         elif entry.cause.code == codes.DEPENDENCY_OFFLINE and constraints.dependency_objection(group, ledger):
             self._put(
                 name, replace(entry, target=None), entry.reason
@@ -99,7 +108,7 @@ class _Placer:
             state_change_causes.render_unplaced(cause),
         )
 
-    def _assign(self, group: Group, chosen: ranking.NodeChoice) -> None:
+    def assign(self, group: Group, chosen: ranking.NodeChoice) -> None:
         """Stop the displaced groups and move the partners. Start the group, or reserve the node if it must wait."""
         entries = self._ledger.groups
         node = chosen.node

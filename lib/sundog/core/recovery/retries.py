@@ -11,7 +11,8 @@ A retry may also do harm, so there are three restrictions:
 
 * A limit of 0 forbids its action, and a written `final` makes both limits strict.
 * A move interrupts whatever still works. A group in which something may work gets one round at once, and the pauses
-  before its further rounds keep doubling (`first_round_pause_s`).
+  before its further rounds keep doubling (`first_round_pause_s`). So do those before an offline group displaces
+  another, or takes a working partner along (`DisruptiveRounds`).
 * A server that starts but fails its check may only be slow, or the check may be wrong. Its pauses keep doubling.
 
 All state is in memory, and times are seconds on one node's clock. A new leader or coordinator begins with the shortest
@@ -231,10 +232,57 @@ class ResourceRetries:
         return self.has_started_in_vain
 
 
+def _doubled_s(first_s: float, times: int) -> float:
+    return min(first_s * 2.0 ** min(times, 20), _DAY_S)
+
+
+class DisruptiveRounds:
+    """The rounds over the nodes on which an offline group can start only if other groups stop or move.
+
+    A pause counts from the end of a round, so that slow starts leave those groups their time.
+    """
+
+    def __init__(self) -> None:
+        self._count = 0
+        self._untried: list[str] = []
+        self._paused_at: Optional[float] = None
+        self._healthy_at = (0, _NEVER)  # the latest epoch in which the group was healthy, and since when
+
+    def record_healthy(self, now: float, epoch: int) -> None:
+        if self._healthy_at[0] != epoch:
+            self._healthy_at = epoch, now
+        self._untried = []
+        self._paused_at = None
+        if now >= self._healthy_at[1] + _STABLE_S:
+            self._count = 0
+
+    def choose_start(
+        self, now: float, able: Sequence[str], displaces: bool, has_working_partner: bool
+    ) -> Optional[str]:
+        """Return the node of `able` that is tried now, or None."""
+        self._untried = [node for node in self._untried if node in able]
+        if not self._untried:
+            if self._paused_at is None:
+                self._paused_at = now
+            if not able or now < self._paused_at + self._pause_s(displaces, has_working_partner):
+                return None
+            self._count += 1
+            self._untried = list(able)
+            self._paused_at = None
+        return self._untried.pop(0)
+
+    def _pause_s(self, displaces: bool, has_working_partner: bool) -> float:
+        """A displaced group is spared less than a partner, because the operator has ranked it lower."""
+        if has_working_partner and self._count:
+            return _doubled_s(_SPARED_S, self._count - 1)
+        return _doubled_s(LONGEST_PAUSE_S, self._count if displaces else 0)
+
+
 class GroupRetries:
     """The rounds in which the leader tries the nodes of one group."""
 
     def __init__(self) -> None:
+        self.disruptive = DisruptiveRounds()
         self._pauses = _Pauses()
         self._first_epoch = 0  # of the current round
         self._tried: set[str] = set()
@@ -278,7 +326,7 @@ class GroupRetries:
         node = self._choose_node(now, entry, able, spared_s is None and is_due)
         if node is not None or spared_s is None or not able:
             return node
-        if now < self._impaired_at[1] + min(spared_s * 2.0 ** min(self._repeats, 20), _DAY_S):
+        if now < self._impaired_at[1] + _doubled_s(spared_s, self._repeats):
             return None
         self._repeats += 1
         self._begin_round(entry.epoch)
