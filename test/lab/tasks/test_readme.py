@@ -49,8 +49,10 @@ def start(host, p, permit):
     with open("/var/tmp/label", "w") as file:
         file.write(f"label {p.label}")
 """
-#: The later version's coordinator takes longer to start than a new cluster's lease of 10 s, as on a slow or busy host.
-SLOW_START = "import time; time.sleep(10.5); gc.disable()"
+#: An upgrade lengthens only leases that are shorter than those of a new cluster.
+INIT_WITH_SHORT_LEASE = "sundog init --timeout 2s"
+#: The later version's coordinator takes longer to start than that lease, as on a slow or busy host.
+SLOW_START = "import time; time.sleep(2.5); gc.disable()"
 
 
 def blocks(page: str, heading: str) -> list[str]:
@@ -174,7 +176,7 @@ def test_the_readme_leads_from_a_checkout_to_a_failover_and_an_upgrade(site: Sit
         site.sh(host, "ls -d /usr/sbin/sundog /etc/sundog; svcs -H '*sundog*'", check=False) for host in HOSTS
     )
 
-    build_line = install(site, installation)
+    build_line = install(site, installation.replace("sundog init", INIT_WITH_SHORT_LEASE))
     write(site, "n1", "/root/web1.cfg", zone)
     follow(site, preparation)
     follow(site, copy)

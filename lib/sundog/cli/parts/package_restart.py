@@ -1,6 +1,6 @@
 """Restarts this node's daemons after pkg(1) has upgraded the package. svc:/system/sundog/upgrade runs it.
 
-A node resets itself if its coordinator and failfast are not back before its lease expires. The default lease is about
+A node resets itself if its coordinator and failfast are not back before its lease expires. A lease of 2 s is about
 twice as long as a restart on an idle host, so a timeout multiplier is set for the restart. The daemons are restarted
 even if that fails, because they must not keep running with the files of another release.
 """
