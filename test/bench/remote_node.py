@@ -70,6 +70,7 @@ def measure_failover(case: Case) -> float:
     site.run(owner, f"replica sync db --node {standby}")
     site.until_served(client, owner)
     site.until_fit(standby, owner, PATIENCE_S)
+    site.until_leases_are_short(standby)
     leader = site.status(owner)["leader"]
 
     cut_at = time.time()

@@ -168,6 +168,7 @@ def cut_power(database: Database, is_cut: bool, dice: random.Random) -> PowerCut
     owner = database.until_served()
     standby = other_node(owner)
     site.until_in_step(owner)
+    site.until_leases_are_short(standby)
     max_loss_s = site.entry(owner)["replica"]["max_loss_s"]
     if is_cut:
         site.lab.cut(owner, "data")

@@ -263,7 +263,7 @@ class Chaos:
     # ---- the calm period after a storm
 
     def calm(self) -> None:
-        """Undo all faults, clear failures as an operator would, and wait until every group is online."""
+        """Undo all faults, and wait until every group is online without the help of an operator."""
         self.lab.heal()
         for node in NODES:
             for disk in FAULTY:
@@ -272,17 +272,16 @@ class Chaos:
                 self.lab.thaw(node)
         self.say("healed")
         began = time.monotonic()
-        cleared = float("-inf")
+        booted_at = float("-inf")
         while not self.all_online():
             if time.monotonic() - began > CALM_WITHIN_S:
                 self.report.violations.append(
                     f"not all groups online {CALM_WITHIN_S:g} s after healing: {self.states()}"
                 )
                 return
-            if time.monotonic() - cleared > 5.0:
-                cleared = time.monotonic()
+            if time.monotonic() - booted_at > 5.0:
+                booted_at = time.monotonic()
                 self.boot_all()
-                self.clear()
             time.sleep(0.2)
         self.report.calm_s.append(round(time.monotonic() - began, 1))
         self.say("all groups are online")
@@ -315,20 +314,6 @@ class Chaos:
             if any(status["groups"][group.name]["state"] != "online" for group in GROUPS):
                 return False
         return True
-
-    def clear(self) -> None:
-        for name, (state, _, why) in self.states().items():
-            if state != "online":
-                self.say(f"clears {name}: {state}, {why}")
-                for node in NODES:
-                    if self.try_exec(node, ["sundog", "group", "clear", name]):
-                        break
-
-    def try_exec(self, node: str, argv: list[str]) -> bool:
-        try:
-            return self.lab.exec(node, argv, check=False, timeout=30).returncode == 0
-        except (LabError, subprocess.TimeoutExpired):
-            return False
 
     # ---- the final checks
 

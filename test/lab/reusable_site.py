@@ -134,6 +134,8 @@ class ReusableSite(QueriedSite):
         # Before all voters vote, the cluster cannot survive the loss of a node.
         self.until("all voters vote", lambda: self.all_vote("n1"), PATIENCE_S)
         self.home()
+        if set(self.nodes) == set(self.lab.spec.nodes):  # while a node stays away, a long lease may last
+            self.until_leases_are_short("n1")
         self.remember()
 
     def home(self) -> None:

@@ -164,6 +164,16 @@ class Site:
             "the failed node has rejoined",
             lambda: self.status(by)["nodes"][dead]["state"] == "up" and self.owner(dead) == by,
         )
+        self.until_leases_are_short(dead)
+
+    def until_leases_are_short(self, ask: str) -> None:
+        """Wait until `ask` has joined and knows of no long lease, which would delay the next failover."""
+
+        def are_short() -> bool:
+            status = self.status(ask)
+            return bool(status.get("lease_s")) and not status.get("timeouts", {}).get("long_leases")
+
+        self.until(f"{ask} has joined, and no node has a long lease", are_short, 60)
 
     def control(self, node: str) -> Control:
         self.lab.argv(node, [])  # raises if the node is off or frozen

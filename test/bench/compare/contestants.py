@@ -78,6 +78,8 @@ class Sundog:
         self.lab.wait_booted(host)
         other = next(node for node in self.hosts if node != host)
         wait_for(f"{host} back in Sundog", lambda: shop.status(self.lab, other)["nodes"][host]["state"] == "up")
+        # Until then, the next power cut of a pair would measure the lease of a lone owner.
+        wait_for("the end of the long lease", lambda: "long_leases" not in shop.status(self.lab, other)["timeouts"])
 
     def daemons(self, host: str) -> list[int]:
         return pids(self.lab, host, "-m\0sundog.") + pids(self.lab, host, "spawner_main.py")

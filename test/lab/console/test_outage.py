@@ -113,7 +113,8 @@ def test_the_page_is_critical_and_the_incident_open_until_the_client_has_an_answ
     states = set(window.page.evaluate("[...states]"))
     assert {"critical", "open"} <= states and not states & {"healthy", "degraded", "online", "over"}, states
 
-    site.sh(second, "rm /tmp/broken")
+    for node in NODES:  # a retry may already be taking the group to the third node
+        site.sh(node, "rm /tmp/broken")
     site.until("the client has an answer again", lambda: count_answers() > answers, WITHIN_S)
     expect(incidents).to_have_text(["over"])
     window.button("Clear").click()

@@ -308,6 +308,7 @@ def test_a_new_cluster_and_its_first_group_need_no_cluster(builder_window):
         window.field(f"Addresses of node {n}").fill(f"10.0.0.{n}, 192.168.7.{n}")
     proceed(window, "Heartbeat links", inspects=True)
     expect(window.field("Network of link lan2")).to_have_value("192.168.7.0/24")
+    expect(window.field("Heartbeat timeout")).to_have_value("10s")
     proceed(window, "Tie-breaker", inspects=True)
     window.field("Raw partition").fill("/dev/rdsk/c0t5d0s6")
     proceed(window, "Fencing", inspects=True)
@@ -330,6 +331,7 @@ def test_a_new_cluster_and_its_first_group_need_no_cluster(builder_window):
     skip_to_review(window)
     window.button("Add to the draft").click()
     expect(window.field("cluster.yaml")).to_have_value(re.compile("cluster: office.*zone: web1", re.DOTALL))
+    expect(window.field("cluster.yaml")).to_have_value(re.compile("timeout: 10s"))
     expect(window.main.get_by_role("status").first).to_have_text("Valid")
 
 

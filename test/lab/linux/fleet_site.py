@@ -114,6 +114,7 @@ class Fleet:
         (standby,) = set(self.data.nodes) - {owner}
         until_checks_are_good(self.data, owner)
         self.data.until_fit(standby, owner, WITHIN_S)
+        self.data.until_leases_are_short(standby)
         return owner, standby
 
 

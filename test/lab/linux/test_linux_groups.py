@@ -64,14 +64,14 @@ def daemon(name, **more):
 GROUPS = {
     "web": {"resources": {"server": {"type": "nginx", "config": "/etc/nginx/nginx.conf", "watch": FAST}}},
     "app": {
-        "recovery": {"restarts": 2},
+        "recovery": {"restarts": 2, "final": "nothing"},  # a written `final` makes the limit strict
         "resources": {
             "top": daemon("top", needs=["base"]),
             "base": daemon("base"),
         },
     },
     "unit": {
-        "recovery": {"restarts": 1},
+        "recovery": {"restarts": 1, "final": "nothing"},
         "resources": {
             "worker": {"type": "service", "unit": "worker", "watch": FAST},
             # A shutdown stops a socket only after Sundog.

@@ -128,6 +128,7 @@ def test_reinstalled_host_replaces_its_node(site: Site) -> None:
     ]
 
     # The new vote counts, and n2 knows the fence devices, so it continues with only the quorum disk.
+    site.until_leases_are_short("n2")
     site.lab.kill("n1")
     site.until("n1 is confirmed", lambda: site.sh("n2", "sundog fence confirm n1 --yes", check=False), WITHIN_S)
     site.until("the group is on n2", lambda: site.owner("n2") == "n2", WITHIN_S)

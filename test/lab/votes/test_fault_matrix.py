@@ -59,11 +59,25 @@ def wait_for_lost_lease(site: ReusableSite) -> None:
 
 @pytest.mark.smoke
 def test_isolated_host_without_quorum_stops_before_the_other_starts(site: ReusableSite) -> None:
+    site.lab.disk("n1", DISK, "fail")  # with the disk's vote, the owner would win
     site.lab.cut("n1")
-    wait_for_lost_lease(site)
-    owner = wait_for_single_owner(site)
+    site.until("n2 has the address", lambda: site.has_address("n2"), 60)
+    assert site.lab.init_pids().get("n1") != site.inits["n1"]
+    assert wait_for_single_owner(site) == "n2"
+    site.lab.disk("n1", DISK, "ok")
     site.lab.heal()
-    other = next(node for node in NODES if node != owner)
-    site.until("the other node has rejoined without the group", lambda: site.owner(other) == owner, 60)
-    assert ADDRESS not in site.sh(other, "ipadm show-addr")
-    assert owner == "n1" or site.was_reset("n1")
+    site.until("n1 has rejoined without the group", lambda: site.owner("n1") == "n2", 60)
+    assert ADDRESS not in site.sh("n1", "ipadm show-addr")
+
+
+def test_owner_wins_a_split_against_an_idle_leader(site: ReusableSite) -> None:
+    site.led_by_others()
+    assert site.status("n2")["leader"] == "n2"
+    site.lab.cut("n1")
+    site.until("n1 has evicted n2", lambda: site.said("NODE-DOWN", "n1"))
+    wait_for_lost_lease(site)
+    assert wait_for_single_owner(site) == "n1"
+    site.lab.heal()
+    site.until_leases_are_short("n2")
+    assert nodes_with_address(site) == ["n1"]
+    assert site.lab.init_pids() == site.inits
