@@ -82,6 +82,7 @@ class ServiceEvidence:
         checks.on_result = self.examine
         execution.on_outcome = self.record_outcome
         execution.on_permit = self.record_permit
+        execution.requests.on_stop_accepted = self.examine
         checks.on_restart = self.record_restart
         checks.on_bad_start = self.record_bad_start
 
@@ -156,8 +157,11 @@ class ServiceEvidence:
             elif method == "stop" and track.phase == ACTIVE and not track.is_being_added(resource):
                 service.stopped_at.setdefault(resource, self._daemon.loop.time())
 
-    def examine(self, group: str) -> None:
-        """Report any change of the group. Called after each order, poll, method and check result."""
+    def examine(self, group: str, stopping_s: float = 0.0) -> None:
+        """Report any change of the group. Called after each order, poll, method and check result.
+
+        `stopping_s` is the age of a request to stop that has just proved to be accepted.
+        """
         with self._defects.suppress(HISTORY):
             service = self._find_service(group)
             if service is None:
@@ -170,7 +174,10 @@ class ServiceEvidence:
             self._report_failed_checks(track, service)
             stopped = self._stopped_resources(track, service, suspended)
             interruption = self._find_interruption(track, stopped, suspended)
-            if interruption is not None:
+            if interruption is not None and interruption.is_planned:
+                if stopped or not self._is_serving_despite_order(group, service):
+                    self._report_down(group, service, interruption._replace(ago_s=stopping_s))
+            elif interruption is not None:
                 self._report_down(group, service, interruption)
             service.missing = stopped if service.has_failed else set()
             if track.phase != ACTIVE or stopped:
@@ -179,6 +186,12 @@ class ServiceEvidence:
                 service.runs_since = self._daemon.loop.time()
                 self._daemon.loop.call_later(_LEDGER_DELAY_S, self._report_unregistered_start, group)
             self._report_return(track, service)
+
+    def _is_serving_despite_order(self, group: str, service: _Service) -> bool:
+        """Return whether no check fails, and the service manager has yet to accept the stop."""
+        if self._execution.requests.is_stop_accepted(group):
+            return False
+        return not (service.awaited or self._unconfirmed_failure_s(group, service))
 
     def _report_unregistered_start(self, group: str) -> None:
         """End the outage of a group that runs, if the ledger is slow to say so, as during an election."""

@@ -171,6 +171,18 @@ def test_outputs_agree_with_the_client(tmp_path, script):
     JudgedSequence(TWO_NODES, script).run(tmp_path)
 
 
+@pytest.mark.parametrize("line", ["resource restart web.app", "group move web"])
+def test_stop_is_no_downtime_while_svcadm_fails(tmp_path, line):
+    async def script(sequence):
+        sequence.cluster["n1"].smf.failure_rate = 1.0
+        command = asyncio.ensure_future(run_command(sequence, line))
+        await asyncio.sleep(4)
+        sequence.cluster["n1"].smf.failure_rate = 0.0
+        assert (await command).status == 0
+
+    JudgedSequence(TWO_NODES, script).run(tmp_path)
+
+
 def test_follower_dates_a_loss_that_the_restarted_leader_has_forgotten(tmp_path):
     async def script(sequence):
         sequence.cluster["n3"].reset()

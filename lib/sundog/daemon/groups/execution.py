@@ -387,6 +387,8 @@ class GroupExecutor:
         if track is None:
             return True
         was_ordered = track.is_stopping
+        if was_ordered and method == "stop":
+            self.requests.record_accepted_stop(group)
         self.on_outcome(group, unit.resource, method, ok, error)
         self._handle_findings(track, track.record_outcome(unit, method, ok, error, refused))
         if method == "start" and not ok and not refused:

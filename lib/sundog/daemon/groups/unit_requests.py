@@ -35,12 +35,24 @@ class RequestQueue:
         self._pending: dict[str, int] = {}  # number of unfinished requests
         self._ended_at: dict[str, float] = {}
         self._locks: dict[str, asyncio.Lock] = {}
+        self._stop_requested_at: dict[str, float] = {}  # requests that are not known to have taken effect
+        #: Called when a request to stop has taken effect, with the group and the seconds since the request.
+        self.on_stop_accepted: Callable[[str, float], None] = lambda group, ago_s: None
 
     def start(self, group: str, units: tuple[Unit, ...]) -> None:
         self._queue(group, lambda: self._manager.start(units), is_start=True)
 
     def stop(self, group: str, units: tuple[Unit, ...], is_permanent: bool = False) -> None:
+        self._stop_requested_at[group] = self._loop.time()
         self._queue(group, lambda: self._manager.stop(units, is_permanent), is_start=False)
+
+    def is_stop_accepted(self, group: str) -> bool:
+        return group not in self._stop_requested_at
+
+    def record_accepted_stop(self, group: str) -> None:
+        """Record that the latest request to stop has taken effect, which even a failed command may have."""
+        if group in self._stop_requested_at:
+            self.on_stop_accepted(group, self._loop.time() - self._stop_requested_at.pop(group))
 
     def have_ended(self, group: str, at: float) -> bool:
         """Return whether all requests of the group had ended by this time. A poll that began earlier is stale."""
@@ -56,6 +68,9 @@ class RequestQueue:
                 await self._loop.run_in_executor(self._pool, request)
             except SundogError as error:
                 self._on_failure(group, error, is_start)
+            else:
+                if not is_start:
+                    self.record_accepted_stop(group)
             self._pending[group] -= 1
             self._ended_at[group] = self._loop.time()
         self._on_end(group)
