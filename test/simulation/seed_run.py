@@ -61,7 +61,7 @@ def replay(script: Script, lanes: bool = False) -> Result:
 def _run(script: Script, every_s: Optional[float], faults: Optional[Sequence[Fault]], lanes: bool) -> Result:
     world = random_world(script.seed, script.timeout_s, script.profile)
     if profiles.random_for_seed(script.seed + 3).random() < 0.5:
-        _use_default_windows(world)
+        use_default_windows(world)
     if lanes:
         world.lanes = []
     storm: Optional[Storm] = None
@@ -99,7 +99,7 @@ def _run(script: Script, every_s: Optional[float], faults: Optional[Sequence[Fau
     )
 
 
-def _use_default_windows(world: World) -> None:
+def use_default_windows(world: World) -> None:
     """Let failures and restarts count for as long as by default. Short windows would end a needless wait in time."""
     steps = Steps()
     groups = {

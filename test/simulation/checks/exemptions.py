@@ -37,6 +37,7 @@ MISSING_DATA = Exemption("missing data")
 FENCE_DEVICE = Exemption("faulty fence device", 50.0)  # the timeout of one attempt, and the pause before the next
 RETRY_PAUSE = Exemption("retry pause", 45.0)
 LONG_LEASE = Exemption("long lease", 80.0)  # 75 s on a slow clock
+LINGERING_ILLNESS = Exemption("lingering illness")  # for as long again as the illness had lasted
 
 # Safety or the configuration demands an operator, who comes `SERVICE_LIMIT_S` after the last fault.
 BLOCKED_STOP = Exemption("blocked stop")

@@ -7,7 +7,7 @@ L is `timing.timeout`. Stable hosts are defined in checks/liveness.py.
 * R2: No group fails over for resource failures more often within `recovery.window` than its `moves` allow. A failover
   does not count if the host had a fault or has booted since, if the configuration has changed, or if a forced
   quorum has lost its record. Unless the limit is strict, a retry may also leave each host once in an outage, and
-  again after 15 minutes.
+  again after 40 s, because no simulated group has an application that a move would interrupt.
 * R3: One run of a coordinator and SMF together restart no resource more often within its window than its `restarts`
   allow. The count starts again after a fault of the host or of a required group. Unless the limit is strict,
   the coordinator may also retry, at least 5 s after the last restart.
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 _SHORTEST_WINDOW = 0.9  # as a fraction of the window, measured by the fastest clock
 _RETRY_PAUSE_S = 5.0
-_ROUND_PAUSE_S = 900.0
+_ROUND_PAUSE_S = 40.0
 _CLEAR_DELAY_S = 30.0  # a requested `clear` may take effect this much later
 _ABORT_TIMEOUTS = 3  # in L: until the ledger shows that a group is still online
 _NEWS_TIMEOUTS = 2  # in L: until a leader knows the state of a host

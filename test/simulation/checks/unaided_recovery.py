@@ -2,6 +2,9 @@
 
 Operators undo their own orders. Beyond that they act only when the minute is over, and only for a group that safety or
 the configuration keeps down. Each such exemption applies once to a group.
+
+A resource that runs, and stays ill until its next start, gets more time but no help. Limits protect what runs, so its
+pauses double, and the last one can be as long as the illness before it.
 """
 
 from typing import Optional
@@ -37,6 +40,8 @@ class RecoveryJudge:
         self._undoing: dict[LeaderRequest, float] = {}  # when each was last submitted
         self._used: set[tuple[str, Exemption]] = set()
         self._timeout_s = min(world.invariants.latest.wait_s(world.cluster.timing), world.orders.longest_timeout_s)
+        self._illness_s = {name: world.now - world.resource_faults.ill_since(name) for name in world.cluster.groups}
+        self._lingered_at: dict[str, float] = {}  # when each group last ran with such an illness
 
     def check(self) -> None:
         world = self._world
@@ -48,8 +53,9 @@ class RecoveryJudge:
             problems += self._undo_orders()
             if problems:
                 troubled_at = world.now
-            if problems and world.now > self._began_at + _SETTLED_S:
+            if problems and world.now > self._began_at + _SETTLED_S and not any(map(self._may_linger, outages)):
                 world.fail(*problems)
+            self._lingered_at.update(dict.fromkeys(filter(self._has_lingering_illness, outages), world.now))
             if outages and world.now > self._hindered_at + SERVICE_LIMIT_S:
                 self._excuse(outages)
 
@@ -59,6 +65,25 @@ class RecoveryJudge:
             return "; ".join(world.recovery_checker.unserved_resources(group))
         entry = world.entry(group)
         return f"{group} is {entry.state} at {entry.owner} ({entry.reason})"
+
+    def _has_lingering_illness(self, group: str) -> bool:
+        """Return whether the whole group runs, with an injected illness that only a start ends."""
+        world = self._world
+        owner = world.online(group)
+        if owner is None:
+            return False
+        states = world.smf(owner).groups[group].states
+        faults = (world.resource_faults.find(owner, group, name) for name in states)
+        return set(states.values()) == {"on"} and any(fault and fault.until_restart for fault in faults)
+
+    def _may_linger(self, group: str) -> bool:
+        """Return whether the group may still wait for the start that ends its illness, or is just getting it."""
+        world = self._world
+        return (
+            group in self._lingered_at
+            and world.now <= self._lingered_at[group] + _STEADY_TIMEOUTS * world.cluster.timing.timeout_s
+            and world.now <= self._hindered_at + self._illness_s[group] + SERVICE_LIMIT_S
+        )
 
     def _undo_orders(self) -> list[str]:
         """Ask for the end of each order that is in force, and describe those requests."""
@@ -91,6 +116,11 @@ class RecoveryJudge:
         longer_s = self._timeout_s - world.first.timing.timeout_s
         if longer_s > 0 and self._use("", exemptions.LONGER_TIMEOUT):
             self._hindered_at += _STEADY_TIMEOUTS * longer_s
+            return
+        for name in list(filter(self._may_linger, outages)):
+            self._use(name, exemptions.LINGERING_ILLNESS)
+            del outages[name]
+        if not outages:
             return
         needs = {name: need for name in outages if (need := self._find_need(name)) and self._use(name, need)}
         for name in sorted(outages.keys() - needs.keys()):

@@ -75,6 +75,12 @@ def test_a_group_without_a_link_waits_for_the_other_nodes_link_and_goes_at_once(
     await_online(world, "n1", 8)
 
 
+def test_a_group_that_arrives_on_a_node_without_a_link_retries_the_node_of_its_crash() -> None:
+    world = two()
+    fault(world, "n2")
+    await_online(crashed_on_n1(world), "n1", 65)
+
+
 def test_a_node_that_was_reset_for_a_lost_disk_takes_the_group_when_it_sees_the_disk_again() -> None:
     world = two()
     disk = fault(world, "n1", RESET, "data")

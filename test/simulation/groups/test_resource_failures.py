@@ -52,9 +52,11 @@ def test_failure_on_one_host_fails_over_after_the_restart_limit(world: World) ->
     assert world.online("web") == "n2" and world.codes["RESTARTING"] == 2
 
 
-def test_failure_on_every_host_tries_each_host_once(world: World) -> None:
-    make_unhealthy(world).run(until=lambda: world.online("web") == "n3", within_s=30).run(120)
+def test_failure_on_every_host_tries_each_host_and_pauses_ever_longer(world: World) -> None:
+    make_unhealthy(world).run(until=lambda: world.online("web") == "n3", within_s=30).run(38)
     assert world.online("web") == "n3" and world.stopped("n3", "web") == NEVER
+    world.run(until=lambda: world.entry("web").epoch == 5, within_s=40)
+    assert world.run(78).entry("web").epoch == 5
 
 
 def test_failure_on_every_host_fails_over_only_once_under_strict_limits() -> None:

@@ -18,6 +18,8 @@ if TYPE_CHECKING:
 CHECK_INTERVAL_S = 2.0
 _CHECK_DURATION_S = 0.1  # including the second check that confirms a failure
 _NOT_REPORTED = "?"
+#: Faults that follow each other this closely are one illness, because no check need have passed in between.
+_RELAPSE_S = 10.0
 
 
 @dataclass(eq=False)
@@ -48,11 +50,23 @@ class ActiveFaults:
     def __init__(self, world: "World") -> None:
         self.world = world
         self.active: list[ResourceFault] = []
+        self._began_at: dict[ResourceFault, float] = {}
+        self._ended_at: dict[ResourceFault, float] = {}
 
     def find(self, host: str, group: str, resource: str) -> Optional[ResourceFault]:
         return next((fault for fault in self.active if fault.affects(host, group, resource)), None)
 
+    def ill_since(self, group: str) -> float:
+        """Return since when the group has had resource faults without a break."""
+        since = self.world.now
+        for fault in [*self.active, *reversed(self._ended_at)]:
+            if fault.group in ("", group) and self._ended_at.get(fault, since) + _RELAPSE_S >= since:
+                since = min(since, self._began_at[fault])
+        return since
+
     def begin(self, fault: ResourceFault) -> None:
+        self._began_at[fault] = self.world.now
+        self._ended_at.pop(fault, None)
         self.active.append(fault)
         self.world.note(fault.host or "world", str(fault))
         self._check_all_hosts()
@@ -61,6 +75,7 @@ class ActiveFaults:
         """End these faults, unless they have ended already."""
         for fault in [active for active in self.active if active in ills]:
             self.active.remove(fault)
+            self._ended_at[fault] = self.world.now
             self.world.note(fault.host or "world", f"no more: {fault}")
             self._check_all_hosts()
 

@@ -5,7 +5,8 @@ import pytest
 from simulation.checks.invariants import InvariantViolation
 from simulation.checks.liveness import LivenessChecker
 from simulation.checks.unaided_recovery import await_recovery
-from simulation.seed_run import run_seed
+from simulation.hardware.health_checks import ResourceFault
+from simulation.seed_run import run_seed, use_default_windows
 from simulation.world import World
 from sundog.core.recovery import retries
 
@@ -54,6 +55,31 @@ def test_nobody_clears_failures_after_the_storm(world: World, monkeypatch: pytes
     fail_every_start(world)
     with pytest.raises(InvariantViolation, match="^liveness: 60 s after the last fault, web is offline"):
         await_recovery(world)
+
+
+def leave_lingering_illness(ill_s: float) -> World:
+    world = World(1).nodes("n1", "n2", "n3").group("web")
+    use_default_windows(world)
+    world.settle().resource_faults.begin(ResourceFault(group="web", resource="ip"))
+    world.run(ill_s).heal()
+    world.resource_faults.begin(ResourceFault(group="web", resource="ip", until_restart=True))
+    return world
+
+
+def test_wait_after_a_long_illness_is_excused_and_counted() -> None:
+    world = leave_lingering_illness(400)
+    await_recovery(world)
+    assert world.exemptions == {"lingering illness": 1}
+
+
+def test_lingering_illness_is_excused_only_for_as_long_as_it_had_lasted(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(retries.ResourceRetries, "is_due", lambda *_: False)
+    monkeypatch.setattr(retries.GroupRetries, "choose_move", lambda *_: None)
+    world = leave_lingering_illness(40)
+    healed_at = world.now
+    with pytest.raises(InvariantViolation, match="^liveness: .* it is unhealthy"):
+        await_recovery(world)
+    assert world.now - healed_at == pytest.approx(40 + 60, abs=1)
 
 
 def test_operators_undo_only_their_own_stops(world: World, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -125,8 +125,7 @@ def _decide_recovery(
         if report.has_served:
             view.retries[group.name].begin_outage(entry.epoch)
         return _begin_failover(entry, report, target)
-    # A fault that a node has had from the group's arrival may affect all hosts. Their preflights show when it ends.
-    if report.outage and retries.can_retry_move(steps) and (report.has_served or not host_fault):
+    if report.outage and retries.can_retry_move(steps):
         target = _choose_retry_target(view, draft, group, nodes, report)
         if target is not None:
             return _begin_failover(_without_failures(entry, [target]), report, target, is_retry=True)
@@ -166,6 +165,12 @@ def _choose_retry_target(
     ledger = draft.ledger.with_group(group.name, _without_failures(entry, group.nodes))
     others = group_placement.other_nodes(group, nodes, ledger)
     able = [node for node in others if group_placement.objection(group, node, nodes, ledger) is None]
+    if report.cause == failure_causes.HOST_FAULT and not report.has_served:
+        # A fault that a node has had from the group's arrival may affect all hosts. Their preflights show when it
+        # ends, but do not clear a failure with another cause.
+        alike = (failure_causes.HOST_FAULT, failure_causes.PREFLIGHT)
+        unrelated = {failure.node for failure in entry.failures if failure.cause not in alike}
+        able = [node for node in able if node in unrelated]
     has_working_follower = has_serving_follower(view, draft, group)
     is_down = report.outage == retries.DOWN and not has_working_follower
     spared_s = None if is_down else retries.first_round_pause_s(group, report.finding.resource, has_working_follower)

@@ -88,16 +88,33 @@ def has_working_part(group: Group, stopped: Collection[str]) -> bool:
 
 
 def first_round_pause_s(group: Group, failed: str, has_working_follower: bool) -> float:
-    """Return the pause after the first round of a group in which something may work.
+    """Return the pause after the first round of a group in which something still runs."""
+    resource = next((one for one in group.resources if one.name == failed), None)
+    is_spared = has_working_follower or resource is None or _may_serve_without(group, resource)
+    return _SPARED_S if is_spared else LONGEST_PAUSE_S
 
-    A monitor shows what the operator regards as the service. The applications below it, such as its database, are
-    taken to run for its sake.
+
+def _may_serve_without(group: Group, failed: Resource) -> bool:
+    """Return whether another application of the group may serve clients while this resource is unhealthy."""
+    lost = {one.name for one in group.resources if failed.name in {one.name, *transitive_dependencies(group, one)}}
+    storage = {one.name for one in group.resources if one.recovery_role == "storage"}
+    addresses = {one.name for one in group.resources if one.exclusive_names("address")}
+    if not _is_application(failed) and any(vital and vital <= lost for vital in (storage, addresses)):
+        return False
+    if _is_service(group, failed):
+        lost |= transitive_dependencies(group, failed)
+    elif failed.name in addresses:
+        lost = {failed.name}  # its dependents still answer at another address
+    return any(_is_application(one) and one.name not in lost for one in group.resources)
+
+
+def _is_service(group: Group, resource: Resource) -> bool:
+    """Return whether the applications below the resource, such as its database, are taken to run for its sake.
+
+    A monitor or a health check shows that. A command with neither may be a mere helper, such as a log shipper.
     """
-    is_monitored = any(monitor.resource == failed for monitor in group.monitors)
-    service = {failed}.union(*(transitive_dependencies(group, one) for one in group.resources if one.name == failed))
-    others = (one for one in group.resources if one.name not in service and _is_application(one))
-    has_other_service = any(failed not in transitive_dependencies(group, one) for one in others)
-    return LONGEST_PAUSE_S if is_monitored and not (has_other_service or has_working_follower) else _SPARED_S
+    has_own_check = _is_application(resource) and getattr(resource.params, "probe", "") is not None
+    return has_own_check or any(monitor.resource == resource.name for monitor in group.monitors)
 
 
 def _is_application(resource: Resource) -> bool:
