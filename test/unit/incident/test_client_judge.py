@@ -15,6 +15,8 @@ pytestmark = pytest.mark.slow
 TWO_NODES = 2
 #: n1 leads, and n3 runs db.
 THREE_NODES = 250
+#: There is also a quorum disk, and n4 runs db.
+FOUR_NODES = 766285079
 
 
 @pytest.mark.parametrize("seed", [0, 13, 17])
@@ -199,6 +201,15 @@ def test_old_report_of_a_lost_owner_does_not_count_when_quorum_returns(tmp_path)
             sequence.cluster[name].reset()
 
     JudgedSequence(THREE_NODES, script).run(tmp_path)
+
+
+def test_old_report_of_a_lost_owner_does_not_count_after_a_brief_loss_of_quorum(tmp_path):
+    async def script(sequence):
+        for name, reboot_s in (("n1", 4.2), ("n3", 9), ("n4", 9)):
+            sequence.cluster[name].reboot_s = reboot_s
+            sequence.cluster[name].reset()
+
+    JudgedSequence(FOUR_NODES, script).run(tmp_path)
 
 
 def test_journal_is_corrected_when_the_only_witness_returns(tmp_path):

@@ -85,6 +85,8 @@ class HealthAggregator:
         self._newest: dict[str, tuple[int, float]] = {}  # node -> incarnation and clock of its last message
         self._unheard: set[str] = set()
         self._unheard_until = 0.0
+        self._had_quorum_at = 0.0
+        self._quorum_lost_at = 0.0
         self._onsets = Onsets()
         self._standbys = StandbySearch(self._clock)
         self._latest: Optional[Assessment] = None
@@ -156,13 +158,16 @@ class HealthAggregator:
         The ledger keeps them as members until the new leader has waited for their leases.
         """
         cluster = self._daemon.cluster
-        if not has_quorum:
+        if has_quorum:
+            self._had_quorum_at = now
+        else:
+            self._quorum_lost_at = self._had_quorum_at
             self._unheard = set(self._reports) - {self._name}
             self._unheard_until = now + 2 * cluster.timing.timeout_s
-        elif now > self._unheard_until:
+        if now > self._unheard_until:
             self._unheard = set()
         if self._unheard:
-            self._unheard.difference_update(core_evidence.heard_nodes(self._daemon.node, now))
+            self._unheard.difference_update(core_evidence.heard_nodes(self._daemon.node, now, self._quorum_lost_at))
         return self._unheard if has_quorum else set()
 
     def _own_report(self, now: float) -> ReceivedReport:
