@@ -63,9 +63,9 @@ class RecoveryJudge:
             await asyncio.sleep(_POLL_S)
             outages = list(self._storm.find_outages())
             disagreements = list(self._find_disagreements())
+            await self._end_requested_stops()  # a slow command must not count as steady service
             if outages or disagreements:
                 troubled_at = self._now
-            await self._end_requested_stops()
             if outages and self._now > self._ended_at + exemptions.SERVICE_LIMIT_S:
                 assert self._faults.maintenance_until > self._ended_at, f"liveness: {'; '.join(outages)}"
                 self._storm.exemptions[exemptions.MAINTENANCE.name] += 1

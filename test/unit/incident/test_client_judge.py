@@ -185,6 +185,20 @@ def test_stop_is_no_downtime_while_svcadm_fails(tmp_path, line):
     JudgedSequence(TWO_NODES, script).run(tmp_path)
 
 
+def test_judge_awaits_the_start_after_its_own_slow_command(tmp_path):
+    async def script(sequence):
+        await run_command(sequence, "group offline web")
+        run_at_once = sequence.faults.run_command
+
+        async def run_late(machine, line):
+            await asyncio.sleep(sequence.steady_s)
+            return await run_at_once(machine, line)
+
+        sequence.faults.run_command = run_late
+
+    JudgedSequence(TWO_NODES, script).run(tmp_path)
+
+
 def test_follower_dates_a_loss_that_the_restarted_leader_has_forgotten(tmp_path):
     async def script(sequence):
         sequence.cluster["n3"].reset()
