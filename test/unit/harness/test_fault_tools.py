@@ -26,7 +26,7 @@ def test_interrupted_random_faults_say_how_to_continue(monkeypatch, capsys):
     monkeypatch.setattr(virtual_run, "run_storm", interrupt)
     monkeypatch.setattr(sys, "argv", ["run", "--seed", "7", "--seeds", "3"])
     assert virtual_run.main() == 130
-    assert "--seed 7 --seeds 3\n0 of 0 seeds from 7 failed" in capsys.readouterr().out
+    assert "--seed 7 --seeds 3\nexemptions: none\n0 of 0 seeds from 7 failed" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize("name", ["test_isolated_owner_is_reset", "test_group_fails_over"])
