@@ -28,3 +28,10 @@ def test_retry_whose_final_round_fails_returns_to_the_source():
     assert world.codes["REPLICA-FINAL-FAILED"] and not any(losses(world))
     world.failing.clear()
     world.run(until=lambda: world.online("db") == "n2", within_s=60)
+
+
+def test_former_owner_is_retried_while_the_takeover_keeps_failing():
+    world = in_step()
+    world.failing |= {(node, "db", "start") for node in world.machines}
+    world.power_off("n1").run(30).boot("n1").run(60).failing.remove(("n1", "db", "start"))
+    assert not any(losses(await_online(world, "n1", within_s=60)))

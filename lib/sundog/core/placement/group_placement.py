@@ -213,8 +213,13 @@ def list_retry_nodes(group: Group, nodes: NodeConditions, ledger: Ledger) -> lis
         # The checks have put the entry without failures into the index, which is also the scheduler's ledger.
         nodes.load.update({**ledger.groups, group.name: entry})
     # Only a source that cannot run the group at all leaves standbys that lack writes. The newest one takes over.
-    complete = [node for node in able if not data_placement.is_lossy_failover(entry, node)]
-    return complete or list(data_placement.rank_by_history(entry, able, nodes.copies.get(group.name, {}))[:1])
+    copies = nodes.copies.get(group.name, {})
+    complete = [
+        node
+        for node in able
+        if not data_placement.is_lossy_failover(entry, node) or data_placement.is_ahead_of_source(entry, node, copies)
+    ]
+    return complete or list(data_placement.rank_by_history(entry, able, copies)[:1])
 
 
 def drain_order(groups: Iterable[Group], node: str, cluster: Cluster) -> list[Group]:

@@ -1,8 +1,8 @@
 """Decides where a replicated group may start, by where its data is (rules 18 and 19).
 
 A group starts without loss on its source, and on a standby that has the final round of its last stop. It starts on a
-standby that is in step only if the source cannot run it and can send no final round. Any other node takes an operator's
-consent.
+standby that is in step only if the source cannot run it and can send no final round, or has never taken over and
+has older data. Any other node takes an operator's consent.
 """
 
 from dataclasses import replace
@@ -116,7 +116,7 @@ def data_objection(
         )
     if node in _reached_by_start(group, entry, copies):
         return None
-    if node in record.in_step and not is_source_able:
+    if node in record.in_step and (not is_source_able or is_ahead_of_source(entry, node, copies)):
         return None
     if not record.source and not record.final and not record.in_step:
         if awaits_reports(group, entry, node, copies, down):
@@ -125,6 +125,15 @@ def data_objection(
             return None  # `awaits_source` holds the start back
         return _describe_unknown_source(group, entry, record, node, copies)
     return _describe_stale(group.name, record, node, copies.get(node))
+
+
+def is_ahead_of_source(entry: GroupEntry, node: str, copies: Copies) -> bool:
+    """Return whether the node has newer data than a source whose takeover has failed, as the former owner does."""
+    record = entry.replica
+    if record is None or record.fallback or node not in copies or record.source not in copies:
+        return False
+    source = copies[record.source]
+    return not source.was_source and copy_order.is_newer(copies[node], source)
 
 
 def served_later(group: Group, record: ReplicaRecord) -> list[str]:
