@@ -20,7 +20,7 @@ MUTATIONS: tuple[Mutation, ...] = (
     ),
     *of(
         "replica/data_placement",
-        ("if node in record.in_step and (not is_source_able", "if (not is_source_able"),
+        ("if node in record.in_step and not is_source_able:", "if not is_source_able:"),
         (
             "return sorted(order, key=lambda node: (record.keeper_of(node) != record.source, "
             "not record.has_every_write(node)))",

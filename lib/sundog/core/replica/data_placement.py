@@ -116,7 +116,9 @@ def data_objection(
         )
     if node in _reached_by_start(group, entry, copies):
         return None
-    if node in record.in_step and (not is_source_able or is_ahead_of_source(entry, node, copies)):
+    if node in record.in_step and not is_source_able:
+        return None
+    if node in record.in_step and is_ahead_of_source(entry, node, copies):
         return None
     if not record.source and not record.final and not record.in_step:
         if awaits_reports(group, entry, node, copies, down):
