@@ -9,7 +9,7 @@ from dataclasses import replace
 from typing import Callable, Optional
 
 from simulation.checks.host_repairs import RepairChecker
-from simulation.checks.invariants import InvariantViolation
+from simulation.checks.invariants import InvariantViolation, list_grants
 from simulation.checks.liveness import LivenessChecker
 from simulation.checks.manual_takeovers import TakeoverChecker
 from simulation.checks.operator_orders import OperatorOrders
@@ -29,7 +29,7 @@ from sundog.config.shared_pools import link_groups
 from sundog.core.group import exclusive_resources
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import OFFLINE, Ledger
-from sundog.core.messages import effects, frames, request_codec
+from sundog.core.messages import effects, request_codec
 from sundog.core.messages.effects import Effect
 from sundog.core.messages.events import Configured, Event, FrameReceived
 from sundog.core.messages.requests import ApplyConfiguration, ClearFailures, ConfirmFence, FenceNode, LeaderRequest
@@ -292,12 +292,9 @@ class World(WorldView):
 
     def step_core(self, machine: Machine, node: Node, now: float, event: Event) -> list[Effect]:
         """Run one step of the core, and return its effects. Any exception violates the core's contract."""
-        if (
-            type(event) is FrameReceived
-            and type(event.body) is frames.Grant
-            and machine.is_grant_valid(event.body.sent_at)
-        ):
-            self.invariants.check_grant(machine, event.sender, event.body)
+        for leader, grant in list_grants(machine.name, event):
+            if machine.is_grant_valid(grant.sent_at):
+                self.invariants.check_grant(machine, leader, grant)
         if type(event) is FrameReceived and event.body is not None and self.invariants.latest.forced is not None:
             self.invariants.generations.record_frame(machine, event.body)
         try:

@@ -7,8 +7,9 @@ still, that no vote file is lost and that quorum is not forced.
 from types import SimpleNamespace
 
 from simulation.checks import invariants as simulator
+from simulation.checks.invariants import list_grants
 from sundog.core.ledger.ledger import OFFLINE
-from sundog.core.messages import effects, events, frames
+from sundog.core.messages import effects
 from sundog.core.vote import voters
 from virtual.invariants import Invariants
 
@@ -107,8 +108,8 @@ class SimulatorInvariants(Invariants):
 
         def checked_step(now, event):
             self._checker.check_step(view, now)  # of the previous step, whose effects have been carried out
-            if isinstance(event, events.FrameReceived) and isinstance(event.body, frames.Grant):
-                self._checker.check_grant(view, event.sender, event.body)
+            for leader, grant in list_grants(machine.name, event):
+                self._checker.check_grant(view, leader, grant)
             ordered = step(now, event)
             self._checker.check_leadership(view, now, node.leads_until)
             for effect in ordered:

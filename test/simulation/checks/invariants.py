@@ -48,6 +48,7 @@ from sundog.core.ledger.ledger import (
 from sundog.core.ledger.maintenance import find_failover_block
 from sundog.core.messages import effects, frames
 from sundog.core.messages.effects import Permit, VoteState
+from sundog.core.messages.events import DiskReplied, Event, FrameReceived
 from sundog.core.messages.frames import Block
 from sundog.core.node import Node
 
@@ -527,3 +528,17 @@ def _can_reach(state: str, end: str, *, starting: bool) -> bool:
                 seen.add(after)
                 todo.append(after)
     return end in seen
+
+
+def list_grants(node: str, event: Event) -> list[tuple[str, frames.Grant]]:
+    """Return the grants that reach the node over a link or through a quorum disk, each with its sender."""
+    if type(event) is FrameReceived and type(event.body) is frames.Grant:
+        return [(event.sender, event.body)]
+    if type(event) is not DiskReplied:
+        return []
+    return [
+        (block.writer, grant)
+        for block in event.blocks or ()
+        if block.note is not None and block.writer != node
+        for grant in block.note.grants
+    ]
