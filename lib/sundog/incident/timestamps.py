@@ -32,12 +32,16 @@ class Stopwatch:
 
     Entries with a reading of the same monotonic clock are as far apart as the readings. Where a new clock begins, or
     an entry of an earlier version has no reading, the wall clock bridges the gap, but never backwards.
+
+    A node that boots with an old ledger writes entries that come before the changes which it has missed. The bridge
+    therefore ignores a node's own entries on a clock that no change of the ledger has used.
     """
 
     def __init__(self) -> None:
         self._offsets: dict[str, float] = {}  # clock ID -> the offset from its readings to the common scale
         self._last_at: Optional[float] = None
         self._last_wall = 0.0
+        self._shared_clocks: set[str] = set()
 
     def read(self, entry: Entry) -> float:
         wall = parse_timestamp(str(entry["time"]))
@@ -45,6 +49,10 @@ class Stopwatch:
         if "clock" in entry:
             clock, shown = entry["clock"]
             at = shown + self._offsets.setdefault(clock, at - shown)
+            if not entry.get("own"):
+                self._shared_clocks.add(clock)
+            elif self._shared_clocks and clock not in self._shared_clocks:
+                return float(at)
         self._last_at = at
         self._last_wall = wall
         return at
