@@ -284,7 +284,7 @@ class LocalRecovery:
             failures = {name: failure for name, failure in failures.items() if failure.monitor not in suspended}
         for name, failure in failures.items():
             if failure.healthy_at is None:
-                self._retries_of(group.name, name).record_failure(now, failure.has_passed)
+                self._retries_of(group.name, name).record_failure(now, failure.has_passed, bool(failure.monitor))
         stopped = {name for name in failures if self._retries_of(group.name, name).is_stopped}
         root_failures = [
             resource

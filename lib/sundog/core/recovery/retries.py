@@ -172,6 +172,7 @@ class ResourceRetries:
         self._pauses = _Pauses()
         self._started_at = started_at
         self._failed_at: Optional[float] = None  # None while it is healthy, or a restart may still help
+        self._has_failed_only_monitors = False
         self._ran_s = 0.0  # from its last start to its failure
         self._longest_run_s = 0.0  # before a restart by the service manager
         self._has_failed_restart = False
@@ -182,7 +183,7 @@ class ResourceRetries:
     def has_started_in_vain(self) -> bool:
         return self._has_returned or self._starts_in_vain > 0
 
-    def record_failure(self, now: float, has_passed: bool) -> None:
+    def record_failure(self, now: float, has_passed: bool, by_monitor: bool = False) -> None:
         """Record that the resource is unhealthy. `has_passed` means that the failed check was once good here."""
         if has_passed:
             self._has_returned = False
@@ -190,6 +191,11 @@ class ResourceRetries:
             self._failed_at = now
             self._ran_s = now - self._started_at
             self.has_served |= self._ran_s >= _STABLE_S if self.is_stopped else has_passed and self._has_run()
+            self._has_failed_only_monitors = by_monitor
+        elif self._has_failed_only_monitors and not by_monitor:
+            # A monitor's failure may have waited for a required group, so the leader can move the group only now.
+            self._failed_at = now
+            self._has_failed_only_monitors = False
 
     def _has_run(self) -> bool:
         return max(self._ran_s, self._longest_run_s) >= FIRST_PAUSE_S
