@@ -44,8 +44,10 @@ def run_python(program, *arguments):
 
 @pytest.mark.parametrize("modules", UNWANTED, ids=lambda modules: modules.split()[0])
 def test_process_does_not_load_what_it_does_not_use(modules):
+    # Failfast needs ctypes, which loads threading in some builds of Python.
+    needed = "import ctypes\n" if modules == "sundog.failfast.main" else ""
     loaded = run_python(
-        f"before = set(sys.modules); import {', '.join(modules.split())}; print(*{{*sys.modules}} - before)"
+        f"{needed}before = set(sys.modules); import {', '.join(modules.split())}; print(*{{*sys.modules}} - before)"
     )
     assert set(modules.split()) <= set(loaded)
     assert set(UNWANTED[modules].split()) & set(loaded) == set()
