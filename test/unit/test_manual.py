@@ -116,7 +116,7 @@ def test_the_readme_gives_the_measured_failover_time():
         r"[Ff]ailover takes ([\d.]+) s\b.*? median of (\d+) power cuts\b.*? from ([\d.]+) to ([\d.]+) s\b",
         prose(TOP / "README.md"),
     )
-    assert len(measured) == 2
+    assert len(measured) == 3
     assert [(median, least, most, cuts) for median, cuts, least, most in headline] == measured
 
 
