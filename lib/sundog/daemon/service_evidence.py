@@ -179,7 +179,7 @@ class ServiceEvidence:
                     self._report_down(group, service, interruption._replace(ago_s=stopping_s))
             elif interruption is not None:
                 self._report_down(group, service, interruption)
-            service.missing = stopped if service.has_failed else set()
+            service.missing = stopped if service.is_down else set()
             if track.phase != ACTIVE or stopped:
                 service.runs_since = None
             elif service.runs_since is None:

@@ -319,6 +319,7 @@ class _Correlator:
             entry_fields.entry_cause(entry) if entry["code"] not in entry_fields.HEALTH_CHECK_CODES else codes.NO_CAUSE
         )
         state = _state(entry, cause.code)
+        entry = self._add_unregistered_owner(name, entry)
         was = str(entry.get("was", ""))
         reason = entry_fields.entry_reason(entry)
         if cause.code in codes.SHUTDOWNS and was:
@@ -352,6 +353,13 @@ class _Correlator:
             elif state not in (SERVES, OFF) or name not in incident.away:
                 incident.add_group_failure(find_origin(entry, at), reason or str(entry["text"]))
             self._change(incident, name, state, at, entry, reason)
+
+    def _add_unregistered_owner(self, name: str, entry: Entry) -> Entry:
+        """Return the entry with `was`, if its group served on a lost owner before the ledger had it online."""
+        outage = self._outages.find(name, self._place) if "heard_s" in entry else None
+        if outage is not None and outage.first == self._place and outage.source:
+            return {"was": outage.source, **entry}
+        return entry
 
     def _on_bad_start(self, name: str, at: float, entry: Entry) -> None:
         """Reopen the group's last incident if its start turns out not to have restored the service."""

@@ -259,6 +259,8 @@ class _MoveBuilder:
         self._to_wall_s = entry_seconds(entry) - at
         if entry.get("group") and entry["code"] not in entry_fields.HEALTH_CHECK_CODES:
             self._follow_existence(entry_fields.entry_cause(entry).code)
+        if "heard_s" in entry:  # the owner is lost
+            self._finish_served_start()
         if not self._phases and entry.get("was"):
             self._owner = str(entry["was"])
         handler(self, at, str(entry.get("node") or ""), entry)

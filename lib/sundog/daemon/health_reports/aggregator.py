@@ -13,6 +13,7 @@ from sundog.config.fence_offers import offer_devices
 from sundog.config.hypervisors import VirtualMachine
 from sundog.config.model import Cluster
 from sundog.control.replies.status import ClusterHealth, HealthProblem, NodeReportAge
+from sundog.core.ledger.incarnation import first_start_of_boot
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.placement.constraints import NodeConditions
 from sundog.daemon.cluster_history import HistoryRecorder
@@ -117,6 +118,8 @@ class HealthAggregator:
         self._reports[self._name] = self._own_report(now)
         has_quorum = core_evidence.has_quorum(node, now)
         doubted = self._follow_unheard_nodes(now, has_quorum)
+        if has_quorum:
+            doubted = doubted | self._find_rebooted_members()
         reports = {name: report for name, report in self.current_reports().items() if name not in doubted}
         evidence = Evidence(
             daemon.rollout.cluster,
@@ -169,6 +172,15 @@ class HealthAggregator:
         if self._unheard:
             self._unheard.difference_update(core_evidence.heard_nodes(self._daemon.node, now, self._quorum_lost_at))
         return self._unheard if has_quorum else set()
+
+    def _find_rebooted_members(self) -> set[str]:
+        """Return the peers whose reboot is not in the ledger yet. Their reports say nothing about the lost groups."""
+        boots = {name: first_start_of_boot(item.run) for name, item in self._reports.items() if name != self._name}
+        return {
+            name
+            for name, member in self._daemon.node.ledger.members.items()
+            if member.joined and boots.get(name, 0) > first_start_of_boot(member.incarnation)
+        }
 
     def _own_report(self, now: float) -> ReceivedReport:
         report = NodeReport()
