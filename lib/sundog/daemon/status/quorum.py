@@ -14,9 +14,13 @@ from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.quorum.pinger import Pinger
 from sundog.daemon.quorum.worker_manager import QuorumDevices
 from sundog.errors import NotPermitted
-from sundog.messages import msg
+from sundog.messages import join, msg
 
 _OUTDATED_STORE = msg("cannot vote: its stored data is older than the data that it acknowledged")
+#: A node without a leader reads each device in every heartbeat interval. A device is silent after this fraction of the
+#: timeout, so that it is named by the time the lease ends.
+_DEVICE_SILENT_FRACTION = 0.5
+_DEVICE_NAMES = {"disk": msg("disk {name}"), "witness": msg("witness {name}"), "ping": msg("the ping targets")}
 
 
 class QuorumContext(Coordinator, Protocol):
@@ -28,8 +32,7 @@ class QuorumContext(Coordinator, Protocol):
 async def build_quorum_status(daemon: QuorumContext) -> QuorumStatus:
     """Return the voters in this node's ledger, with the leader's view of their responses. Ages are in seconds.
 
-    Without a leader, the nodes are judged by their heartbeats, the quorum devices are unknown, and `answered_s` is null
-    for every voter.
+    Without a leader, the voters are judged by this node's own contact with them, and `answered_s` is null for each.
     """
     node = daemon.node
     ledger = daemon.node.ledger
@@ -108,22 +111,58 @@ def explain_election(daemon: QuorumContext) -> str:
     return msg("no voting node is silent, but no election has won a majority; see 'sundog quorum status'")
 
 
-def _is_heard(daemon: QuorumContext, node: str) -> bool:
-    """Return whether `node` is this node, or has sent it a heartbeat within the timeout."""
-    since = daemon.loop.time() - daemon.cluster.timing.timeout_s
-    return node == daemon.name or any(at >= since for at in daemon.node.last_heard_by_link(node).values())
+def _is_heard(daemon: QuorumContext, voter: str) -> bool:
+    """Return whether the voter is this node, or has recently sent it a heartbeat or answered its request."""
+    now = daemon.loop.time()
+    timeout_s = daemon.cluster.timing.timeout_s
+    if voter == voters.ARBITER:
+        return bool(daemon.pinger.state().get("reached"))
+    device = daemon.node.voting.disks.by_name.get(voter)
+    if device is not None:
+        return device.read_at is not None and now - device.read_at <= _DEVICE_SILENT_FRACTION * timeout_s
+    return voter == daemon.name or any(now - at <= timeout_s for at in daemon.node.last_heard_by_link(voter).values())
+
+
+def _has_valid_store(daemon: QuorumContext, voter: str) -> bool:
+    """Return False if the voter is known to have lost the data that it has stored."""
+    voting = daemon.node.voting
+    ledger = daemon.node.ledger
+    if voter == daemon.name and voting.roll.distrust:
+        return False
+    seen = voting.store_id if voter == daemon.name else voting.store_ids.by_voter.get(voter)
+    return not seen or (seen != ledger.distrusted.get(voter) and voters.is_valid_store(ledger.voters[voter], seen))
+
+
+def list_missing_votes(daemon: QuorumContext) -> list[str]:
+    """Return the voters whose votes a node without a leader cannot get."""
+    if daemon.node.leader is not None or daemon.rollout.exclusion_reason:
+        return []
+    return [
+        name for name in daemon.node.ledger.voters if not (_is_heard(daemon, name) and _has_valid_store(daemon, name))
+    ]
 
 
 def _explain_missing_votes(daemon: QuorumContext) -> str:
     votes = daemon.node.ledger.voters
-    silent = [name for name in votes if name in daemon.cluster.nodes and not _is_heard(daemon, name)]
-    if not silent:
+    missing = list_missing_votes(daemon)
+    invalid = [name for name in missing if _is_heard(daemon, name)]
+    nodes = [name for name in missing if name in daemon.cluster.nodes and name not in invalid]
+    devices = [name for name in missing if name not in nodes and name not in invalid]
+    if not missing or (not nodes and len(votes) - len(missing) >= voters.majority(votes)):
         return ""
+    reasons = []
+    if nodes:
+        reasons.append(msg("there is no heartbeat from {nodes}", nodes=", ".join(nodes)))
+    if devices:
+        names = (_DEVICE_NAMES.get(_voter_kind(daemon, name), "{name}").format(name=name) for name in devices)
+        reasons.append(msg("there is no answer from {devices}", devices=join(", ", names)))
+    if invalid:
+        reasons.append(msg("the vote of {voters} does not count", voters=", ".join(invalid)))
     return msg(
-        "a leader needs {majority} of {count} votes, but there is no heartbeat from {silent}",
+        "a leader needs {majority} of {count} votes, but {reasons}",
         majority=voters.majority(votes),
         count=len(votes),
-        silent=", ".join(silent),
+        reasons=join(msg(", and "), reasons),
     )
 
 
@@ -244,7 +283,8 @@ def _voter_state(
     if leader is None and name in daemon.cluster.nodes and ledger_store_id != voters.NO_STORE:
         return (True, msg("answers")) if _is_heard(daemon, name) else (False, msg("silent"))
     if leader is None:
-        return False, msg("unknown: no leader")
+        # A device that answers may give its vote to a leader that this node cannot hear.
+        return False, msg("unknown: no leader") if _is_heard(daemon, name) else msg("silent")
     if ledger_store_id == voters.NO_STORE or heard is None:
         return False, msg("has not answered yet")
     is_responding = heard[0] <= daemon.cluster.timing.timeout_s

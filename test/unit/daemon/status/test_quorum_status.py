@@ -20,7 +20,13 @@ STORE_ID = "0b61f0a47c1e9d52"
 
 
 def quorum_reply(
-    distrusted: bool = False, of: str = "", silent: str = "", version: int = 0, current: bool = True, outside: str = ""
+    distrusted: bool = False,
+    of: str = "",
+    silent: str = "",
+    version: int = 0,
+    current: bool = True,
+    outside: str = "",
+    hung: tuple[str, ...] = (),
 ) -> dict[str, Any]:
     lives = dict.fromkeys(NAMES, STORE_ID)
     ledger = Ledger(version, voters=lives, distrusted=lives if distrusted else {})
@@ -29,6 +35,9 @@ def quorum_reply(
         store_id=STORE_ID,
         store_ids=SimpleNamespace(by_voter=dict.fromkeys(NAMES, STORE_ID)),
         roll=SimpleNamespace(has_vote=True, distrust=of),
+        disks=SimpleNamespace(
+            by_name={name: SimpleNamespace(read_at=50.0 if name in hung else 99.9) for name in (*DEVICES, "old")}
+        ),
         alone=SimpleNamespace(has_current_timeout=current),
         arbiter=SimpleNamespace(other="n2", absent=False),
     )
@@ -62,6 +71,21 @@ def test_new_cluster_names_the_voters_that_it_waits_for() -> None:
 def test_cluster_without_quorum_names_the_missing_nodes() -> None:
     waits = quorum_reply(version=3, silent="n2")["waits"]
     assert waits == "a leader needs 4 of 7 votes, but there is no heartbeat from n2"
+
+
+def test_cluster_without_quorum_names_the_missing_devices_too() -> None:
+    reply = quorum_reply(version=3, silent="n2", hung=("disk1", "w1"))
+    assert reply["waits"].endswith("no heartbeat from n2, and there is no answer from disk disk1, witness w1")
+    assert [name for name, voter in reply["holders"].items() if voter["state"] == "silent"] == ["disk1", "n2", "w1"]
+
+
+def test_a_device_that_the_majority_does_not_need_does_not_explain_an_election() -> None:
+    assert quorum_reply(version=3, hung=("disk1",))["waits"] == ""
+    assert "disk1" in quorum_reply(version=3, hung=(*DEVICES, "old"))["waits"]
+
+
+def test_a_vote_that_does_not_count_is_missing() -> None:
+    assert quorum_reply(version=3, silent="n2", of="lost data")["waits"].endswith("the vote of n1 does not count")
 
 
 def test_removed_host_does_not_report_the_other_nodes_as_down() -> None:
