@@ -6,6 +6,7 @@ import sys
 from sundog import resource, runtime
 from sundog.config.load import parse
 from sundog.core.ledger.ledger import GroupEntry
+from virtual.alerts import Mailbox
 from virtual.devices import QuorumDevice
 from virtual.host_calls import redirect_host_calls
 from virtual.invariants import Invariants
@@ -31,6 +32,7 @@ class VirtualCluster:
         self.scheduler = self.network.scheduler
         self.trace = []
         self.devices = {}
+        self.mailbox = Mailbox()
         self.fencers = {}  # by node: the process that last switched it off
         self.machines = []
         runtime.current().clusters.append(self)

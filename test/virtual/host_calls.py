@@ -19,7 +19,7 @@ from sundog.monitord.health_state import INSPECT, UNKNOWN, ProbeResult
 from sundog.monitord.probe import ProbeOutcome
 from sundog.net.tcp.certificate import create_certificate
 from sundog.system.run import CommandResult
-from virtual import threads
+from virtual import alerts, threads
 from virtual.devices import PowerSwitch, VirtualDeviceClient
 from virtual.resources import Task, VirtualType
 
@@ -96,6 +96,11 @@ _REPLACEMENTS = {
     "socket.socket.connect": _refuse_real_socket,
     "socket.socket.connect_ex": _refuse_real_socket,
     "socket.socket.sendto": _refuse_real_socket,
+    "sundog.alert.send": alerts.deliver,
+    "sundog.alertd.dispatcher.threading": SimpleNamespace(Event=threads.Event),
+    "sundog.alertd.main.SingleInstanceLock": lambda *_: SimpleNamespace(close=_nothing),
+    "sundog.alertd.main.os": SimpleNamespace(**{**vars(os), "getppid": alerts.find_parent}),
+    "sundog.alertd.main.spawner": SimpleNamespace(prepare=_nothing),
     "sundog.cli.apply.install": lambda source, files, into: install(source, files, _on_machine(into)),
     "sundog.cli.apply.is_installed": lambda cluster, into: is_installed(cluster, _on_machine(into)),
     "sundog.control.audit_user_name.os": SimpleNamespace(geteuid=lambda: 0, getlogin=lambda: "root", environ={}),
@@ -113,7 +118,7 @@ _REPLACEMENTS = {
     "sundog.daemon.quorum.worker_manager.create_client": _create_quorum_client,
     "sundog.method.load_type": lambda name: VirtualType(_machine(), runtime.current().unit),
     "sundog.method_server.starter.is_available": lambda: False,
-    "sundog.monitord.loop.AlertdSupervisor": lambda: SimpleNamespace(tick=_nothing),
+    "sundog.monitord.loop.AlertdSupervisor": alerts.VirtualSupervisor,
     "sundog.monitord.loop.os": SimpleNamespace(write=_nothing, getppid=_nothing),  # the keepalives for its supervisor
     "sundog.monitord.loop.run_check": _run_check,
     "sundog.monitord.loop.spawner": SimpleNamespace(enable=_nothing, prepare=_nothing),

@@ -8,7 +8,7 @@ import os
 import sys
 from typing import Any, Callable, Optional
 
-from sundog import alert
+from sundog import alert, runtime
 from sundog.alertd.dispatcher import AlertDispatcher
 from sundog.alertd.messages import is_wanted_by as is_wanted_by
 from sundog.alertd.queue import QUEUE_DIRECTORY
@@ -78,7 +78,8 @@ def run_alertd(
             sys.exit(1)  # The alertd of an earlier monitord is about to exit, and monitord retries.
         except OSError:
             pass  # The disk is full. Continue, because that needs an alert too.
-        dispatcher = AlertDispatcher(var, in_force, Control(control, ANSWER_S, message_ids=True))
+        coordinator = Control(control, ANSWER_S, message_ids=True)
+        dispatcher = AlertDispatcher(var, in_force, coordinator, runtime.current().time, runtime.current().monotonic)
         while (cluster := in_force()) is not None and cluster.alerts and os.getppid() == parent:
             _prepare_spawner(cluster)
             dispatcher.woken.clear()

@@ -10,6 +10,7 @@ import re
 from dataclasses import dataclass
 from typing import Any, Mapping, Optional
 
+from sundog import runtime
 from sundog.alert import STATE, Message
 from sundog.alertd import rate_limit
 from sundog.alertd.clock import SteadyClock
@@ -144,7 +145,7 @@ def summarize_queue(folder: str, alerts: Mapping[str, Alert]) -> list[dict[str, 
 
     `keys` identifies the messages.
     """
-    now = SteadyClock(folder).now()
+    now = SteadyClock(folder, runtime.current().monotonic).now()
     queue = AlertQueue(folder, now)
     rows = []
     for name, config in alerts.items():

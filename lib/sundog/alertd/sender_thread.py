@@ -4,7 +4,7 @@ import threading
 from collections import deque
 from typing import Callable, NamedTuple, Optional, Sequence
 
-from sundog import alert
+from sundog import alert, runtime
 from sundog.alert import Message
 from sundog.config.model import Alert
 from sundog.errors import NoThread
@@ -70,9 +70,8 @@ class SenderThread:
         """Send in order until one fails. `fallback` is tried if the first fails."""
         self._attempt_at = self._clock()
         self._is_done = False
-        self._thread = threading.Thread(target=self._send, args=(config, messages, fallback), daemon=True)
         try:
-            self._thread.start()
+            self._thread = runtime.current().start_thread(lambda: self._send(config, messages, fallback), "alert")
         except RuntimeError as error:
             self._thread = None
             self._is_done = True
