@@ -91,7 +91,7 @@ RESOURCES = Family(
         "USES_METHOD_SERVER": False,  # its methods may run in the method server; method_server/method.sh must list it
         "LATE_IMPORTS": (),  # the modules that its methods often import late, and the method server in advance
         "STOP_MAY_MISS": False,  # its stop does not remove a copy that was created by hand
-        # What it means to clients (core/recovery/retries.py). An "application" serves them. So does a "container",
+        # Its role for clients (core/recovery/retries.py). An "application" serves them. So does a "container",
         # unless a resource in it has stopped. "support" does not, nor does "storage", which takes data over.
         "RECOVERY_ROLE": "application",
         # What a drill does with it (drill/steps.py): "address", "command", "database", "dataset", "other-storage",

@@ -1,28 +1,24 @@
-"""Exponential backoff that protects a running group from moves that did not help.
+"""Keeps the pause of each group whose move was aborted because the group was in use.
 
-The leader uses it for a move that was aborted because the group was in use, and for a failover after which the group
-was still unhealthy. It never delays a retry (core/recovery/retries.py). Times are seconds on the leader's clock.
+core/recovery/retries.py decides the lengths. Times are seconds on the leader's clock.
 """
 
 from typing import Iterable
 
+from sundog.core.recovery.retries import DoublingPause
+
 _FIRST_S = 600.0
-_LONGEST_S = 86400.0
 
 
 class GroupBackoff:
     """The current pause of each group. It is kept in memory only, so a new leader tries once more."""
 
     def __init__(self) -> None:
-        self._pauses: dict[str, tuple[float, float]] = {}  # group -> end and length of its pause
+        self._pauses: dict[str, DoublingPause] = {}
 
     def record_attempt(self, now: float, groups: Iterable[str], first_s: float = _FIRST_S) -> None:
-        """Record an attempt for these groups. The pause doubles with each consecutive attempt."""
         for group in groups:
-            until, before_s = self._pauses.get(group, (0.0, 0.0))
-            in_a_row = before_s and now < until + before_s
-            pause_s = min(2 * before_s, _LONGEST_S) if in_a_row else first_s
-            self._pauses[group] = now + pause_s, pause_s
+            self._pauses.setdefault(group, DoublingPause()).record_attempt(now, first_s)
 
     def forget(self, groups: Iterable[str]) -> None:
         for group in groups:
@@ -31,13 +27,10 @@ class GroupBackoff:
     def shorten(self, until: float, groups: Iterable[str]) -> None:
         """Make the pauses of these groups end no later than `until`."""
         for group in self._pauses.keys() & set(groups):
-            ends, pause_s = self._pauses[group]
-            self._pauses[group] = min(ends, until), pause_s
+            self._pauses[group].shorten(until)
 
     def has_just_ended(self, now: float, group: str) -> bool:
-        """Return whether the group's pause has ended so recently that the next attempt counts as consecutive."""
-        until, pause_s = self._pauses.get(group, (now, 0.0))
-        return until <= now < until + pause_s
+        return group in self._pauses and self._pauses[group].has_just_ended(now)
 
     def is_waiting(self, now: float, group: str) -> bool:
-        return group in self._pauses and now < self._pauses[group][0]
+        return group in self._pauses and self._pauses[group].is_waiting(now)

@@ -13,7 +13,7 @@ A replicated group whose standbys are too far behind fails over when an operator
 """
 
 from dataclasses import replace
-from typing import Container, Optional
+from typing import Optional
 
 from sundog.config.model import Group, Steps
 from sundog.core.cause import codes
@@ -75,9 +75,7 @@ def plan_consented_failover(
 
 
 def backoff_key(group: str, host_fault: bool) -> str:
-    """Return the group's key in `LeaderView.failover_backoff`. Failovers for host faults are counted separately from
-    the group's own.
-    """
+    """Return the group's key in `LeaderView.failover_backoff`. Both are unused parts of the released interface."""
     return f"{group}/host" if host_fault else group
 
 
@@ -109,26 +107,23 @@ def _decide_recovery(
         return entry  # the owner has not learned yet that the other group is serving again
     steps = failure_records.recovery_settings(group, finding.resource, finding.monitor)
     target, reason = _choose_failover_target(draft, group, entry, finding.resource, steps, nodes, host_fault)
-    if (
-        target is not None
-        and entry.is_unhealthy
-        and entry.cause.resource == finding.resource
-        and view.failover_backoff.is_waiting(view.now, backoff_key(group.name, host_fault))
-    ):
+    pause = view.retries[group.name].failover_pause(host_fault)
+    is_same_failure = entry.is_unhealthy and entry.cause.resource == finding.resource
+    if target is not None and is_same_failure and pause.is_waiting(view.now):
         target = None
         reason = msg("it was unhealthy on every node that it moved to, so each failover waits longer")
     if target is not None and action == RESET:
         reason = _check_host_reset(view, draft, group, entry, nodes)
         target = None if reason else target
     if target is not None:
-        draft.failed_over.add(backoff_key(group.name, host_fault))
+        pause.record_attempt(view.now, view.cluster.recovery.window_s)
         if report.has_served:
             view.retries[group.name].begin_outage(entry.epoch)
         return _begin_failover(entry, report, target)
     if report.outage and retries.can_retry_move(steps):
         target = _choose_retry_target(view, draft, group, nodes, report)
         if target is not None:
-            return _begin_failover(_without_failures(entry, [target]), report, target, is_retry=True)
+            return _begin_failover(failure_records.drop_for_retry(entry, [target]), report, target, is_retry=True)
     if entry.replica is not None and _lacks_only_consent(view, draft, group, nodes, action):
         reason = join(
             "; ",
@@ -162,7 +157,7 @@ def _choose_retry_target(
     view: LeaderView, draft: PlanDraft, group: Group, nodes: group_placement.NodeConditions, report: GroupReport
 ) -> Optional[str]:
     entry = draft.entry(group.name)
-    ledger = draft.ledger.with_group(group.name, _without_failures(entry, group.nodes))
+    ledger = draft.ledger.with_group(group.name, failure_records.drop_for_retry(entry, group.nodes))
     others = group_placement.other_nodes(group, nodes, ledger)
     able = [node for node in others if group_placement.objection(group, node, nodes, ledger) is None]
     if report.cause == failure_causes.HOST_FAULT and not report.has_served:
@@ -188,12 +183,6 @@ def _may_serve(view: LeaderView, draft: PlanDraft, name: str) -> bool:
     report = _owner_report(view, name, entry)
     is_down = entry.state == OFFLINE or (report is not None and report.outage == retries.DOWN)
     return not is_down and retries.has_working_part(view.cluster.groups[name], ())
-
-
-def _without_failures(entry: GroupEntry, nodes: Container[str]) -> GroupEntry:
-    """Drop the failures on these nodes, except one that keeps a host from being reset again."""
-    kept = (one for one in entry.failures if one.node not in nodes or one.cause == failure_causes.FINAL_RESET)
-    return replace(entry, failures=tuple(kept))
 
 
 def _begin_failover(entry: GroupEntry, report: GroupReport, target: str, is_retry: bool = False) -> GroupEntry:

@@ -17,7 +17,6 @@ from zlib import crc32
 
 from sundog.config.model import Cluster, Group
 from sundog.core.group import dependencies, failure_rechecks
-from sundog.core.lead import failover
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger import failure_causes, formats
 from sundog.core.ledger.failure_causes import Recheck
@@ -48,9 +47,6 @@ def update_failures(view: LeaderView, draft: PlanDraft, chosen: Ledger) -> None:
 def end_backoffs(groups: tuple[str, ...], view: LeaderView) -> None:
     """End the backoffs that the groups' failures have caused, because an operator clears those failures."""
     for name in groups:
-        view.failover_backoff.forget(
-            (failover.backoff_key(name, host_fault=False), failover.backoff_key(name, host_fault=True))
-        )
         view.retries.pop(name, None)
 
 
@@ -119,7 +115,7 @@ def _update_failure(view: LeaderView, draft: PlanDraft, chosen: Ledger, group: G
         draft.put(group.name, replace(entry, failures=failures))
     if failure.cause == failure_causes.PREFLIGHT != old.cause:
         # Preflight detects this fault, so a failover to a node that passes preflight is worthwhile.
-        view.failover_backoff.forget((failover.backoff_key(group.name, host_fault=True),))
+        view.retries[group.name].failover_pause(host_fault=True).forget()
     proof = find_evidence(failure, recheck, group, draft.ledger, view.cluster.groups)
     repairs = entry.repairs.get(failure.node, 0)
     required_s = required_evidence_s(repairs)
@@ -178,7 +174,7 @@ def _with_cause(
 def _clear_failure(view: LeaderView, draft: PlanDraft, group: str, failure: Failure, reason: str, repairs: int) -> None:
     entry = failure_records.clear_failures(draft.entry(group), failure.node)
     draft.put(group, replace(entry, repairs={**entry.repairs, failure.node: repairs}) if repairs else entry)
-    view.failover_backoff.shorten(view.now, (failover.backoff_key(group, failure.cause in failure_causes.EXPLAINED),))
+    view.retries[group].failover_pause(failure.cause in failure_causes.EXPLAINED).shorten(view.now)
     draft.effects.append(
         JournalMessage(
             "FAILURE-CLEARED",

@@ -78,7 +78,6 @@ class Leadership:
         self._learned: failure_records.FailureTimes = {}
         self.proofs = FenceTracker()
         self._in_use_backoff = GroupBackoff()
-        self._failover_backoff = GroupBackoff()
         self._retries: defaultdict[str, GroupRetries] = defaultdict(GroupRetries)
         self._operator_placed: dict[str, tuple[int, float]] = {}
         self._evidence = Stopwatch()
@@ -112,7 +111,6 @@ class Leadership:
             fork,
             self._leaving,
             self._in_use_backoff,
-            self._failover_backoff,
             retries=self._retries,
             operator_placed=self._operator_placed,
             configured_s=configured_s,
@@ -224,7 +222,6 @@ class Leadership:
         self._out += [*draft.effects, *draft.fences]
         self.proofs.record_plan(now, draft.fences, draft.confirmed, draft.ordered, draft.refuted)
         self._in_use_backoff.record_attempt(now, draft.stop_aborted)
-        self._failover_backoff.record_attempt(now, draft.failed_over, cluster.recovery.window_s)
         self.dirty = bool(draft.ordered)
         if draft.ledger.version == ledger.version:
             self._send_replies(draft.replies)

@@ -50,9 +50,7 @@ class LeaderView:
     leaving: Mapping[str, float] = field(default_factory=dict)  # node -> when it announced its shutdown
     # for groups whose graceful stop was aborted
     in_use_backoff: GroupBackoff = field(default_factory=GroupBackoff)
-    failover_backoff: GroupBackoff = field(
-        default_factory=GroupBackoff
-    )  # for groups that have failed over because they were unhealthy
+    failover_backoff: GroupBackoff = field(default_factory=GroupBackoff)  # unused; part of the released interface
     retry_backoff: GroupBackoff = field(default_factory=GroupBackoff)  # unused; part of the released interface
     #: Groups that an operator has placed: the epoch, and when this leader first saw it.
     operator_placed: dict[str, tuple[int, float]] = field(default_factory=dict)
@@ -99,9 +97,7 @@ class PlanDraft:
     refuted: dict[BootKey, str] = field(default_factory=dict)  # boots that were reported as off but are still heard
     ordered: set[BootKey] = field(default_factory=set)  # boots that an operator wants fenced
     stop_aborted: set[str] = field(default_factory=set)  # groups whose graceful stop was aborted
-    failed_over: set[str] = field(
-        default_factory=set
-    )  # groups that fail over because they are unhealthy (`failover.backoff_key`)
+    failed_over: set[str] = field(default_factory=set)  # unused; part of the released interface
     failed: set[str] = field(default_factory=set)  # unused; part of the released interface
     windows: set[str] = field(default_factory=set)  # groups whose failback window is open
     vacated: set[str] = field(default_factory=set)  # nodes that are about to be removed from the cluster

@@ -115,18 +115,17 @@ def _choose_disruptive_retry(
     view: LeaderView, draft: PlanDraft, group: Group, nodes: group_placement.NodeConditions
 ) -> Optional[ranking.NodeChoice]:
     """Return the retry that is due on a node for which other groups must stop or move, or None."""
-    failures = draft.entry(group.name).failures
-    for failure in failures:
+    entry = draft.entry(group.name)
+    for failure in entry.failures:
         steps = failure_records.recovery_settings(group, failure.resource, failure.finding.monitor)
         if failure.cause == failure_causes.FINAL_RESET or not retries.can_retry_move(steps):
             return None
     choices = {choice.node: choice for choice in ranking.list_disruptive_retries(group, nodes, draft.ledger)}
     if not choices or any(draft.entry(name).state == STARTING for name in group.rules.together):
         return None
-    order = {failure.node: position for position, failure in enumerate(failures)}
     node = view.retries[group.name].disruptive.choose_start(
         view.now,
-        sorted(choices, key=lambda one: order.get(one, -1)),
+        retries.sort_by_oldest_failure(choices, entry),
         displaces=any(choice.displaced for choice in choices.values()),
         has_working_partner=failover.has_serving_follower(view, draft, group),
     )
@@ -137,8 +136,7 @@ def _begin_disruptive_retry(
     view: LeaderView, draft: PlanDraft, group: Group, nodes: group_placement.NodeConditions, chosen: ranking.NodeChoice
 ) -> None:
     """Drop the node's failure, so that placement starts the group there once the other groups have stopped."""
-    entry = draft.entry(group.name)
-    failures = tuple(failure for failure in entry.failures if failure.node != chosen.node)
-    draft.put(group.name, replace(entry, failures=failures, target=None).with_causes(Cause(codes.RETRIED)))
+    entry = failure_records.drop_for_retry(draft.entry(group.name), [chosen.node])
+    draft.put(group.name, replace(entry, target=None).with_causes(Cause(codes.RETRIED)))
     for name, decision in scheduler.assign_group(view.cluster, nodes, draft.ledger, group, chosen).items():
         draft.put(name, _force_import_if_alone(view, draft, decision.entry))

@@ -21,7 +21,7 @@ RETURN_PATIENCE_S = 15.0
 
 
 class Contact(NamedTuple):
-    """What a node knows of a neighbour from which it expects answers."""
+    """The state of a neighbour from which this node expects answers."""
 
     last_s: float  # since the last answer
     first_s: float  # since the first answer after the previous silence

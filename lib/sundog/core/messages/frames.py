@@ -276,7 +276,7 @@ Body = Union[
 
 @dataclass(frozen=True)
 class DiskNote:
-    """What one node of a pair tells the other through a quorum disk (core/disk_relay.py)."""
+    """A message from one node of a pair to the other, sent through a quorum disk (core/disk_relay.py)."""
 
     run: tuple[str, int]  # the writer's boot ID and incarnation
     written_at: float

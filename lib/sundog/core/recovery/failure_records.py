@@ -5,7 +5,7 @@ clock.
 """
 
 from dataclasses import replace
-from typing import Optional
+from typing import Container, Optional
 
 from sundog.config.model import Group, Resource, Steps, Watch
 from sundog.core.cause.codes import NO_CAUSE, RESOURCE_FAILED, RETRIED, Cause
@@ -145,6 +145,12 @@ def last_resort_nodes(group: Group, entry: GroupEntry) -> list[str]:
             nodes.append(failure.node)
         has_start_failed_since = has_start_failed_since or not failure.was_online
     return nodes
+
+
+def drop_for_retry(entry: GroupEntry, nodes: Container[str]) -> GroupEntry:
+    """Drop the failures on these nodes, except one that keeps a host from being reset again."""
+    kept = (one for one in entry.failures if one.node not in nodes or one.cause == failure_causes.FINAL_RESET)
+    return replace(entry, failures=tuple(kept))
 
 
 def clear_failures(entry: GroupEntry, node: str = "") -> GroupEntry:

@@ -12,14 +12,15 @@ A retry may also do harm, so there are three restrictions:
 * A limit of 0 forbids its action, and a written `final` makes both limits strict.
 * A move interrupts whatever still works. A group in which something may work gets one round at once, and the pauses
   before its further rounds keep doubling (`first_round_pause_s`). So do those before an offline group displaces
-  another, or takes a working partner along (`DisruptiveRounds`).
+  another, or takes a working partner along (`DisruptiveRounds`), and those before a failover that is possible again
+  only because the failures have expired (`GroupRetries.failover_pause`).
 * A server that starts but fails its check may only be slow, or the check may be wrong. Its pauses keep doubling.
 
 All state is in memory, and times are seconds on one node's clock. A new leader or coordinator begins with the shortest
 pause.
 """
 
-from typing import Collection, Optional, Sequence
+from typing import Collection, Iterable, Optional, Sequence
 
 from sundog.config.model import Group, Resource, Steps
 from sundog.core.ledger.ledger import GroupEntry
@@ -162,7 +163,7 @@ class _Pauses:
 
 
 class ResourceRetries:
-    """What the restarts of one resource have achieved since its group came online on this node."""
+    """The results of one resource's restarts since its group came online on this node."""
 
     def __init__(self, started_at: float = _NEVER, has_returned: bool = False) -> None:
         self.is_stopped = False  # it is known not to run
@@ -259,6 +260,38 @@ def _doubled_s(first_s: float, times: int) -> float:
     return min(first_s * 2.0 ** min(times, 20), _DAY_S)
 
 
+def sort_by_oldest_failure(nodes: Iterable[str], entry: GroupEntry) -> list[str]:
+    """Return the nodes in the order in which they are tried. Those without a failure come first."""
+    order = {failure.node: position for position, failure in enumerate(entry.failures)}
+    return sorted(nodes, key=lambda node: order.get(node, -1))
+
+
+class DoublingPause:
+    """The pause after a move of a running group. It doubles, up to a day, while one attempt follows another."""
+
+    def __init__(self) -> None:
+        self._ends_at = _NEVER
+        self._length_s = 0.0
+
+    def record_attempt(self, now: float, first_s: float) -> None:
+        is_consecutive = now < self._ends_at + self._length_s
+        self._length_s = _doubled_s(self._length_s, 1) if is_consecutive else first_s
+        self._ends_at = now + self._length_s
+
+    def forget(self) -> None:
+        self._ends_at = _NEVER
+
+    def shorten(self, until: float) -> None:
+        self._ends_at = min(self._ends_at, until)
+
+    def is_waiting(self, now: float) -> bool:
+        return now < self._ends_at
+
+    def has_just_ended(self, now: float) -> bool:
+        """Return whether the pause has ended so recently that the next attempt counts as consecutive."""
+        return self._ends_at <= now < self._ends_at + self._length_s
+
+
 class DisruptiveRounds:
     """The rounds over the nodes on which an offline group can start only if other groups stop or move.
 
@@ -306,6 +339,8 @@ class GroupRetries:
 
     def __init__(self) -> None:
         self.disruptive = DisruptiveRounds()
+        self._own_fault_pause = DoublingPause()
+        self._host_fault_pause = DoublingPause()
         self._pauses = _Pauses()
         self._first_epoch = 0  # of the current round
         self._tried: set[str] = set()
@@ -313,6 +348,10 @@ class GroupRetries:
         self._served_epoch = 0
         self._impaired_at = (0, _NEVER)  # the latest epoch in which the group needed another node, and since when
         self._repeats = 0  # the further rounds of this outage that may have interrupted something
+
+    def failover_pause(self, host_fault: bool) -> DoublingPause:
+        """Return the pause between failovers within `recovery.moves`. It never delays `choose_move`."""
+        return self._host_fault_pause if host_fault else self._own_fault_pause
 
     def begin_outage(self, epoch: int) -> None:
         """Begin anew, because the failed resource has worked in this epoch."""
@@ -361,8 +400,7 @@ class GroupRetries:
         if able and may_repeat and self._tried.issuperset(able):
             self._pauses.record_retry(now)
             self._begin_round(entry.epoch + 1)
-        order = {failure.node: position for position, failure in enumerate(entry.failures)}
-        node = min((one for one in able if one not in self._tried), key=lambda one: order.get(one, -1), default=None)
+        node = next((one for one in sort_by_oldest_failure(able, entry) if one not in self._tried), None)
         if node is not None:
             self._tried.add(node)
         return node

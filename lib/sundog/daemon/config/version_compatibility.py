@@ -14,7 +14,7 @@ from sundog.kinds import ALERTS, MONITORS, Family
 from sundog.messages import msg
 from sundog.resource import RESOURCES
 
-#: What types had before `SINCE` and `KEYS_SINCE`: a function for resources, and a constant for monitors and alerts.
+#: The predecessors of `SINCE` and `KEYS_SINCE`: a function for resources, and a constant for monitors and alerts.
 _RELEASED_HOOKS = {formats.THIRD: ("newer_keys", "NEWER_KEYS"), formats.FOURTH: ("format_4_keys", "FORMAT_4_KEYS")}
 
 
