@@ -20,7 +20,7 @@ SMF methods import this module at every start, so rarely needed modules are impo
 import os
 import sys
 from enum import Enum
-from typing import Any, Callable, Iterable, Iterator, Mapping, NamedTuple, TypeVar, get_args
+from typing import Any, Callable, Iterable, Iterator, Literal, Mapping, NamedTuple, Optional, TypeVar, get_args
 
 from sundog.errors import ConfigProblem, SundogError
 from sundog.messages import join, msg
@@ -91,11 +91,33 @@ MOVE = RecoveryAction.MOVE
 RESET = RecoveryAction.RESET
 
 
+#: The reasons why clients cannot work, which docs/reference/unavailable.md describes.
+UnavailableCode = Literal[
+    "no-commit",
+    "no-connection",
+    "read-only",
+    "no-space",
+    "not-ready",
+    "certificate",
+    "not-listening",
+    "failing",
+    "reported",
+]
+
+
+class Unavailability(NamedTuple):
+    """A check's finding that clients cannot work. It counts as an outage, and starts no recovery."""
+
+    code: UnavailableCode
+    detail: str
+
+
 class State(NamedTuple):
     """The state of a resource as observed on this host.
 
     `detail` describes the observation. `cure` is the suggested recovery action if the resource is not online. `warning`
     is something an operator should know although the resource works. `code` lets a type tell its own states apart.
+    `unavailable` is set by `as_unavailable`.
     """
 
     condition: Condition
@@ -103,6 +125,14 @@ class State(NamedTuple):
     cure: str = RESTART
     warning: str = ""
     code: str = ""
+    unavailable: Optional[Unavailability] = None
+
+    def as_unavailable(self, code: UnavailableCode, detail: str) -> "State":
+        """Return this online or unknown state with the finding that clients cannot work, and that no restart helps.
+
+        The finding is also the warning, if there is no other.
+        """
+        return self._replace(unavailable=Unavailability(code, detail), warning=self.warning or detail)
 
     def __str__(self) -> str:
         condition = _CONDITION_LABELS[self.condition]

@@ -791,10 +791,12 @@ OPERATIONS: dict[str, Operation] = {
             "question": OPTIONAL_TEXT,
             "unverified": RequestField("flag", False),
             "failing_s": RequestField("real", 0),
+            "unavailable": OPTIONAL_TEXT,
+            "unavailable_detail": OPTIONAL_TEXT,
         },
         "Reports a confirmed health state; `resource` may be a monitor. `question`: the key of the health "
         "check, from `watched`; `unverified`: the monitor is new and has had no good result; `failing_s`: "
-        "the seconds since its last good result",
+        "the seconds since it last found no fault; `unavailable`: the code of the reason why clients cannot work",
     ),
     "check-evidence": Operation(
         MONITOR,

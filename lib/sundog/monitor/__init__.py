@@ -10,7 +10,8 @@ Each file in this package is one type (sundog/kinds.py); parts/ holds shared cod
 * `TargetMissing`: the server lacks the requested object. The result is bad if the same check has been good before, and
   unknown otherwise.
 
-A type calls `call.warn` for anything that an operator should know although the service works.
+A type calls `call.warn` for anything that an operator should know although the service works. If clients cannot
+work and a restart would not help, it calls `call.report_unavailable`, or raises `CheckInconclusive` with `unavailable`.
 
 A type may define its own defaults EVERY_S, WITHIN_S, START_WAIT_S and RESTARTS, the flag COMPARED
 (daemon/monitors/peer_comparison.py), and these functions:
@@ -26,7 +27,7 @@ A type that only some platforms have names them in PLATFORMS. One that reads oth
 
 from typing import TYPE_CHECKING, Any, Callable, Mapping, Optional, Sequence
 
-from sundog import platforms
+from sundog import kinds, platforms
 from sundog.config.monitor_fields import PasswordFile
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import MONITORS, Condition, Problem, State
@@ -101,14 +102,22 @@ def ask(
             return State(Condition.FAILED, error.what, warning=call.warning)
         if again and (error.silent or overdue and isinstance(error, ResponseStalled)):
             return State(Condition.FAILED, error.what, warning=call.warning)
+        if error.unavailable is not None:
+            call.unavailable = call.unavailable or kinds.Unavailability(error.unavailable, error.what)
         if error.tells:
             call.warn(str(error))
         code = TIMED_OUT if call.is_time_up() and not error.tells else ""
-        return State(Condition.UNKNOWN, error.what, warning=call.warning, code=SILENT if error.silent else code)
+        return State(
+            Condition.UNKNOWN,
+            error.what,
+            warning=call.warning,
+            code=SILENT if error.silent else code,
+            unavailable=call.unavailable,
+        )
     except SundogError as error:  # a password file is missing or readable by others
         call.warn(str(error))
         return State(Condition.UNKNOWN, error.what, warning=call.warning)
-    return State(Condition.ONLINE, summary, warning=call.warning)
+    return State(Condition.ONLINE, summary, warning=call.warning, unavailable=call.unavailable)
 
 
 def list_unsupported(monitor: "Monitor", platform: str) -> list[Problem]:

@@ -7,10 +7,10 @@ A result obtained while monitord itself was starved of CPU never counts against 
 processes that stay stopped.
 """
 
-from typing import NamedTuple
+from typing import NamedTuple, Optional
 
 from sundog.core.messages import check_result
-from sundog.kinds import RESTART
+from sundog.kinds import RESTART, Unavailability
 from sundog.messages import msg
 from sundog.text import clean, shorten_message
 
@@ -42,7 +42,7 @@ class ProbeResult(NamedTuple):
     `starved` is true if monitord or its host stalled during the check. `settles_s` is the time after its start during
     which the resource may still be coming up. `may_hang` marks an unknown result that calls for an inspection.
     `is_load_independent` marks a result that a stall cannot have caused, so it is never `starved`.
-    `timed_out` marks a result that is not good because the time ran out.
+    `timed_out` marks a result that is not good because the time ran out. `unavailable` says why clients cannot work.
     """
 
     state: str
@@ -54,6 +54,7 @@ class ProbeResult(NamedTuple):
     may_hang: bool = False
     is_load_independent: bool = False
     timed_out: bool = False
+    unavailable: Optional[Unavailability] = None
 
 
 class HealthState(NamedTuple):

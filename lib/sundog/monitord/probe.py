@@ -119,6 +119,7 @@ def run_check(answers: CommandCache, order: CheckOrder, reserve: Optional[Connec
             state.warning,
             settles_s=settles_s,
             may_hang=state.code == STOPPED,
+            unavailable=state.unavailable,
         )
         if order.kind == SECONDARY and result.may_hang:
             result = _confirm_stopped(answers, order, result)
@@ -187,6 +188,7 @@ def _run_monitor(order: CheckOrder, reserve: Optional[ConnectionPool]) -> ProbeR
         result.warning,
         may_hang=result.code == SILENT and spec.is_own_server(resolved[-1]),
         timed_out=result.code in (SILENT, TIMED_OUT),
+        unavailable=result.unavailable,
     )
 
 

@@ -12,10 +12,11 @@ from binascii import crc32
 from typing import Any, Iterable, Mapping, NamedTuple, Optional
 
 from sundog.core.messages.check_result import CheckResult, to_request
-from sundog.kinds import RESTART
+from sundog.kinds import MONITORS, RESTART
 from sundog.messages import join, msg
 from sundog.monitor import PATIENT
 from sundog.monitord import result_history
+from sundog.monitord.availability import Availability, next_availability
 from sundog.monitord.check_order import CheckOrder, CheckSpec, parse_spec
 from sundog.monitord.health_state import (
     BAD,
@@ -64,6 +65,8 @@ EARLY_S = 0.25
 #: Checks that are spread over time share a command's result, such as the process list, for this fraction of their
 #: interval. A fault that occurs in that time is found one check later.
 SHARED_FRACTION = 0.2
+#: While clients cannot work, a check repeats after this fraction of its interval, to date the end of the outage.
+UNAVAILABLE_FRACTION = 0.25
 _NO_RETURN = ProbeResult(UNKNOWN, msg("the health check does not return"), timed_out=True)
 
 
@@ -76,6 +79,7 @@ class ScheduledCheck:
         self.spec = spec
         self.since = since
         self.health = HealthState()
+        self.availability = Availability()
         self.slowest = SlowestCheck(since)
         self.identity: Optional[Mapping[str, str]] = None
         self.identity_valid_until = float("-inf")
@@ -530,11 +534,33 @@ class CheckScheduler:
         is_undecided = item.health.state == UNKNOWN and item.health.unknown_count < UNKNOWN_LIMIT
         if is_undecided and probe_result.may_hang and not (probe_result.starved or is_final_timeout):
             self._begin_inspection(item, now)
+        self._update_availability(item, order, now, probe_result, before.state == BAD)
         if order.after < item.urgent_at:
             self._begin_check(item, PROBE, now, item.urgent_at)
         for one in self.groups[item.group].items.values():
             if one is item or one.health.state == BAD:
                 self._report(one, now)
+
+    def _update_availability(
+        self, item: ScheduledCheck, order: CheckOrder, now: float, result: ProbeResult, was_unhealthy: bool
+    ) -> None:
+        """Count the result's evidence that the group's clients cannot work, and schedule the next try."""
+        if not item.group or item.health.state == BAD or (order.kind == SECONDARY and not item.spec.is_monitor):
+            return
+        if not item.has_been_good and (item.is_new_monitor or self._is_starting(item, order, now, result)):
+            return
+        if result.state == BAD and item.spec.is_monitor and MONITORS.hook(item.spec.type, "COMPARED"):
+            return  # only the other nodes can show that the fault is not in the monitor's target
+        tries = 1 if was_unhealthy else item.spec.tries  # an outage that continues needs no confirmation
+        pause_s = min(CONFIRM_DELAY_S, item.spec.every_s)
+        item.availability = next_availability(item.availability, result, now, tries, pause_s)
+        if result.unavailable is None or item.health.next_check == CONFIRM:
+            return
+        at = item.availability.next_try_at
+        if item.availability.confirmed is not None:
+            at = now + UNAVAILABLE_FRACTION * item.spec.every_s
+        if at < item.wake_at:
+            self._schedule(item, at)
 
     def _excuse_failure(self, item: ScheduledCheck, order: CheckOrder, now: float, result: ProbeResult) -> ProbeResult:
         """Return the result as merely unknown if the monitor is unverified, or the resource may still be starting."""
@@ -591,6 +617,10 @@ class CheckScheduler:
         health = item.health
         if health.state == UNCHECKED:
             return
+        availability = item.availability
+        is_in_doubt = availability.tries_used > 0 and availability.confirmed is None
+        if health.state == GOOD and is_in_doubt and (item.reported is None or item.reported.state != GOOD):
+            return  # the coordinator would take a good result as the end of an outage
         state = health.state
         description = health.text
         if state == BAD:
@@ -617,6 +647,7 @@ class CheckScheduler:
                 description=description,
             )
         warnings = [text for text in (health.warning or item.unknown_warning, late) if text]
+        unavailable = None if state == BAD else availability.confirmed
         result = CheckResult(
             state,
             clean_text(description),
@@ -625,10 +656,11 @@ class CheckScheduler:
             dict(item.identity or {}),
             item.spec.question,
             unverified=item.is_new_monitor and not item.has_been_good,
+            unavailable=unavailable._replace(detail=clean_text(unavailable.detail)) if unavailable else None,
         )
         if result != item.reported:
             item.reported = result
-            failing_s = now - max(item.good_at, item.since)
+            failing_s = now - max(availability.available_at if unavailable else item.good_at, item.since)
             self.reports.append(to_request(result, item.group, self.groups[item.group].epoch, item.resource, failing_s))
 
     def _check_dependencies_first(self, item: ScheduledCheck, needed: Iterable[ScheduledCheck], now: float) -> str:

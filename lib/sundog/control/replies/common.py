@@ -54,6 +54,13 @@ class StateCause(TypedDict):
     detail: NotRequired[Annotated[str, "Text for people, often from an operator or a command."]]
 
 
+class UnavailableStatus(TypedDict):
+    """The reason why clients cannot work, although no recovery starts."""
+
+    code: Annotated[str, "The kind of reason, such as `no-commit` or `no-space`."]
+    detail: Annotated[str, "The check's diagnosis, for people."]
+
+
 class CheckStatus(TypedDict):
     """The health state of one resource or monitor."""
 
@@ -63,6 +70,7 @@ class CheckStatus(TypedDict):
     age_s: NotRequired[Annotated[Optional[float], "Seconds since the last completed check; null before the first."]]
     warning: NotRequired[Annotated[str, "A warning that causes no recovery action."]]
     unverified: NotRequired[Annotated[bool, "True for a new monitor that has had no good result yet."]]
+    unavailable: NotRequired[Annotated[UnavailableStatus, "Present while the check finds that clients cannot work."]]
 
 
 class MonitorStatus(CheckStatus):

@@ -5,9 +5,9 @@ upgrade, so the keys of that request are fixed.
 """
 
 from dataclasses import field
-from typing import Any, Mapping
+from typing import Any, Mapping, Optional
 
-from sundog.kinds import RESTART, RecoveryAction
+from sundog.kinds import RESTART, RecoveryAction, Unavailability
 from sundog.records import dataclass
 
 GOOD = "good"
@@ -26,6 +26,7 @@ class CheckResult:
     identities: Mapping[str, str] = field(default_factory=dict)  # the resource's identity: "pool tank" -> GUID
     definition_key: str = ""  # the key of the monitor's definition (monitord/check_fingerprints.py)
     unverified: bool = False  # a new monitor that has had no good result, and so starts no recovery yet
+    unavailable: Optional[Unavailability] = None  # clients cannot work, although the state is good or unknown
 
     @property
     def warning_key(self) -> str:
@@ -39,7 +40,7 @@ def failed_check(reason: str, action: str = RESTART) -> CheckResult:
 
 
 def to_request(result: CheckResult, group: str, epoch: int, resource: str, failing_s: float) -> dict[str, Any]:
-    """Return the `found` request for a result. `failing_s` is the time since the check was last good."""
+    """Return the `found` request for a result. `failing_s` is the time since the check last found no fault."""
     request: dict[str, Any] = {
         "op": "found",
         "group": group,
@@ -55,7 +56,9 @@ def to_request(result: CheckResult, group: str, epoch: int, resource: str, faili
         request["question"] = result.definition_key
     if result.unverified:
         request["unverified"] = True
-    if result.state == BAD:
+    if result.unavailable is not None:
+        request["unavailable"], request["unavailable_detail"] = result.unavailable
+    if result.state == BAD or result.unavailable is not None:
         request["failing_s"] = round(failing_s, 3)
     return request
 
@@ -72,4 +75,5 @@ def from_request(request: Mapping[str, Any]) -> CheckResult:
         request["known"],
         request["question"],
         request["unverified"],
+        Unavailability(request["unavailable"], request["unavailable_detail"]) if request.get("unavailable") else None,
     )

@@ -12,7 +12,7 @@ from sundog.core.messages.check_result import BAD, UNKNOWN, CheckResult
 from sundog.json_types import Plain
 from sundog.kinds import MONITORS
 from sundog.method_args import encode_value, format_param
-from sundog.monitor.parts.any_all_results import combine_results
+from sundog.monitor.parts.any_all_results import combine_results, combine_unavailability
 from sundog.platforms.service_manager import ServiceManager
 from sundog.resource import by_hook, trait
 from sundog.resource.parts.smf_instances import instance_properties
@@ -31,6 +31,7 @@ def status_row(result: CheckResult, for_s: float) -> Plain:
         "for_s": round(for_s, 1),
         **({"warning": result.warning} if result.warning else {}),
         **({"unverified": True} if result.unverified else {}),
+        **({"unavailable": result.unavailable._asdict()} if result.unavailable else {}),
     }
 
 
@@ -147,15 +148,18 @@ def combined_results(
     group: str,
     result_of: Callable[[str], Optional[CheckResult]],
 ) -> dict[str, CheckResult]:
-    """Return the result of each `any` and `all` monitor. A suspended member never counts as bad."""
+    """Return the result of each `any` and `all` monitor. A suspended member never counts as bad or unavailable."""
     suspended = maintenance.suspended_parts(entries, group)
 
     def member(name: str) -> "tuple[str, str]":
         one = result_of(name)
         return (UNKNOWN, "") if one is None or (name in suspended and one.state == BAD) else (one.state, one.message)
 
-    return {
-        one.name: CheckResult(*combine_results(one, {name: member(name) for name in one.members}))
-        for one in monitors
-        if one.members
-    }
+    def combine(monitor: Monitor) -> CheckResult:
+        members = {name: member(name) for name in monitor.members}
+        counted = {name: result_of(name) for name in monitor.members if name not in suspended}
+        findings = {name: one.unavailable for name, one in counted.items() if one is not None and one.unavailable}
+        state, text = combine_results(monitor, members)
+        return CheckResult(state, text, unavailable=combine_unavailability(monitor, members, findings))
+
+    return {one.name: combine(one) for one in monitors if one.members}

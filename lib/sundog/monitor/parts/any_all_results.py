@@ -1,9 +1,9 @@
 """Computes the result of an `any` or `all` monitor from the results of its members. Pure."""
 
-from typing import Mapping
+from typing import Mapping, Optional
 
 from sundog.config.model import Monitor
-from sundog.kinds import MONITORS
+from sundog.kinds import MONITORS, Unavailability
 from sundog.messages import join, msg
 
 MemberResult = tuple[str, str]  # state and summary
@@ -21,3 +21,13 @@ def combine_results(monitor: Monitor, members: Mapping[str, MemberResult]) -> Me
         return "bad", join("; ", bad)
     good = sum(state == "good" for state, _ in members.values())
     return "good" if good >= needed else "unknown", msg("{good} of {count} are good", good=good, count=len(members))
+
+
+def combine_unavailability(
+    monitor: Monitor, members: Mapping[str, MemberResult], findings: Mapping[str, Unavailability]
+) -> Optional[Unavailability]:
+    """Return why clients cannot work, if the combination would be bad with each unavailable member counted as bad."""
+    state, text = combine_results(monitor, {**members, **{name: ("bad", one.detail) for name, one in findings.items()}})
+    if state != "bad" or combine_results(monitor, members)[0] == "bad":
+        return None
+    return Unavailability(next(iter(findings.values())).code, text)

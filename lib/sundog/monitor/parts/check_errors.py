@@ -1,10 +1,13 @@
 """The errors with which a monitor reports a bad or unknown result, and the quoting of server output in messages."""
 
-from typing import Union
+from typing import TYPE_CHECKING, Optional, Union
 
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.text import masked, printable, shorten
+
+if TYPE_CHECKING:
+    from sundog.kinds import UnavailableCode
 
 MAX_QUOTE_LENGTH = 120
 _MAX_SCANNED_LENGTH = 4096
@@ -15,16 +18,24 @@ class CheckFailed(SundogError):
 
 
 class CheckInconclusive(SundogError):
-    """The check gave no evidence of health or failure. The result is unknown.
+    """The check has not passed, but gives no reason for a restart. The result is unknown.
 
     `silent` is True if the server sent no byte at all. `tells` is True if an operator must correct the problem, which
-    is then also reported as a warning.
+    is then also reported as a warning. `unavailable` is set if the reply shows that clients cannot work either.
     """
 
-    def __init__(self, what: str, remedy: str = "", silent: bool = False, tells: bool = False) -> None:
+    def __init__(
+        self,
+        what: str,
+        remedy: str = "",
+        silent: bool = False,
+        tells: bool = False,
+        unavailable: "Optional[UnavailableCode]" = None,
+    ) -> None:
         super().__init__(what, remedy)
         self.silent = silent
         self.tells = tells
+        self.unavailable = unavailable
 
 
 class TargetMissing(CheckInconclusive):

@@ -12,6 +12,7 @@ from contextlib import suppress
 from functools import lru_cache
 from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
+from sundog import kinds
 from sundog.messages import join, msg, strerror
 from sundog.monitor.parts import name_lookup, zone_shell
 from sundog.monitor.parts.check_errors import (
@@ -34,6 +35,8 @@ EXPIRY_WARNING_S = 14 * 86400.0
 _NO_TLS = ("WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE", "PACKET_LENGTH_TOO_LONG", "UNKNOWN_PROTOCOL")
 _UNKNOWN_NAME = "TLSV1_UNRECOGNIZED_NAME"
 _WANTS_NAME = (_UNKNOWN_NAME, "TLSV1_ALERT_INTERNAL_ERROR", "SSLV3_ALERT_HANDSHAKE_FAILURE")
+#: X509_V_ERR_CERT_NOT_YET_VALID and _HAS_EXPIRED. Other errors may be due to the monitor's name or this host's CAs.
+_OUTSIDE_VALIDITY = (9, 10)
 _SNI_REMEDY = msg(
     "it may need the site's name (SNI): set 'name' of an http monitor, else use the name in 'host' or 'url'"
 )
@@ -49,6 +52,7 @@ class CheckContext:
         self._clock = clock
         self._deadline = clock() + within_s
         self._warnings: list[str] = []
+        self.unavailable: "Optional[kinds.Unavailability]" = None
         self.reserve: Optional[ConnectionPool] = None
         self.verified = False  # whether the same check has been good before
         self.variables: Mapping[str, str] = {}  # for an operator's command
@@ -62,6 +66,11 @@ class CheckContext:
 
     def warn(self, text: str) -> None:
         self._warnings.append(text)
+
+    def report_unavailable(self, code: "kinds.UnavailableCode", text: str) -> None:
+        """Warn that clients cannot work, for a reason that no restart removes. The first reason counts."""
+        self.warn(text)
+        self.unavailable = self.unavailable or kinds.Unavailability(code, text)
 
     def left_s(self, where: str, heard: bool) -> float:
         """Return the remaining time. Raises `CheckInconclusive` if none is left."""
@@ -498,11 +507,12 @@ class ServerConnection:
         except socket.timeout:
             raise self.call.unanswered(self.where, self.heard) from None
         except ssl.SSLCertVerificationError as error:
-            raise CertificateUntrusted(
-                msg(
-                    "the certificate of {where} is not trusted: {output}", where=self.where, output=error.verify_message
-                )
-            ) from None
+            text = msg(
+                "the certificate of {where} is not trusted: {output}", where=self.where, output=error.verify_message
+            )
+            if error.verify_code in _OUTSIDE_VALIDITY:
+                self.call.report_unavailable("certificate", text)
+            raise CertificateUntrusted(text) from None
         except ssl.SSLError as error:
             # Some Pythons pass OpenSSL 3's unexpected end on as a plain SSLError.
             if (
@@ -538,11 +548,13 @@ class ServerConnection:
         expires_at = read_expiry(sock.getpeercert(True) or b"")
         if expires_at is not None and expires_at - time.time() < EXPIRY_WARNING_S:
             date = time.strftime("%Y-%m-%d", time.gmtime(expires_at))
-            self.call.warn(
-                msg("the certificate of {where} expired on {date}", where=self.where, date=date)
-                if expires_at < time.time()
-                else msg("the certificate of {where} expires on {date}", where=self.where, date=date)
-            )
+            expired = msg("the certificate of {where} expired on {date}", where=self.where, date=date)
+            if expires_at >= time.time():
+                self.call.warn(msg("the certificate of {where} expires on {date}", where=self.where, date=date))
+            elif certificate == "trusted":
+                self.call.report_unavailable("certificate", expired)
+            else:
+                self.call.warn(expired)
 
 
 @lru_cache(maxsize=None)

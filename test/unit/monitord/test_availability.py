@@ -1,0 +1,110 @@
+"""How monitord confirms, dates and ends the finding that clients cannot work."""
+
+import pytest
+
+from sundog.control.operation_table import parse_request
+from sundog.core.messages.check_result import from_request
+from sundog.kinds import Unavailability
+from sundog.monitord.health_state import BAD, GOOD, UNKNOWN, ProbeResult
+from unit.monitord.test_scheduler import WELL, World, resource
+
+NO_COMMIT = ProbeResult(GOOD, "read", warning="commits wait", unavailable=Unavailability("no-commit", "commits wait"))
+FULL = ProbeResult(UNKNOWN, "full", warning="full", unavailable=Unavailability("no-connection", "full"))
+REFUSED = ProbeResult(BAD, "connection refused")
+findings = pytest.mark.parametrize("finding", [NO_COMMIT, FULL], ids=["good", "unknown"])
+
+
+class ReportLog(list):
+    """Takes the place of the scheduler's reports, and decodes each as the coordinator does."""
+
+    def __init__(self, world):
+        self.world = world
+
+    def append(self, request):
+        fields = parse_request(request)[1]
+        self.world.results.append(from_request(fields))
+        self.world.onset = self.world.now - fields["failing_s"]
+
+
+class MonitoredServer(World):
+    def __init__(self, type_name="postgresql", **settings):
+        super().__init__(sql=resource(type_name, start_wait_s=30.0, **settings))
+        self.results = []
+        self.watch.reports = ReportLog(self)
+
+    def answer(self, result, seconds):
+        """Return the confirmed finding after the server has given this result for some time."""
+        self.answers["sql"] = result
+        self.pass_s(seconds)
+        return self.results[-1].unavailable
+
+
+@findings
+def test_lasting_finding_is_dated_from_the_last_pass_and_never_becomes_bad(finding):
+    server = MonitoredServer()
+    server.answer(WELL, 60)
+    passed_at = server.looks[-1][0]
+    assert server.answer(finding, 15) == finding.unavailable
+    assert server.answer(finding, 600) == finding.unavailable
+    assert server.onset == pytest.approx(passed_at, abs=0.01)
+    assert server.answer(WELL, 2.5) is None
+    assert BAD not in {one.state for one in server.results}
+
+
+@findings
+@pytest.mark.parametrize("tries, lasts_s", [(2, 4.9), (4, 14.9)])
+def test_finding_that_ends_before_the_last_try_is_no_outage(finding, tries, lasts_s):
+    server = MonitoredServer(tries=tries)
+    for _ in range(20):
+        server.answer(WELL, 32)
+        server.answer(finding, lasts_s)
+    assert any(one.warning for one in server.results)
+    assert not any(one.unavailable for one in server.results)
+
+
+def test_timeout_keeps_the_finding_and_another_reply_ends_it():
+    server = MonitoredServer()
+    server.answer(FULL, 60)
+    assert server.answer(ProbeResult(UNKNOWN, "silent", timed_out=True), 60)
+    assert not server.answer(ProbeResult(UNKNOWN, "wrong password"), 10)
+
+
+def test_starting_server_gets_its_start_wait():
+    server = MonitoredServer()
+    assert not server.answer(FULL, 30)
+    assert server.answer(FULL, 15)
+
+
+def test_new_monitor_that_has_never_passed_causes_no_outage():
+    server = MonitoredServer()
+    server.answer(WELL, 60)
+    server.resources["sql"]["params"] = {"port": "5433"}
+    server.line()
+    assert not server.answer(FULL, 120)
+
+
+def test_no_report_looks_like_service_after_a_start_a_failure_or_a_new_coordinator():
+    server = MonitoredServer()
+    server.answer(NO_COMMIT, 20)
+    server.answer(REFUSED, 20)
+    assert server.results[-1].state == BAD
+    server.answer(NO_COMMIT, 20)
+    server.line(first=True)
+    assert server.answer(NO_COMMIT, 20)
+    assert all(bool(one.unavailable) != (one.state == BAD) for one in server.results)
+
+
+@pytest.mark.parametrize("settings", [{"tries": 20}, {"tries": 30, "retry_every_s": 10.0, "on_timeout": "confirm"}])
+def test_errors_that_recovery_tolerates_become_an_outage(settings):
+    server = MonitoredServer(**settings)
+    server.answer(WELL, 60)
+    assert not server.answer(REFUSED, 29)
+    assert server.answer(REFUSED, 21) == ("failing", "connection refused")
+    assert not server.answer(WELL, 10)
+    assert BAD not in {one.state for one in server.results}
+
+
+def test_silent_ping_target_is_no_outage():
+    server = MonitoredServer("ping", tries=20)
+    server.answer(WELL, 60)
+    assert not server.answer(REFUSED, 60)
