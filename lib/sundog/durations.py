@@ -21,13 +21,17 @@ def format_duration(seconds: float, *, smallest_count: int = 2, rounding: Callab
 
 
 def format_downtime(seconds: float) -> str:
-    """Format a duration more exactly: 2.5 s, 90 s, 12 min, 50 h 20 min."""
+    """Format a duration more exactly: 2.5 s, 90 s, 2 min 57 s, 50 h 20 min."""
     if seconds < 10:
         return format_seconds(seconds, 1)
-    if seconds < 2 * 3600:
-        return format_duration(seconds)
-    hours, minutes = divmod(int(seconds) // 60, 60)
-    return msg("{hours} h {minutes} min", hours=hours, minutes=minutes)
+    whole_s = int(seconds + 0.5)  # halves are rounded up, as in the console
+    if whole_s >= 2 * 3600:
+        hours, minutes = divmod((whole_s + 30) // 60, 60)
+        return msg("{hours} h {minutes} min", hours=hours, minutes=minutes)
+    minutes, rest_s = divmod(whole_s, 60)
+    if minutes < 2 or not rest_s:
+        return format_duration(whole_s)
+    return msg("{minutes} min {seconds} s", minutes=minutes, seconds=rest_s)
 
 
 def format_latency(seconds: float) -> str:

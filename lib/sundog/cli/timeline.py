@@ -11,7 +11,7 @@ from sundog.cli.parts import completion
 from sundog.cli.parts.cause_codes import is_unknown_operation
 from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.control.client import NoDaemon, Refused
-from sundog.durations import format_seconds
+from sundog.durations import format_downtime, format_seconds
 from sundog.incident import queries
 from sundog.incident.failover_timeline import PHASE_KINDS, GroupMove, TimelinePhase, TimelineStep, from_plain
 from sundog.incident.history_files import DIRECTORY
@@ -148,7 +148,7 @@ def format_start_time(move: GroupMove) -> str:
 def format_duration(seconds: Optional[float]) -> str:
     if seconds is None:
         return "-"
-    return format_seconds(seconds, 2) if seconds < 120 else formatting.format_age(seconds)
+    return format_seconds(seconds, 2) if seconds < 120 else format_downtime(seconds)
 
 
 def draw_bars(move: GroupMove, width: int) -> list[str]:

@@ -213,7 +213,9 @@ def test_completion_offers_replicated_groups_and_their_kept_datasets(coordinator
     assert completion.complete_kept_datasets(context, None, "tank") == [KEPT]
 
 
-@pytest.mark.parametrize("at_most_s, text", [(42, "last 42 s"), (179, "last 179 s (about 2 min)"), (None, "unknown")])
+@pytest.mark.parametrize(
+    "at_most_s, text", [(42, "last 42 s"), (179, "last 179 s (about 2 min 59 s)"), (None, "unknown")]
+)
 def test_accept_loss_states_the_bound(coordinator, sundog, at_most_s, text):  # noqa: F811
     loss = {"dataset": "tank/web", "source": "n1", "at_most_s": at_most_s}
     coordinator.answers["accept-loss"] = {"node": "n2", "stale": [], "replica": loss}

@@ -9,7 +9,7 @@ from sundog import runtime
 from sundog.cli.parts.command_context import Session
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import Control
-from sundog.durations import format_seconds
+from sundog.durations import format_downtime, format_seconds
 from sundog.messages import msg
 from sundog.terminal import formatting, replicas
 
@@ -81,7 +81,7 @@ def _describe_replica(replica: ReplicaLoss) -> str:
         )
     period = format_seconds(at_most_s, 0)
     if at_most_s >= 120:
-        period = msg("{duration} (about {age})", duration=period, age=formatting.format_age(at_most_s))
+        period = msg("{duration} (about {age})", duration=period, age=format_downtime(at_most_s))
     return msg(
         "{dataset}, which lacks at most the writes of the last {period}", dataset=replica["dataset"], period=period
     )

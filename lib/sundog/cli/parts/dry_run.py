@@ -11,7 +11,7 @@ from sundog.cli.parts import dialogue
 from sundog.cli.parts.command_context import FAILED, Session
 from sundog.cli.parts.group_request_outcome import GroupGoal
 from sundog.control.client import Control
-from sundog.durations import format_seconds
+from sundog.durations import format_downtime, format_seconds
 from sundog.errors import SundogError
 from sundog.messages import join, msg
 from sundog.terminal import formatting
@@ -28,7 +28,7 @@ _WARNING_TIMEOUT_S = 2.0
 def format_estimate(seconds: Optional[float]) -> str:
     if seconds is None:
         return msg("unknown")
-    return format_seconds(seconds, 1) if seconds < 120 else formatting.format_age(seconds)
+    return format_seconds(seconds, 1) if seconds < 120 else format_downtime(seconds)
 
 
 def show_previews(session: Session, goals: Sequence[GroupGoal]) -> None:

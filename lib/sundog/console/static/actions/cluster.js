@@ -3,7 +3,7 @@ import { callOperation } from "../base/api.js";
 import { h } from "../base/dom.js";
 import { moveTable } from "../base/forecast.js";
 import { ownerOf } from "../base/health.js";
-import { formatDuration, translate, t } from "../base/language.js";
+import { formatExactDuration, translate, t } from "../base/language.js";
 import { renderReply, banner, row, state, table } from "../base/widgets.js";
 import { openDialog, flagField } from "./dialog.js";
 import { forceField, waitForGroups, progress } from "./groups.js";
@@ -82,8 +82,8 @@ export const rehearse = (cluster) => ({
       banner("warn", `${t("Single point of failure")}: ${translate(item.fault)} (${item.groups.join(", ")})`)),
     table(t("Downtime"), [t("Group"), t("Expected downtime"), t("Worst-case downtime"), t("Cause")],
       rehearsal.groups.map((item) => row(item.group, item.group,
-        [formatDuration(item.expected_s), !item.measured && h("p.muted", t("Not measured yet"))],
-        formatDuration(item.worst_s), translate(item.worst_fault))))],
+        [formatExactDuration(item.expected_s), !item.measured && h("p.muted", t("Not measured yet"))],
+        formatExactDuration(item.worst_s), translate(item.worst_fault))))],
 });
 
 export function allow(cluster) {

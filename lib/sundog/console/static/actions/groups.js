@@ -3,7 +3,7 @@ import { callOperation, live, hasRight } from "../base/api.js";
 import { isSupported, managerOf, whyUnsupported } from "../base/capabilities.js";
 import { h } from "../base/dom.js";
 import { groupState, nodesOf, ownerOf, maintenanceOf } from "../base/health.js";
-import { formatDuration, t, translate } from "../base/language.js";
+import { formatExactDuration, t, translate } from "../base/language.js";
 import { actionMenu } from "../base/menu.js";
 import { query } from "../base/query.js";
 import { stateName } from "../base/states.js";
@@ -19,7 +19,7 @@ const FAILURE_CAUSES = ["failed", "cannot-start", "final-round-failed", "stop-ab
 export const forceField = () =>
   flagField("anyway", t("Force the stop despite blocking processes. If the stop fails, the host may be reset."));
 export const expectedDuration = (seconds) =>
-  seconds == null ? t("Not measured yet") : t("about {age}", { age: formatDuration(seconds) });
+  seconds == null ? t("Not measured yet") : t("about {age}", { age: formatExactDuration(seconds) });
 
 function forecast({ preview }) {
   if (preview.refusal) return banner("warn", translate(preview.refusal));

@@ -81,6 +81,18 @@ export function formatDuration(seconds) {
   return t("{n} ms", { n: Number((seconds * 1000).toFixed(seconds < 0.01 ? 1 : 0)) });
 }
 
+/** Formats a downtime as the commands do: 90 s, 2 min 57 s, 50 h 20 min. */
+export function formatExactDuration(seconds) {
+  if (seconds == null || seconds < 10) return formatDuration(seconds);
+  const whole = Math.round(seconds);
+  if (whole >= 7200) {
+    const minutes = Math.round(whole / 60);
+    return t("{hours} h {minutes} min", { hours: Math.floor(minutes / 60), minutes: minutes % 60 });
+  }
+  if (whole < 120 || whole % 60 === 0) return formatDuration(whole);
+  return t("{minutes} min {seconds} s", { minutes: Math.floor(whole / 60), seconds: whole % 60 });
+}
+
 export function formatBytes(count) {
   if (count == null) return "–";
   const units = ["B", "KiB", "MiB", "GiB", "TiB"];

@@ -1,6 +1,6 @@
 // The downtime and failovers of each group over 30 days, and the readiness of its standbys.
 import { h } from "../base/dom.js";
-import { formatDuration, formatTime, t, translate } from "../base/language.js";
+import { formatExactDuration, formatTime, t, translate } from "../base/language.js";
 import { query } from "../base/query.js";
 import { link } from "../base/route.js";
 import { sortableTable } from "../base/sortable.js";
@@ -17,7 +17,7 @@ function formatPercent({ percent }) {
   return percent == null ? stateName("unknown") : `${(Math.floor(percent * 1000) / 1000).toFixed(3)} %`;
 }
 
-const formatDowntime = (seconds) => seconds ? formatDuration(seconds) : t("{n} s", { n: 0 });
+const formatDowntime = (seconds) => seconds ? formatExactDuration(seconds) : t("{n} s", { n: 0 });
 const formatUnplanned = (figures) => (figures.unmeasured
   ? t("at least {age}", { age: formatDowntime(figures.unplanned_s) }) : formatDowntime(figures.unplanned_s));
 

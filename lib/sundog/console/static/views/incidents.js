@@ -1,6 +1,6 @@
 // The list of incidents, and the page of one with its cause, remedies, group outcomes, timeline and events.
 import { h } from "../base/dom.js";
-import { formatTime, formatDuration, translate, t } from "../base/language.js";
+import { formatTime, formatExactDuration, translate, t } from "../base/language.js";
 import { logExcerpt } from "../base/log-excerpt.js";
 import { query } from "../base/query.js";
 import { filter, link } from "../base/route.js";
@@ -16,7 +16,7 @@ const began = (item) =>
   h("time", item.late ? t("Before {text}", { text: formatTime(item.began) }) : formatTime(item.began));
 const downtime = (item) => Math.max(0, ...item.groups.map((group) => group.away_s)) || null;
 const formatDowntime = (seconds, outcomes) => (seconds && outcomes.some((outcome) => outcome.at_least)
-  ? t("at least {age}", { age: formatDuration(seconds) }) : formatDuration(seconds));
+  ? t("at least {age}", { age: formatExactDuration(seconds) }) : formatExactDuration(seconds));
 
 function stateLabel(item) {
   if (item.double_run) return "critical";

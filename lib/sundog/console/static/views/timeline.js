@@ -1,7 +1,7 @@
 // A bar chart of the phases of a group's failover or switchover, above earlier moves on the same scale.
 import { isSupported } from "../base/capabilities.js";
 import { h } from "../base/dom.js";
-import { formatTime, formatDuration, translate, t } from "../base/language.js";
+import { formatTime, formatExactDuration, translate, t } from "../base/language.js";
 import { query } from "../base/query.js";
 import { renderReply, card, commandLine, empty } from "../base/widgets.js";
 
@@ -13,11 +13,11 @@ function bars(move, earlier) {
   const scale = 100 / Math.max(...[move, ...earlier].map(length));
   const bar = (span, kind = span.kind) => h("i", {
     "data-phase": kind,
-    title: `${translate(span.text)}: ${formatDuration(span.took_s)}`,
+    title: `${translate(span.text)}: ${formatExactDuration(span.took_s)}`,
     style: { left: `${Math.max(span.at_s, 0) * scale}%`, width: `${span.took_s * scale}%` },
   });
   const line = (selector, label, drawn, seconds) =>
-    h(selector, h("span", label), h("div.track", drawn), h("span", formatDuration(seconds)));
+    h(selector, h("span", label), h("div.track", drawn), h("span", formatExactDuration(seconds)));
   return [
     h("p", h("strong", way(move)), ` · ${formatTime(move.begin)} · ${translate(move.why)}`),
     h("ul.bars", move.phases.map((phase) => [line("li", translate(phase.text), bar(phase), phase.took_s),
