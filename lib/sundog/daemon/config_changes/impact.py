@@ -152,18 +152,21 @@ def forecast_impacts(
         if to and not node and (reason or not owner(unchanged, name)):
             return ImpactForecast(name, START, None, to, reason or msg("{to} can run it now", to=to), durations.start_s)
         if name in extended and name in change.partial:
-            return _partial_restart(old, new, name, node, reason)
+            return _partial_restart(old, new, name, node, reason, durations)
         return ImpactForecast(name, EXTEND if name in extended else KEEP, node, node, reason)
 
     results = (item for item in map(impact, {**old.groups, **new.groups}) if item.why)
     return sorted(results, key=lambda item: ACTIONS.index(item.action))
 
 
-def _partial_restart(old: Cluster, new: Cluster, name: str, node: Optional[str], reason: str) -> ImpactForecast:
+def _partial_restart(
+    old: Cluster, new: Cluster, name: str, node: Optional[str], reason: str, durations: GroupDurations
+) -> ImpactForecast:
+    """Only whole groups are measured, so the estimate includes the resources that keep running."""
     stops = tuple(resources_to_stop(old, new, name, node))
     keeps = tuple(resource.name for resource in old.groups[name].resources if resource.name not in stops)
     starts = tuple(resource.name for resource in new.groups[name].resources if resource.name not in keeps)
-    return ImpactForecast(name, RESTART, node, node, reason, None, stops, starts, keeps)
+    return ImpactForecast(name, RESTART, node, node, reason, durations.away_s, stops, starts, keeps)
 
 
 def _with_former_sites(old: Cluster, new: Cluster, displaced: Collection[str]) -> Cluster:

@@ -48,6 +48,15 @@ def test_impact_lists_each_affected_group(old, new, expected):
     assert [(one.group, one.action, one.to, one.seconds) for one in found] == expected
 
 
+def test_a_partial_restart_is_estimated_from_the_moves_of_its_group():
+    text = OLD.replace("tank}", "tank}, server: {type: exec, start: /bin/old, needs: [data]}")
+    before = cluster(text)
+    after = cluster(text.replace("/bin/old", "/bin/new"))
+    times = {"db": GroupDurations([3], [2])}
+    (found,) = forecast_impacts(before, after, diff(before, after), stable_ledger(before), ["db"], times)
+    assert (found.keeps, found.seconds) == (("data",), 5)
+
+
 def test_durations_come_from_cluster_history():
     lines = [
         (0, "ASSIGNED", "n1"),
