@@ -97,7 +97,7 @@ def list_replicas(session: Session, groups: Sequence[str]) -> None:
       full copy         it is receiving all data
       no complete copy  the group cannot start there
       failing           replication fails, for the stated reason
-      unknown           there is no recent report
+      unknown           there is no quorum, or no recent report
 
     \b
     Examples:

@@ -16,7 +16,7 @@ from sundog.cli.parts.group_request_outcome import GroupGoal, is_online, with_ow
 from sundog.cli.parts.site_plans import rows_with
 from sundog.control.audit_user_name import current_user_label
 from sundog.language.translation import translate
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.terminal import formatting
 from sundog.terminal.vocabulary import word
 
@@ -73,22 +73,33 @@ def list_sites(session: Session) -> None:
     """
     status = session.control.status()
     running = {name: group["owner"] for name, group in status["groups"].items() if is_online(with_owner(status, group))}
+    recorded = formatting.groups_by_owner(status)
     sites: dict[str, dict[str, Any]] = {}
     for name, node in status["nodes"].items():
         if node.get("site"):
             site = sites.setdefault(node["site"], {"nodes": {}, "groups": []})
             site["nodes"][name] = node["state"]
-            site["groups"] += [group for group, owner in running.items() if owner == name]
+            if formatting.has_unknown_groups(status, name, name in recorded):
+                site.setdefault("last_known_groups", []).extend(recorded.get(name, ()))
+            else:
+                site["groups"] += [group for group, owner in running.items() if owner == name]
     rows = [
         (
             name,
             ", ".join(f"{node} ({translate(word(state))})" for node, state in site["nodes"].items()),
-            ", ".join(site["groups"]) or "-",
+            _describe_groups(site),
         )
         for name, site in sites.items()
     ]
     text = formatting.table(("SITE", "NODES", "GROUPS"), rows) if rows else msg("no sites are configured")
     session.print_result(text, {"ok": True, "sites": sites})
+
+
+def _describe_groups(site: dict[str, Any]) -> str:
+    parts = list(site["groups"])
+    if "last_known_groups" in site:
+        parts.append(formatting.describe_unknown(", ".join(site["last_known_groups"])))
+    return join(", ", parts) or "-"
 
 
 @command.command(epilog=EXITS)

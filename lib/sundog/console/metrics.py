@@ -3,6 +3,7 @@
 import asyncio
 import math
 from collections import Counter
+from datetime import datetime
 from typing import Any, Callable, Iterator, Mapping, Optional
 
 from prometheus_client.exposition import generate_latest
@@ -59,6 +60,7 @@ METRICS = {
     "replica_in_step": ("group node", "1 if the group can fail over to this standby without an operator's consent"),
     "replica_lag_seconds": ("group node", "Age of the standby's newest data; +Inf if unknown"),
     "replica_lag_bytes": ("group node", "Amount of data that the standby lacks, if known"),
+    "replica_last_round_timestamp_seconds": ("group node", "Time of the last round that the standby has reported"),
     "replica_max_loss_seconds": ("group", "The most that an automatic failover may lose"),
     "replica_standby_max_loss_seconds": ("group node", "The most that this standby may lack while it is in step"),
     "replica_paused": ("group", "1 if an operator has paused replication"),
@@ -296,6 +298,9 @@ def _replica_samples(replica: Answer) -> Samples:
         yield "replica_lag_seconds", math.inf if copy["lag_s"] is None else copy["lag_s"], group, node
         yield "replica_standby_max_loss_seconds", copy.get("max_loss_s", replica["max_loss_s"]), group, node
         yield "replica_lag_bytes", copy["lag_bytes"], group, node
+        if "last_round" in copy:
+            last_round = datetime.fromisoformat(copy["last_round"].replace("Z", "+00:00"))
+            yield "replica_last_round_timestamp_seconds", last_round.timestamp(), group, node
         if copy["full_copy"]:
             yield "replica_full_copy_sent_bytes", copy["full_copy"]["sent_bytes"], group, node
             yield "replica_full_copy_size_bytes", copy["full_copy"]["total_bytes"], group, node

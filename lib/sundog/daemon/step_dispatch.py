@@ -78,7 +78,7 @@ class StepDispatcher:
     def before_step(self, now: float, event: events.Event) -> None:
         daemon = self._daemon
         if isinstance(event, events.FrameReceived):
-            daemon.node_timestamps.record_heartbeat(event.sender, now)
+            daemon.node_timestamps.record_heartbeat(event.sender, now, daemon.node.leader is not None)
             self._history_feed.contacts.record_frame(event.sender, event.boot_id, now)
         elif isinstance(event, events.Configured):
             daemon.lan.reconfigure(event.cluster)

@@ -152,6 +152,6 @@ PROBLEM_TYPES: dict[str, ProblemType] = {
     "report-missing": ProblemType(UNKNOWN, "node", 60, "a node is up, but its health report is missing or old"),
     "monitord-hung": ProblemType(UNKNOWN, "daemon", 20, "monitord is silent, so its last results count as unknown"),
     "check-unknown": ProblemType(UNKNOWN, "check", 60, "a health check has an unknown or overdue result"),
-    "replica-unknown": ProblemType(UNKNOWN, "group", 60, "a node's replication service has not read its copy"),
+    "replica-unknown": ProblemType(UNKNOWN, "group", 60, "a node has not read its copy, or a standby has no quorum"),
     "fence-device-untested": ProblemType(UNKNOWN, "fence-device", 300, "no node has tested a fence device yet"),
 }

@@ -6,6 +6,7 @@ so lags are rounded down to one significant digit.
 
 from typing import Any, Iterable, Iterator, Mapping, Optional
 
+from sundog.core.lead import cluster_stop
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, Ledger
 from sundog.durations import format_duration
@@ -26,6 +27,7 @@ def find_node_problems(node: str, replicas: Iterable[Replica], ledger: Ledger) -
     for replica in replicas:
         if node in replica["copies"]:
             yield from _own_problems(replica, node)
+            yield from _unknown_lag_problems(replica, node, ledger)
         if node == replica["source"]:
             for standby in replica["copies"].keys() - {node}:
                 yield from _standby_problems(replica, standby, ledger)
@@ -109,6 +111,28 @@ def _own_problems(replica: Replica, node: str) -> Iterator[Problem]:
         )
 
 
+def _unknown_lag_problems(replica: Replica, node: str, ledger: Ledger) -> Iterator[Problem]:
+    """Yield the age of a standby's own copy while it has no quorum, and so no source that reports its lag."""
+    copy = replica["copies"][node]
+    if replica.get("has_quorum", True) or copy["role"] != "standby" or copy["state"] != "complete":
+        return
+    group = replica["group"]
+    yield Problem(
+        "replica-unknown",
+        group,
+        node,
+        msg(
+            "the lag of the replica of group {group} on {node} is unknown without quorum; last round: {time}",
+            group=group,
+            node=node,
+            time=copy.get("last_round", msg("unknown")),
+        ),
+        msg("see 'sundog replica list {group}'", group=group),
+        group,
+        planned=cluster_stop.is_stopped(ledger),
+    )
+
+
 def _standby_problems(replica: Replica, node: str, ledger: Ledger) -> Iterator[Problem]:
     group = replica["group"]
     copy = replica["copies"][node]
@@ -118,7 +142,7 @@ def _standby_problems(replica: Replica, node: str, ledger: Ledger) -> Iterator[P
     # A node that is down and a silent service have their own problems.
     if member is not None and member.joined and copy["cause"] and copy["cause"]["code"] != "no-service":
         yield _failure_problem(replica, node)
-    if copy["in_step"] or copy["condition"] == "following":
+    if copy["in_step"] or copy["condition"] == "following" or not replica.get("has_quorum", True):
         return
     remedy = (
         msg("run 'sundog replica resume {group}'", group=group)

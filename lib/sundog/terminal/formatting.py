@@ -225,13 +225,31 @@ def node_rows(status: ClusterStatus) -> list[Row]:
     rows: list[Row] = []
     for name, node in status["nodes"].items():
         links = ", ".join(f"{link} {translate(word(state))}" for link, state in node.get("links", {}).items()) or "-"
-        groups = " ".join(cast("ShownNode", node).get("groups", by_owner.get(name, []))) or "-"
+        groups = " ".join(cast("ShownNode", node).get("groups", by_owner.get(name, [])))
         if is_only_remembered(status):
             groups = "?"
+        elif has_unknown_groups(status, name, bool(groups)):
+            groups = describe_unknown(groups)
         mark = "*" if name == status.get("leader") else ""
         state = node.get("condition") or node["state"]
-        rows.append((name + mark, state, format_age(node.get("since_s")), links, groups))
+        lasts = (">" if node.get("earlier") else "") + format_age(node.get("since_s"))
+        rows.append((name + mark, state, lasts, links, groups or "-"))
     return rows
+
+
+def has_unknown_groups(status: ClusterStatus, node: str, is_owner: bool) -> bool:
+    """Return whether the ledger may be wrong about the groups that run on a node.
+
+    Without quorum, the replying node cannot know whether the silent nodes have moved groups among themselves.
+    """
+    is_silent = status["nodes"][node]["state"] != "up"
+    if status.get("leader") or status.get("lease_s"):
+        return is_silent and is_owner
+    return is_silent or is_owner
+
+
+def describe_unknown(last_known: str) -> str:
+    return msg("unknown (was {last_known})", last_known=last_known) if last_known else word("unknown")
 
 
 NODE_COLUMNS = ("NODE", "STATE", "FOR", "LINKS", "GROUPS")

@@ -25,6 +25,12 @@ _CONDITIONS = {
     "behind": msg("behind"),
     "no-copy": msg("no complete copy"),
 }
+_LAST_CONDITIONS = {
+    **_CONDITIONS,
+    "following": msg("up to date"),
+    "copying": msg("receiving a full copy"),
+    "failing": msg("failing"),
+}
 
 
 def format_table(replicas: Iterable[ReplicaInfo], page: Optional[TerminalSize] = None) -> str:
@@ -59,9 +65,17 @@ def describe_copy(replica: ReplicaInfo, copy: ReplicaCopyStatus) -> str:
     if condition == "source":
         state = msg("in use") if replica["active"] else msg("not in use")
         return msg("{state}; paused", state=state) if replica["paused"] else state
+    if condition == "unknown":
+        return _describe_unknown_copy(copy)
     if copy["role"] == "none" and copy["state"] == "foreign":
         return msg("not replicated yet")
     return _CONDITIONS.get(condition, word(condition))
+
+
+def _describe_unknown_copy(copy: ReplicaCopyStatus) -> str:
+    state = formatting.describe_unknown(_LAST_CONDITIONS.get(copy.get("last_condition", ""), ""))
+    time = formatting.format_clock_time(copy.get("last_round"))
+    return msg("{state}; last round {time}", state=state, time=time) if time else state
 
 
 def describe_full_copy(progress: FullCopyInfo, has_bar: bool = True) -> str:

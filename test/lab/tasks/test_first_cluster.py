@@ -32,7 +32,14 @@ def masked(text: str) -> list[str]:
     """Return the lines without colours, and with variable parts masked: code, times, leader and generated names."""
     text = re.sub(r"[^\n]*\r\x1b\[K", "", text)  # a progress line, which is erased when its step is done
     text = CODE.sub("CODE", re.sub(r"\x1b\[\d*m|\r|\*", "", text))
-    for changing in (r"(?<=Code: ).*", r"\d+(\.\d+)? s\b", r"leader n\d", r"ledger \d+", r"\d\d:\d\d:\d\d", r"/sd\w+"):
+    for changing in (
+        r"(?<=Code: ).*",
+        r">?\d+(\.\d+)? s\b",
+        r"leader n\d",
+        r"ledger \d+",
+        r"\d\d:\d\d:\d\d",
+        r"/sd\w+",
+    ):
         text = re.sub(changing, "…", text)
     return [" ".join(line.split()) for line in text.splitlines() if line.strip()]
 

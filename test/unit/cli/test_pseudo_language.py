@@ -41,7 +41,7 @@ groups:
 #: What stays in every language: paths, command lines, options, and the protocol of monitoring plugins.
 VERBATIM = re.compile(
     r"\S*/\S+|\S+\.yaml|(?:sundog|svcadm|svcs|ssh|pkg) [ -&(-:<-~]+|--[-a-z]+"
-    r"|disk:w1|^sundog:|^SUNDOG [A-Z]+|\| groups_serving.*|^\[[a-z]+\] [-a-z]+:",
+    r"|^sundog:|^SUNDOG [A-Z]+|\| groups_serving.*|^\[[a-z]+\] [-a-z]+:",
     re.MULTILINE,
 )
 #: The words of the configuration and of the usage, the operator, and the names in virtual/two_sites.py.

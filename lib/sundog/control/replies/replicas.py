@@ -69,6 +69,8 @@ class ReplicaCopyStatus(TypedDict):
     ]
     kept: Annotated[list[KeptDatasetInfo], "The datasets that this node keeps until an operator discards them."]
     age_s: Annotated[Optional[float], "The age of the node's own report (`state`, `kept`); null without one."]
+    last_condition: NotRequired[Annotated[str, "Only if `condition` is `unknown`: the last known one, if any."]]
+    last_round: NotRequired[Annotated[str, "The time of the last round that the node has reported, in UTC."]]
     manual: NotRequired[Annotated[bool, "For a standby: true if it takes over only on request."]]
     every_s: NotRequired[Annotated[float, "For a standby: the interval between its rounds."]]
     max_loss_s: NotRequired[Annotated[float, "For a standby: the most that it may lack while it is in step."]]
@@ -95,6 +97,7 @@ class ReplicaInfo(TypedDict):
     age_s: Annotated[
         Optional[float], "The age of the source's report (lags, full copies and their causes); null without one."
     ]
+    has_quorum: NotRequired[Annotated[bool, "If false, `source`, `active` and `paused` are the last known values."]]
 
 
 class ReplicasReply(Reply):

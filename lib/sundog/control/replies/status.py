@@ -15,6 +15,7 @@ class NodeLiveness(TypedDict):
     hostid: Annotated[str, "The host ID; empty if unknown."]
     links: Annotated[dict[str, str], "The state of each heartbeat link to the node; empty for the replying node."]
     since_s: Annotated[float, "Seconds in this state."]
+    earlier: NotRequired[Annotated[bool, "True if the state may have begun before the replying node joined."]]
 
 
 class NodeSoftware(TypedDict):

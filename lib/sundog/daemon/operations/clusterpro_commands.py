@@ -1,16 +1,21 @@
 """Operations that only CLUSTERPRO's commands need."""
 
+from dataclasses import replace
+
 from sundog.config.fields import quoted
 from sundog.control.operation_table import BadRequest
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.status.clusterpro_names import describe_objects
+from sundog.daemon.status.resource_settings import group_at_owner
 from sundog.messages import msg
 
 _STATUS_TIMEOUT_S = 3.0
 
 
 async def list_names(call: ClientCall) -> Answer:
-    return {"ok": True, **describe_objects(call.daemon.rollout.cluster, call.daemon.name)}
+    cluster = call.daemon.rollout.cluster
+    groups = {name: group_at_owner(cluster, call.daemon.node.ledger, name) for name in cluster.groups}
+    return {"ok": True, **describe_objects(replace(cluster, groups=groups), call.daemon.name)}
 
 
 async def gather_statuses(call: ClientCall, nodes: list[str]) -> Answer:

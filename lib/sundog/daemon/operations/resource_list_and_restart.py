@@ -23,7 +23,7 @@ from sundog.daemon.groups.state_machine_types import with_dependents
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.request_labels import describe_request
 from sundog.daemon.status.cluster_status import UnknownGroup
-from sundog.daemon.status.resource_settings import public_settings
+from sundog.daemon.status.resource_settings import group_at_owner, public_settings
 from sundog.errors import NotPermitted
 from sundog.messages import join, msg
 from sundog.system import host_speed
@@ -66,7 +66,7 @@ def _resource_rows(daemon: Daemon, group: Group, owner: Optional[str], group_sta
     rows = []
     group_is_suspended = maintenance.find_suspension(entries, group.name) is not None
     suspended = maintenance.suspended_parts(entries, group.name)
-    for resource in group.resources:
+    for resource in group_at_owner(daemon.rollout.cluster, daemon.node.ledger, group.name).resources:
         check = group_status.get("watch", {}).get(resource.name, {}) if owner else {}
         state = group_status.get("resources", {}).get(resource.name, "unknown")
         if state in _STOPPED_STATES and check.get("state") == GOOD:

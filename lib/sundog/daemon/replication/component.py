@@ -12,6 +12,7 @@ from sundog.daemon.replication import replica_status
 from sundog.daemon.replication.peer_reports import ReplicaReportExchange
 from sundog.daemon.replication.replica_status import ReplicaKnowledge
 from sundog.daemon.replication.service_bridge import ReplicationBridge
+from sundog.health.core_evidence import has_quorum
 from sundog.peer_requests import PeerClient
 
 DATASETS_FILE = "replicated-datasets"
@@ -45,6 +46,7 @@ class ReplicationComponent:
             daemon.node.ledger.groups.get(group, NEW_ENTRY),
             self.exchange.report_of,
             [name for name, member in daemon.node.ledger.members.items() if not member.joined],
+            has_quorum(daemon.node, daemon.loop.time()),
         )
 
     def statuses(self) -> dict[str, ReplicaInfo]:

@@ -21,12 +21,12 @@ def compare_copies(reports: Mapping[str, CopyReport]) -> dict[str, CopyHistoryIn
         node: {
             "order": leading if node in newest else "older",
             "was_source": report.was_source,
-            "last_round": _format_time(report.created),
-            "last_start": _format_time(report.started),
+            "last_round": format_reported_time(report.created),
+            "last_start": format_reported_time(report.started),
         }
         for node, report in complete.items()
     }
 
 
-def _format_time(seconds: int) -> Optional[str]:
+def format_reported_time(seconds: int) -> Optional[str]:
     return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(seconds)) if seconds else None

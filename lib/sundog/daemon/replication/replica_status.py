@@ -9,7 +9,7 @@ from sundog.control.replies.replicas import KeptDatasetInfo, ReplicaCopyStatus, 
 from sundog.core.ledger.ledger import OFFLINE, GroupEntry
 from sundog.core.ledger.replicas import ReplicaRecord
 from sundog.core.placement.manual_standbys import is_manual_standby
-from sundog.daemon.replication.copy_histories import compare_copies
+from sundog.daemon.replication.copy_histories import compare_copies, format_reported_time
 from sundog.daemon.replication.peer_reports import NodeReplicas
 from sundog.daemon.replication.service_bridge import SILENT_AFTER_S
 from sundog.messages import Message, msg
@@ -26,7 +26,7 @@ from sundog.replication.duties import (
 
 #: Returns a node's last message and its age, like `ReplicaReportExchange.report_of`.
 ReportLookup = Callable[[str], Optional[tuple[NodeReplicas, float]]]
-#: Nodes repeat their reports every 10 s. The lags in a source's report of this age say nothing about the present.
+#: Nodes repeat their reports every 10 s. A report of this age says nothing about the present.
 OUTDATED_AFTER_S = 30.0
 #: With a `max_loss` of 0, a standby counts as up to date while its lag exceeds `every` by no more than this.
 FOLLOWING_MARGIN_S = 30.0
@@ -39,6 +39,7 @@ class ReplicaKnowledge(NamedTuple):
     age_s: Optional[float] = None
     is_silent: bool = False
     is_damaged: bool = False
+    is_outdated: bool = False
 
     @property
     def copy(self) -> CopyReport:
@@ -61,20 +62,26 @@ def knowledge_of(group: Group, node: str, report_of: ReportLookup) -> ReplicaKno
         None if report is None else round(age_s + message.silent_s, 1),
         message.silent_s > SILENT_AFTER_S,
         group.name in message.damaged,
+        age_s > OUTDATED_AFTER_S,
     )
 
 
 def build_replica_status(
-    group: Group, entry: GroupEntry, report_of: ReportLookup, down: Collection[str] = ()
+    group: Group, entry: GroupEntry, report_of: ReportLookup, down: Collection[str] = (), has_quorum: bool = True
 ) -> ReplicaInfo:
-    """`down` has the nodes that are not in the cluster. The last lags that such a source reported are not shown."""
+    """`down` has the nodes that are not in the cluster. The last lags that such a source reported are not shown.
+
+    Without quorum, the ledger may be out of date: the group may run elsewhere, and its writes may not arrive here.
+    """
     spec = group.replica
     assert spec is not None
     record = entry.replica or ReplicaRecord(spec.dataset, spec.max_loss_s)
     source = knowledge_of(group, record.source, report_of) if record.source else ReplicaKnowledge()
     is_current = record.source not in down and source.age_s is not None and source.age_s <= OUTDATED_AFTER_S
     copies = {
-        node: _copy_status(node, spec, record, knowledge_of(group, node, report_of), source if is_current else None)
+        node: _copy_status(
+            node, spec, record, knowledge_of(group, node, report_of), source if is_current else None, has_quorum
+        )
         for node in dict.fromkeys(filter(None, (*record.copy_nodes(group.nodes), record.source)))
     }
     if entry.state == OFFLINE and (not is_current or source.copy.state is not CopyState.COMPLETE):
@@ -101,11 +108,17 @@ def build_replica_status(
         "in_step": [node for node, copy in copies.items() if copy["in_step"]],
         "copies": copies,
         "age_s": source.age_s,
+        "has_quorum": has_quorum,
     }
 
 
 def _copy_status(
-    node: str, spec: ReplicaSpec, record: ReplicaRecord, own: ReplicaKnowledge, source: Optional[ReplicaKnowledge]
+    node: str,
+    spec: ReplicaSpec,
+    record: ReplicaRecord,
+    own: ReplicaKnowledge,
+    source: Optional[ReplicaKnowledge],
+    has_quorum: bool,
 ) -> ReplicaCopyStatus:
     """`source` is None if the source has no current report."""
     standby = StandbyReport(node) if source is None else source.standby(node)
@@ -118,9 +131,7 @@ def _copy_status(
         "lag_s": None if standby.taken_at is None else round(max(-standby.taken_at, 0.0), 1),
         "lag_bytes": standby.bytes_behind,
         "full_copy": None if progress is None else {"sent_bytes": progress.sent, "total_bytes": progress.total},
-        "cause": silent_service_fault(node)
-        if own.is_silent
-        else describe_fault_on(node, own.copy.fault or standby.fault),
+        "cause": _find_cause(node, own, standby),
         "skipped_properties": describe_fault_on(node, own.copy.skipped_properties),
         "kept": [_describe_kept(kept) for kept in own.copy.kept],
         "age_s": own.age_s,
@@ -136,7 +147,27 @@ def _copy_status(
         status["every_s"] = route.every_s
         status["max_loss_s"] = route.max_loss_s
     status["condition"] = _condition(status, route, is_source_known=source is not None)
+    if last_round := format_reported_time(own.copy.created):
+        status["last_round"] = last_round
+    if status["condition"] in ("failing", "no-copy"):
+        is_confirmed = not own.is_outdated or standby.fault is not None
+    else:
+        is_confirmed = has_quorum
+    if not is_confirmed and status["condition"] != "unknown":
+        status["last_condition"] = status["condition"]
+        status.update({"condition": "unknown", "cause": None, "full_copy": None})
+    if not has_quorum:
+        status.update({"in_step": False, "lag_s": None, "lag_bytes": None})
     return status
+
+
+def _find_cause(node: str, own: ReplicaKnowledge, standby: StandbyReport) -> Optional[ReplicaFaultInfo]:
+    """Return the node's own explanation of a failure, unless only the source has a current one."""
+    if own.is_outdated and standby.fault is not None:
+        return describe_fault_on(node, standby.fault)
+    if own.is_silent:
+        return silent_service_fault(node)
+    return describe_fault_on(node, own.copy.fault or standby.fault)
 
 
 def _condition(copy: ReplicaCopyStatus, route: ReplicaRoute, is_source_known: bool) -> str:

@@ -5,7 +5,7 @@ from typing import Callable, Mapping, Optional, Protocol, cast
 
 from sundog import platforms, runtime
 from sundog.config import start_stop_timeouts
-from sundog.config.model import Group
+from sundog.config.model import Group, WitnessHolder, ZooKeeperHolder
 from sundog.control.replies.common import LayoutFailure, StateCause
 from sundog.control.replies.groups import (
     ExplanationExtras,
@@ -170,20 +170,27 @@ def _node_status(daemon: StatusContext, name: str, now: float) -> NodeLiveness:
             state = "out"
         elif daemon.node.leader not in (None, daemon.name, name):
             state = "up"
-    # The core still remembers the heartbeats on a disk that was removed.
+    # The core also records the writes that it sees on a witness or in ZooKeeper, and remembers removed disks.
+    disks = [
+        disk_heartbeats.DISK_PREFIX + device
+        for device, holder in daemon.cluster.holders.items()
+        if not isinstance(holder, (WitnessHolder, ZooKeeperHolder))
+    ]
     links = {
         link: link_health.DOWN if is_off and link_state == link_health.UP else link_state
         for link, link_state in daemon.node.link_states(now, name).items()
-        if not link.startswith(disk_heartbeats.DISK_PREFIX)
-        or link.removeprefix(disk_heartbeats.DISK_PREFIX) in daemon.cluster.holders
+        if not link.startswith(disk_heartbeats.DISK_PREFIX) or link in disks
     }
-    return {
+    liveness: NodeLiveness = {
         "state": state,
         "boot_id": boot,
         "hostid": hostid,
         "links": links,
         "since_s": daemon.node_timestamps.since_s(name, state == "up", now),
     }
+    if daemon.node_timestamps.is_lower_bound(name, state == "up"):
+        liveness["earlier"] = True
+    return liveness
 
 
 def _group_status(

@@ -1,7 +1,8 @@
 """Selects the settings of a resource that every user who sees its group may read."""
 
 from sundog.config.fields import AbsPath, Command
-from sundog.config.model import Resource
+from sundog.config.model import Cluster, Group, Resource
+from sundog.core.ledger.ledger import NEW_ENTRY, Ledger
 from sundog.text import clean
 
 #: The keys that say what a resource is. Any other key, such as `options` or `params`, may hold a password.
@@ -10,6 +11,14 @@ address pool zone dataset fmri unit agent sid listener target volumes vnic name 
 interface over vlan server port user
 """
 _MAX_LENGTH = 200
+
+
+def group_at_owner(cluster: Cluster, ledger: Ledger, name: str) -> Group:
+    """Return the group with the settings of its owner's site, or without an owner those of its first node.
+
+    A coordinator's own configuration has the settings of its own site, wherever the group runs.
+    """
+    return cluster.group_at_node(name, ledger.groups.get(name, NEW_ENTRY).owner or cluster.groups[name].nodes[0])
 
 
 def public_settings(resource: Resource) -> dict[str, str]:

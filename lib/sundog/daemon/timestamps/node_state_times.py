@@ -17,10 +17,15 @@ class NodeTimestamps:
         self.began_at = began_at
         self._up_since: dict[str, float] = {}
         self._last_seen: dict[str, float] = {}
+        self._leaderless_at = began_at
+        self._was_up_earlier: dict[str, bool] = {}
 
-    def record_heartbeat(self, name: str, now: float) -> None:
+    def record_heartbeat(self, name: str, now: float, has_leader: bool = True) -> None:
+        if not has_leader:
+            self._leaderless_at = now
         if now - self._last_seen.get(name, float("-inf")) > self.timeout_s:
             self._up_since[name] = now
+            self._was_up_earlier[name] = now - self._leaderless_at <= self.timeout_s
         self._last_seen[name] = now
 
     def recently_seen(self, now: float) -> list[str]:
@@ -33,6 +38,10 @@ class NodeTimestamps:
         """Return how long the node has been reachable (if `up`) or silent."""
         times = self._up_since if up else self._last_seen
         return round(now - times.get(name, self.began_at), 1)
+
+    def is_lower_bound(self, name: str, up: bool) -> bool:
+        """Return whether the state may be older than `since_s`, because this node found it so when it joined."""
+        return name not in self._last_seen or (up and self._was_up_earlier[name])
 
     def lost_for_s(self, name: str, now: float, ledger: Ledger, leads: bool, wait_s: float) -> float:
         """Return how long a node that the ledger has just lost has been silent.

@@ -93,7 +93,8 @@ function acceptLoss(cluster, group) {
 
 export function replicaButtons(cluster, name) {
   const { replica, state: groupState, wanted } = cluster.status.groups[name];
-  const isWaiting = groupState === "offline" && wanted === "online" && !replica.in_step.length;
+  const isWaiting = groupState === "offline" && wanted === "online" && !replica.in_step.length
+    && replica.has_quorum !== false;
   return [
     isWaiting && hasRight(cluster, "configure") && button(t("Start with data loss"), () => acceptLoss(cluster, name)),
     hasRight(cluster, "manage", name) && [

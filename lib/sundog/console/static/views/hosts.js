@@ -50,11 +50,19 @@ function votes(cluster, { quorum }) {
   ];
 }
 
+/** Returns "unknown" where `sundog node list` does. */
+function countGroups(status, node) {
+  const count = groupsOn(status, node).length;
+  const isSilent = status.nodes[node].state !== "up";
+  const isUnknown = status.leader || status.lease_s ? isSilent && count > 0 : isSilent || count > 0;
+  return isUnknown ? stateName("unknown") : count;
+}
+
 /** Sundog knows the versions and the fence devices only of its own nodes. */
 function nodeTable(cluster) {
   const { status } = cluster;
   const groupCount = (name) =>
-    h("a", { href: `${link(cluster, "groups")}?host=${encodeURIComponent(name)}` }, groupsOn(status, name).length);
+    h("a", { href: `${link(cluster, "groups")}?host=${encodeURIComponent(name)}` }, countGroups(status, name));
   const columns = [
     [t("Node"), (name) => [name, " ", nodeTag(status, name)]],
     hasSites(status) && [t("Site"), (name) => siteOf(status, name)],

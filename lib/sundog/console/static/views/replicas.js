@@ -5,6 +5,7 @@ import { formatBytes, formatDuration, formatTime, translate, t } from "../base/l
 import { query } from "../base/query.js";
 import { link } from "../base/route.js";
 import { hasSites, siteOf } from "../base/sites.js";
+import { stateName } from "../base/states.js";
 import { card, commandLine, renderReply, row, state, table } from "../base/widgets.js";
 import { drillCell, drillResult } from "./drills.js";
 
@@ -22,7 +23,11 @@ const CONDITIONS = {
 function condition(copy) {
   const isNew = copy.condition === "no-copy" && copy.role === "none" && copy.state === "foreign";
   if (isNew) return state("not replicated yet", "idle");
-  return state(...CONDITIONS[copy.condition] ?? ["unknown", "idle"]);
+  if (copy.condition in CONDITIONS) return state(...CONDITIONS[copy.condition]);
+  const [label] = CONDITIONS[copy.last_condition] ?? [];
+  return [state("unknown", "idle"),
+    label && h("span.muted", " ", t("(was {state})", { state: stateName(label) })),
+    copy.last_round && h("span.muted", " ", t("last round {time}", { time: formatTime(copy.last_round) }))];
 }
 
 const latestReplica = (cluster, name) =>
