@@ -82,6 +82,17 @@ def test_second_host_with_the_owners_name_does_not_shorten_the_wait() -> None:
     assert world.run(10).entry("web").epoch == 1 and world.resets == 0
 
 
+def test_second_host_with_the_leaders_name_waits_for_the_long_lease_when_it_is_elected() -> None:
+    world = World(1).nodes("n1", "n2", "n3").group("web", on="n1").settle().lead_elsewhere("n2")
+    assert without_standby(world, "n3").leader() == "n1"
+    world.add_machine("namesake", "n1", "hostid-namesake")
+    # The voters ignore a host that has started no more often than the member.
+    world.cut("namesake").boot("namesake").run(5).power_off("namesake").boot("namesake")
+    world.run(50).heal().cut("n1").cut("n2", "n3").boot("n3").run(30)
+    assert (world.leader(), world.entry("web").epoch, world.resets) == ("namesake", 1, 0)
+    world.run(until=lambda: world.entry("web").epoch > 1, within_s=20)
+
+
 def test_owner_outlasts_a_minute_without_a_third_node_that_only_votes() -> None:
     world = without_standby(World(1).nodes("n1", "n2", "n3").group("web", on="n1", nodes=("n1", "n2")))
     assert world.power_off("n3").run(60).boot("n3").run(20).resets == 0

@@ -160,10 +160,11 @@ class PaxosWriter:
         """Return the same time for the probes on which a long lease can rest (claim 112).
 
         A voter whose ledger has no long lease has acknowledged no such probe, however recently it has started. One
-        whose newest block is ours may have it from phase 1, and our own voter knows when we last led.
+        whose newest block is from this run's last term may have it from phase 1, and our own voter knows when that term
+        ended. The writer's name would not show this, because a second host may have led under our name.
         """
         times = [
-            self.promises[self.name].led_at if promise.newest.writer == self.name else promise.led_at
+            self.promises[self.name].led_at if promise.newest.bal == self.confirmed else promise.led_at
             for promise in self.promises.values()
             if promise.newest is not None and promise.newest.ledger is not None and promise.newest.ledger.long_leases
         ]
