@@ -3,7 +3,8 @@
     python test/model/check.py [--deep] [--record] [--jobs N] [GUARD ...]
 
 sundog.pml models the ledger, authority and leases; forced.pml models forced quorum; proof.pml models power readings and
-announced resets; long_lease.pml models the long lease of a lone owner. Debian's spin and gcc are needed.
+announced resets; long_lease.pml and inherited_lease.pml model the long lease of a lone owner; disk_relay.pml models a
+handover through the quorum disk. Debian's spin and gcc are needed.
 
 With all guards, no assertion may fail. With any one guard left out, an assertion must fail. Otherwise the exit status
 is 1, and the trail of an unexpected failure is printed. --deep explores larger instances, which takes minutes and
@@ -24,12 +25,14 @@ from pathlib import Path
 from typing import Optional
 
 MODEL = Path(__file__).with_name("sundog.pml")
-#: Instances that define FORCES use this model.
-FORCED_MODEL = Path(__file__).with_name("forced.pml")
-#: Instances that define BOOTS use this model.
-PROOF_MODEL = Path(__file__).with_name("proof.pml")
-#: Instances that define ENDINGS use this model.
-LONG_LEASE_MODEL = Path(__file__).with_name("long_lease.pml")
+#: An instance that defines one of these names uses another model.
+OTHER_MODELS = {
+    "FORCES": "forced.pml",
+    "BOOTS": "proof.pml",
+    "ENDINGS": "long_lease.pml",
+    "LEDGERS": "inherited_lease.pml",
+    "RELAY_TIMEOUT": "disk_relay.pml",
+}
 SMALL = {"L": 3, "A": 1, "DELAY": 1}
 LARGE = {"L": 4, "A": 2, "DELAY": 2}
 #: One line for each explored instance: its digest, "holds" or "fails", its number of states, and its description.
@@ -47,6 +50,9 @@ WHOLE: list[dict[str, int]] = [
     {"FORCES": 2, "BALLOTS": 1, "CHANGES": 1},
     {"BOOTS": 3},
     {"ENDINGS": 3},
+    {"LEDGERS": 3},
+    {"RELAY_TIMEOUT": 2},
+    {"RELAY_TIMEOUT": 3},
 ]
 DEEP: list[dict[str, int]] = [
     {**SMALL, "VERSIONS": 2, "CRASHES": 1, "BALLOTS": 2},
@@ -59,6 +65,8 @@ _SLOW = {**LARGE, "VERSIONS": 1, "CRASHES": 0, "BALLOTS": 2}
 _FORCED = {"FORCES": 1, "BALLOTS": 2, "CHANGES": 3}
 _PROOF = {"BOOTS": 2}
 _LONG = {"ENDINGS": 2}
+_INHERITED = {"LEDGERS": 2}
+_RELAY = {"RELAY_TIMEOUT": 2}
 
 #: For each guard: its rule, and an instance that is large enough to fail without it.
 GUARDS: dict[str, tuple[str, dict[str, int]]] = {
@@ -80,6 +88,17 @@ GUARDS: dict[str, tuple[str, dict[str, int]]] = {
     "DEADLINE_AHEAD": ("rule 5: failfast has done so before that deadline", _LONG),
     "SAME_ENDING": ("rule 5: a confirmation counts only for the ending that it names", _LONG),
     "WHOLE_WAIT": ("rule 5: without a confirmation, the long wait lasts for its own length", _LONG),
+    "OWN_BALLOT": ("rule 5: the own voter answers only for a ledger that this run has written", _INHERITED),
+    "EVERY_VOTER": ("rule 5: every voter whose ledger has a long lease counts", _INHERITED),
+    "STORED_FIRST": ("rule 5: a long grant rests on a majority that has stored the long lease", _INHERITED),
+    "VOTER_START": ("rule 5: a restarted voter reports the time since its start", _INHERITED),
+    "LAST_FRAME": ("rule 5: the long wait also counts from the owner's last frame", _INHERITED),
+    "NOTE_SEND_TIME": ("rule 3: a grant in a note counts from the heartbeat that it answers", _RELAY),
+    "NOTE_HEARD": ("rule 5: a heartbeat in a note ends the member's silence", _RELAY),
+    "READ_BACK": ("rule 1: a write to a disk counts only if the next read shows no higher ballot", _RELAY),
+    "CHOSEN_BLOCK": ("rule 7: a member takes only a chosen ledger from the leader's block", _RELAY),
+    "ECHO_RUN": ("rule 5: a note is evidence only if it echoes the reader's current run", _RELAY),
+    "ECHO_TIME": ("rule 5: that echo is younger than L", _RELAY),
     "CONFIRMED_STOP": ("rule 6: the owner has confirmed the stop", _MOVE),
     "PERMIT": ("rule 7: only the owner by the ledger may start", _MOVE),
     "BOOT_ID": ("rule 7: a permit is for one boot of the owner", _CRASH),
@@ -113,11 +132,7 @@ class Exploration:
 
 
 def model_of(defines: dict[str, int]) -> Path:
-    if "ENDINGS" in defines:
-        return LONG_LEASE_MODEL
-    if "BOOTS" in defines:
-        return PROOF_MODEL
-    return FORCED_MODEL if "FORCES" in defines else MODEL
+    return next((MODEL.with_name(file) for name, file in OTHER_MODELS.items() if name in defines), MODEL)
 
 
 def define_flags(defines: dict[str, int], without: Optional[str] = None) -> list[str]:
