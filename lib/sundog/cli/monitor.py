@@ -88,7 +88,7 @@ def list_monitors(session: Session, group: str) -> None:
             monitor["type"],
             monitor["resource"] or "-",
             monitor["node"] or "-",
-            word(monitor["state"]) + (", " + msg("frozen") if monitor["frozen"] else ""),
+            _describe_state(monitor) + (", " + msg("frozen") if monitor["frozen"] else ""),
             formatting.format_age(monitor["for_s"]),
             _format_duration(monitor["took_s"]),
             formatting.printable(monitor["said"]) or "-",
@@ -161,7 +161,7 @@ def test(session: Session, monitor: str, file: Optional[str], node: Optional[str
             msg(
                 "{monitor}: {state} after {took_s:.3f} s: {result}",
                 monitor=_monitor_label(answer),
-                state=word(answer["state"]),
+                state=_describe_state(answer),
                 took_s=answer["took_s"],
                 result=formatting.printable(answer["said"]),
             ),
@@ -178,6 +178,11 @@ def test(session: Session, monitor: str, file: Optional[str], node: Optional[str
         ],
     )
     return 0 if ok else FAILED
+
+
+def _describe_state(result: Mapping[str, Any]) -> str:
+    state = word(result["state"])
+    return msg("{state}, but clients cannot work", state=state) if "unavailable" in result else state
 
 
 def _other_owner(session: Session, group: str) -> str:

@@ -12,6 +12,7 @@ from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, ResponseStalled, quote_output
 from sundog.monitor.parts.connection import CheckContext
 from sundog.scripts.shell_line import shell_line
+from sundog.scripts.unavailable_line import find_unavailable_reason
 
 TITLE = "custom command"
 EXAMPLE = "{type: command, run: /opt/app/bin/ask --deep, user: app}"
@@ -100,4 +101,7 @@ def ask(p: Params, call: CheckContext) -> str:
         )
     if result.rc not in (p.good_statuses or (0,)):
         raise CheckFailed(msg("{summary} (status {status})", summary=summary, status=result.rc))
+    reason = find_unavailable_reason(result.said)
+    if reason:
+        call.report_unavailable("reported", reason)
     return summary

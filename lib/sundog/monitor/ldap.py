@@ -45,6 +45,7 @@ _CONFIG_ERRORS = {
 #: The server does not hold the entry. In reply to a bind, these codes mean that the user is wrong.
 _MISSING = (32, 10)
 _WANTS_TLS = (8, 13)
+_SERVER_BUSY = 51  # the two limits may be those of the monitor's user
 
 
 class LdapTlsMode(TlsMode):
@@ -144,7 +145,10 @@ def require_success(conn: ServerConnection, number: int, operation: bytes, answe
             msg("set tls to starttls or direct") if code in _WANTS_TLS else msg("correct entry, user and password_file")
         )
         raise CheckInconclusive(
-            msg("the server refuses: {reason}", reason=reason), remedy, tells=code in _CONFIG_ERRORS
+            msg("the server refuses: {reason}", reason=reason),
+            remedy,
+            tells=code in _CONFIG_ERRORS,
+            unavailable="not-ready" if code == _SERVER_BUSY else None,
         )
     if code:
         raise CheckFailed(

@@ -50,6 +50,7 @@ _ABSENT = 2
 _DENIED = 13
 _EXISTS = 17
 _NOT_DIRECTORY = 20
+_NO_SPACE = 28
 _FAILURES = {
     5: msg("I/O error"),
     6: msg("no such device"),
@@ -248,14 +249,16 @@ def check_write(params: Params, call: CheckContext, create: Callable[[], int], r
             return msg("read and write on {share} succeeded", share=params.share)
         if status not in _CONFIG_ERRORS:
             raise_for_status(status, msg("{share} cannot be written", share=params.share))
-        call.warn(
-            msg(
-                "uid {uid} cannot write {share} ({reason}), so the monitor falls back to level read",
-                uid=params.uid,
-                share=params.share,
-                reason=_CONFIG_ERRORS[status],
-            )
+        text = msg(
+            "uid {uid} cannot write {share} ({reason}), so the monitor falls back to level read",
+            uid=params.uid,
+            share=params.share,
+            reason=_CONFIG_ERRORS[status],
         )
+        if status == _NO_SPACE:  # a quota may be that of the user, and a share may be read-only for this host alone
+            call.report_unavailable("no-space", text)
+        else:
+            call.warn(text)
     return msg("read on {share} succeeded", share=params.share)
 
 

@@ -64,6 +64,8 @@ def ask(p: Params, call: CheckContext) -> str:
             )
         )
     usage = msg("pool {pool} is {full} % full", pool=p.pool, full=full)
+    if not available:
+        call.report_unavailable("no-space", usage)
     return join(", ", (apply_thresholds(call, usage, full, p.warn, p.bad), state))
 
 

@@ -9,6 +9,7 @@ from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckInconclusive
 from sundog.monitor.parts.connection import CheckContext, ServerConnection
+from sundog.monitor.parts.sql.client_errors import POSTGRESQL_IS_FULL
 from sundog.monitor.parts.sql.config_keys import (
     ConnectionKey,
     ConnectionPolicy,
@@ -131,6 +132,16 @@ class PostgreSQL(InProcessDatabase):
 
     def read(self, call: CheckContext) -> None:
         self.run(call, f"select 1 from {self.params.table or 'pg_class'} limit 1")
+        if self._is_full(call):
+            call.report_unavailable("no-connection", msg("the database has no free connection for ordinary users"))
+
+    def _is_full(self, call: CheckContext) -> bool:
+        try:
+            return bool(self.run(call, f"select 1 where {POSTGRESQL_IS_FULL}"))
+        except DatabaseError as error:
+            if error.cause is SqlErrorKind.PASSING:
+                raise
+            return False  # the user may not read the statistics
 
     def write(self, call: CheckContext) -> None:
         self.run(call, "insert into sundog_monitor values (1, now()) on conflict (id) do update set at = now()")
@@ -141,13 +152,14 @@ class PostgreSQL(InProcessDatabase):
         for setting, senders in self.run(call, SYNCHRONOUS):
             connected, required = count_synchronous_standbys(setting, senders)
             if connected < required:
-                call.warn(
+                call.report_unavailable(
+                    "no-commit",
                     msg(
                         "clients' commits wait: {connected} of {required} synchronous standbys are connected; "
                         "start a standby, or clear synchronous_standby_names",
                         connected=connected,
                         required=required,
-                    )
+                    ),
                 )
 
     def translate_error(self, error: Exception) -> SundogError:

@@ -145,7 +145,11 @@ def check_session(params: Params, call: CheckContext, user: str, session_class: 
             except CheckInconclusive as error:
                 if not error.tells:
                     raise
-                call.warn(msg("{what}, so the monitor falls back to level read", what=error.what))
+                text = msg("{what}, so the monitor falls back to level read", what=error.what)
+                if error.unavailable is None:
+                    call.warn(text)
+                else:
+                    call.report_unavailable(error.unavailable, text)
     return msg("read on {share} succeeded", share=params.share)
 
 

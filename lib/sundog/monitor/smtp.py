@@ -54,6 +54,7 @@ def ask(p: Params, call: CheckContext) -> str:
             msg("the server accepts no mail: {output}", output=quote_output(sender)),
             msg("check the space for its queue, and its log"),
             tells=True,
+            unavailable="no-space" if sender.startswith(b"452") else "not-ready",
         )
     return msg("the server responds, but accepts no mail from the monitor: {output}", output=quote_output(sender))
 

@@ -3,7 +3,7 @@
 Without `expect`, a hung server goes unnoticed, because the kernel accepts connections on its behalf.
 """
 
-from typing import Annotated, NamedTuple, Optional
+from typing import TYPE_CHECKING, Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
 from sundog.config.monitor_fields import CertificatePolicy, Port, ServerHost, TextPattern
@@ -11,8 +11,22 @@ from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, quote_output
 from sundog.monitor.parts.connection import CheckContext
 
+if TYPE_CHECKING:
+    from sundog.kinds import UnavailableCode
+
 TITLE = "any TCP server"
 EXAMPLE = "{type: tcp, port: 6379, say: PING, expect: PONG}"
+#: Redis's replies to every client. A restart would begin the loading again, or lose the data that cannot be saved.
+_REDIS_REFUSALS: "dict[bytes, UnavailableCode]" = {
+    b"-LOADING ": "not-ready",
+    b"-MASTERDOWN ": "not-ready",
+    b"-CLUSTERDOWN ": "not-ready",
+    b"-MISCONF ": "no-commit",
+    b"-NOREPLICAS ": "no-commit",
+    b"-OOM ": "no-space",
+    b"-READONLY ": "read-only",
+    b"-ERR max number of clients": "no-connection",
+}
 
 
 class Params(NamedTuple):
@@ -33,8 +47,9 @@ def ask(p: Params, call: CheckContext) -> str:
             conn.say(p.say)
         if p.expect is None:
             return msg("the server accepts connections")
+        is_expected = p.expect.fits
         try:
-            return msg("the server sent {output}", output=quote_output(conn.until(p.expect.fits)))
+            reply = conn.until(lambda received: is_expected(received) or _classify_refusal(received) is not None)
         except CheckFailed as error:
             raise CheckFailed(msg("{what}, without '{expect}'", what=error.what, expect=p.expect)) from None
         except CheckInconclusive as error:
@@ -43,3 +58,11 @@ def ask(p: Params, call: CheckContext) -> str:
                     "it sent {output}, without '{expect}'", output=quote_output(conn.rest()), expect=p.expect
                 )
             raise
+    summary = msg("the server sent {output}", output=quote_output(reply))
+    if not is_expected(reply):
+        raise CheckInconclusive(summary, tells=True, unavailable=_classify_refusal(reply))
+    return summary
+
+
+def _classify_refusal(reply: bytes) -> "Optional[UnavailableCode]":
+    return next((code for start, code in _REDIS_REFUSALS.items() if reply.startswith(start)), None)

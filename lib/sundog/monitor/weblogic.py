@@ -28,7 +28,8 @@ def ask(p: Params, call: CheckContext) -> str:
     page = get_status_page(call, p, PATH, REMEDY)
     if page.status == 503:
         raise CheckInconclusive(
-            msg("the server is starting or overloaded: {status_text}", status_text=page.status_text)
+            msg("the server is starting or overloaded: {status_text}", status_text=page.status_text),
+            unavailable="not-ready",
         )
     if page.status != 200:
         raise CheckFailed(msg("the server returns {status_text}", status_text=page.status_text))
@@ -54,6 +55,7 @@ def ask(p: Params, call: CheckContext) -> str:
             msg("the server's state is {state}", state=quote_output(state)),
             msg("resume it"),
             tells=state in ("ADMIN", "STANDBY"),
+            unavailable="not-ready",
         )
     if health != "ok":
         call.warn(msg("the server's health is {health}", health=quote_output(health)))

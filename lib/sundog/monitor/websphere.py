@@ -37,7 +37,10 @@ def ask(p: Params, call: CheckContext) -> str:
     # /health is also DOWN while an application starts or waits for its database. A restart helps in neither case.
     if is_up(p, call, "/health/live"):
         raise CheckInconclusive(
-            msg("the server is alive, but not ready"), msg("see the checks on its page /health"), tells=True
+            msg("the server is alive, but not ready"),
+            msg("see the checks on its page /health"),
+            tells=True,
+            unavailable="not-ready",
         )
     raise CheckFailed(msg("the server's liveness check is DOWN"))
 

@@ -32,7 +32,7 @@ def ask(p: Params, call: CheckContext) -> str:
     page = get_status_page(call, p, "/management?operation=attribute&name=server-state", REMEDY, basic=False)
     state = page.json()
     if page.status == 503 or state in ("starting", "stopping") or any(code in page.body for code in BOOTING):
-        raise CheckInconclusive(msg("the server is starting or stopping"))
+        raise CheckInconclusive(msg("the server is starting or stopping"), unavailable="not-ready")
     if state in ("reload-required", "restart-required"):
         call.warn(msg("the server's state is {state}", state=state))
     elif state != "running":

@@ -123,7 +123,9 @@ class ApacheServer(WebServer):
         warning = msg(
             "{title} has run out of workers; find the slow requests, or raise MaxRequestWorkers", title=self.title
         )
-        return ServerReply(ReplyKind.NOT_READY, msg("the server does not respond, because it is full"), warning)
+        return ServerReply(
+            ReplyKind.NOT_READY, msg("the server does not respond, because it is full"), warning, "no-connection"
+        )
 
 
 def _arguments(configuration: str, directive: str) -> list[str]:

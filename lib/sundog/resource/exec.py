@@ -45,6 +45,7 @@ from sundog.resource.parts.unit_processes import (
     terminate,
 )
 from sundog.scripts.shell_line import shell_line
+from sundog.scripts.unavailable_line import find_unavailable_reason
 from sundog.solaris.host import Host
 from sundog.solaris.process_contracts import STOPPED
 from sundog.system import process
@@ -553,7 +554,9 @@ def probe(host: Host, params: Params) -> State:
             + (msg(": {output}", output=output) if output else ""),
         )
     if result.rc == 0:
-        return State(Condition.ONLINE, output)
+        state = State(Condition.ONLINE, output)
+        reason = find_unavailable_reason(result.said)
+        return state.as_unavailable("reported", reason) if reason else state
     if error_class_for(result.rc) is CommandRefused:
         return State(
             Condition.OFFLINE, output or msg("the probe command exited with status {status}", status=result.rc)

@@ -236,7 +236,10 @@ def probe(host: Host, params: Params) -> State:
     try:
         return _look_up(params)
     except DnsQueryFailed as error:
-        return State(Condition.UNKNOWN, error.what)
+        if not host.check_interval_s:
+            return State(Condition.UNKNOWN, error.what)
+        # Clients may use another name server, or reach this one. Its silence here says nothing about the group.
+        return State(Condition.ONLINE, msg("its record cannot be checked"), warning=error.what)
 
 
 def _look_up(params: Params, is_urgent: bool = False) -> State:

@@ -42,7 +42,10 @@ SINCE = 3
 PLATFORMS = ("solaris", "linux")
 IN_CONTRACT = ASKS_ALONE = IS_SURVEYED = True
 
-QUERY = "select 1 from information_schema.schemata limit 1"
+QUERY = (
+    "select @@read_only, @@max_connections from information_schema.schemata limit 1; "
+    "show status like 'Threads_connected'"
+)
 CANNOT_CONNECT = 2002
 #: The files in which a server records the version of its data. MySQL 8.0 has none.
 VERSION_FILES = ("mysql_upgrade_info", "mariadb_upgrade_info", "mysql_upgrade_history")
@@ -282,7 +285,7 @@ class MySQLServer(Application):
         if result.timed_out:
             return ServerReply(ReplyKind.SILENT, msg("no response"))
         if result.ok:
-            return ServerReply(ReplyKind.ANSWERS, msg("read succeeded"))
+            return _parse_answer(result.out)
         message = quote_line(result.last_line)
         # A client that has asked for TLS reports the server's error inside one of its own.
         numbers = re.findall(r"ERROR (\d+)|: (\d{4}) - ", result.err)
@@ -298,16 +301,36 @@ class MySQLServer(Application):
         return ServerReply(ReplyKind.BROKEN, msg("its socket {socket} does not exist", socket=socket))
 
 
+def _parse_answer(output: str) -> ServerReply:
+    """Read the output of QUERY. An administrator gets one connection beyond the limit, and so sees no error."""
+    reply = ServerReply(ReplyKind.ANSWERS, msg("read succeeded"))
+    values = re.search(r"(\w+)\s+(\d+)\s+Threads_connected\s+(\d+)", output)
+    if values is None:
+        return reply
+    read_only, limit, connected = values.groups()
+    if int(connected) > int(limit):
+        warning = msg("the database has no free connection for ordinary users")
+        reply = reply._replace(warning=warning, unavailable="no-connection")
+    return reply._replace(access=read_only)
+
+
 def _classify_error(number: int, message: str) -> ServerReply:
     from sundog.monitor.mysql import CAUSES
+    from sundog.monitor.parts.sql.client_errors import classify_client_error
     from sundog.monitor.parts.sql.database_check import SqlErrorKind
 
+    unavailable = classify_client_error(f"({number})")
     if number in CAUSES[SqlErrorKind.FAILURE]:
         return ServerReply(ReplyKind.BROKEN, msg("database failure: {output}", output=message))
     if number in CAUSES[SqlErrorKind.PASSING]:
-        return ServerReply(ReplyKind.NOT_READY, msg("the server reports {output}", output=message))
+        return ServerReply(
+            ReplyKind.NOT_READY, msg("the server reports {output}", output=message), unavailable=unavailable
+        )
     return ServerReply(
-        ReplyKind.ANSWERS, msg("the server responds"), msg("the health check cannot log in: {output}", output=message)
+        ReplyKind.ANSWERS,
+        msg("the server responds"),
+        msg("the health check cannot log in: {output}", output=message),
+        unavailable,
     )
 
 

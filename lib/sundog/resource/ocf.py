@@ -24,6 +24,7 @@ from sundog.resource.parts import host_dependencies
 from sundog.resource.parts.ocf.agent import OcfAgent
 from sundog.resource.parts.ocf.exit_codes import PERMANENT_ERRORS, REFUSALS, OcfCode
 from sundog.resource.parts.ocf.meta_data import LONGEST_TIMEOUT_S, read_meta_data
+from sundog.scripts.unavailable_line import find_unavailable_reason
 from sundog.solaris.host import Host
 
 TITLE = "OCF resource agent"
@@ -106,7 +107,9 @@ def _monitor(host: Host, params: Params, timeout_s: float, after_timeout: Condit
     result = OcfAgent(params).call("monitor", timeout_s, host.check_interval_s, 0 if is_probe else params.depth)
     if result.is_success:
         warning = str(result) if result.code == OcfCode.DEGRADED else ""
-        return State(Condition.ONLINE, msg("agent {agent} reports that it runs", agent=params.agent), warning=warning)
+        state = State(Condition.ONLINE, msg("agent {agent} reports that it runs", agent=params.agent), warning=warning)
+        reason = find_unavailable_reason(result.output)
+        return state.as_unavailable("reported", reason) if reason else state
     if result.code is None:
         return State(after_timeout, str(result))
     if result.code == OcfCode.ERR_UNIMPLEMENTED:

@@ -43,6 +43,8 @@ PLATFORMS = ("solaris", "linux")
 IN_CONTRACT = ASKS_ALONE = IS_SURVEYED = True
 
 STATE_QUERY = "select 'STATE=' || status || ',' || database_role from v$instance, v$database;"
+#: SYSDBA does not get ORA-00257. Commits wait once the archiver has failed and a log switch needs it.
+ARCHIVER_QUERY = "select 'ARCHIVER=' || archiver || ',' || log_switch_wait from v$instance;"
 BACKUP_QUERY = "select 'BACKUP=' || count(*) from v$backup where status = 'ACTIVE';"
 #: ps(1) of illumos shows only this much of a command line.
 SHOWN_ARGUMENTS = 79
@@ -293,16 +295,25 @@ class OracleServer(Application):
 
     def _ask_instance(self, setup: ServerSetup, timeout_s: float) -> ServerReply:
         from sundog.monitor.oracle import CAUSES
+        from sundog.monitor.parts.sql.client_errors import classify_client_error
         from sundog.monitor.parts.sql.database_check import SqlErrorKind
 
-        result = self.shell.attempt(self._sqlplus(STATE_QUERY), setup.user, timeout_s)
+        result = self.shell.attempt(self._sqlplus(STATE_QUERY, ARCHIVER_QUERY), setup.user, timeout_s)
         if result.timed_out:
             return ServerReply(ReplyKind.SILENT, msg("no response"))
         state = re.search(r"(?m)^STATE=([A-Z ]+),([A-Z ]*[A-Z])", result.out)
         if state is not None:
             is_ready = state[1] == "OPEN" or state[2] != "PRIMARY"
             text = msg("the database is {state}, in the role {role}", state=state[1].lower(), role=state[2].lower())
-            return ServerReply(ReplyKind.ANSWERS if is_ready else ReplyKind.NOT_READY, text)
+            if not is_ready:
+                return ServerReply(ReplyKind.NOT_READY, text, unavailable="not-ready")
+            if re.search(r"(?m)^ARCHIVER=FAILED,ARCHIVE LOG", result.out):
+                warning = msg(
+                    "{title} completes no commit, because its archiver is stuck; free space for the archived logs",
+                    title=self.title,
+                )
+                return ServerReply(ReplyKind.ANSWERS, text, warning, "no-commit")
+            return ServerReply(ReplyKind.ANSWERS, text)
         error = _ORA_ERROR.search(result.said)
         number = int(error[1]) if error else 0
         message = quote_line(error[0] if error else result.last_line)
@@ -313,8 +324,13 @@ class OracleServer(Application):
                 ReplyKind.ANSWERS,
                 msg("the instance responds"),
                 msg("the health check cannot log in: {output}", output=message),
+                classify_client_error(message),
             )
-        return ServerReply(ReplyKind.NOT_READY, msg("sqlplus reports {output}", output=message))
+        return ServerReply(
+            ReplyKind.NOT_READY,
+            msg("sqlplus reports {output}", output=message),
+            unavailable=classify_client_error(message),
+        )
 
     # ---- stop
 

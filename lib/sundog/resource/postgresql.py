@@ -293,6 +293,9 @@ class PostgreSQLServer(Application):
         return read_facts(self, setup)
 
     def ask(self, setup: ServerSetup, timeout_s: float) -> ServerReply:
+        from sundog.monitor.parts.sql.client_errors import POSTGRESQL_IS_FULL, classify_client_error
+        from sundog.resource.parts.application.survey.postgresql import ACCESS_COLUMNS
+
         host = setup.settings["host"]
         unresolved = None
         if not host.startswith("/") and host != "localhost":
@@ -315,9 +318,15 @@ class PostgreSQLServer(Application):
                         return unresolved
                 timeout_s = max(timeout_s - lookup.took_s, 1)
         target = ["-h", host, "-p", setup.settings["port"], "-d", "postgres"]
-        query = self.shell.attempt([setup.settings["client"], "-XwAtc", QUERY, *target], setup.user, timeout_s)
+        statement = f"select {ACCESS_COLUMNS}, {POSTGRESQL_IS_FULL} from ({QUERY}) catalogue"
+        query = self.shell.attempt([setup.settings["client"], "-XwAtc", statement, *target], setup.user, timeout_s)
         if query.ok:
-            return ServerReply(ReplyKind.ANSWERS, msg("read succeeded"))
+            access, _, is_full = "".join(query.out.split()[-1:]).rpartition("|")
+            reply = ServerReply(ReplyKind.ANSWERS, msg("read succeeded"), access=access)
+            if is_full == "t":
+                warning = msg("the database has no free connection for ordinary users")
+                return reply._replace(warning=warning, unavailable="no-connection")
+            return reply
         if unresolved is not None:
             return unresolved
         ping_command = [setup.installation.sibling("pg_isready"), "-t", "0", *target]
@@ -335,6 +344,7 @@ class PostgreSQLServer(Application):
                 ReplyKind.ANSWERS,
                 msg("the server responds"),
                 msg("the health check cannot log in: {output}", output=message),
+                classify_client_error(first_line),
             )
         if ping.rc == REJECTING:
             return self._explain_rejection(message)
@@ -353,6 +363,7 @@ class PostgreSQLServer(Application):
         return ServerReply(
             ReplyKind.REFUSED if state == "stopping" else ReplyKind.NOT_READY,
             msg("the server reports {output}", output=message),
+            unavailable=None if state == "stopping" else "not-ready",
         )
 
 

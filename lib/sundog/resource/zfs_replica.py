@@ -176,8 +176,8 @@ def probe(host: Host, params: Params) -> State:
     mount_health = pool_mount_check.check_mounts(host.run, dataset)
     if mount_health.failure:
         return State(Condition.FAILED, mount_health.failure)
-    pool_warning = zpool_type.health_warning(host, _pool_params(params), health, bool(trouble.suspended))
-    return State(Condition.ONLINE, health, warning=join("; ", filter(None, (mount_health.warning, pool_warning))))
+    state = zpool_type.check_working_pool(host, _pool_params(params), health, bool(trouble.suspended))
+    return state._replace(warning=join("; ", filter(None, (mount_health.warning, state.warning))))
 
 
 def lost(host: Host, params: Params) -> str:

@@ -291,12 +291,17 @@ def probe(host: Host, params: Params) -> State:
     mount_health = pool_mount_check.check_mounts(host.run, params.pool)
     if mount_health.failure:
         return State(Condition.FAILED, mount_health.failure)
-    warnings = (mount_health.warning, health_warning(host, params, health, bool(trouble.suspended)))
-    return State(Condition.ONLINE, health, warning=join("; ", filter(None, warnings)))
+    state = check_working_pool(host, params, health, bool(trouble.suspended))
+    return state._replace(warning=join("; ", filter(None, (mount_health.warning, state.warning))))
 
 
 def health_warning(host: Host, params: Params, health: str, others_hang: bool) -> str:
-    """Return a warning if the pool is nearly full or degraded, or else "".
+    """Return a warning if the pool is nearly full or degraded, or else "". Kept for callers of version 0.3.0."""
+    return check_working_pool(host, params, health, others_hang).warning
+
+
+def check_working_pool(host: Host, params: Params, health: str, others_hang: bool) -> State:
+    """Return the state of a pool that works. It warns if the pool is degraded or nearly full.
 
     Usage is reported in steps, so a pool that fills up causes three warnings instead of one for each percent.
     """
@@ -314,7 +319,8 @@ def health_warning(host: Host, params: Params, health: str, others_hang: bool) -
             if percent < 100
             else msg("pool {pool} is full: free space, or add a disk", pool=params.pool)
         )
-    return join("; ", warnings)
+    state = State(Condition.ONLINE, health, warning=join("; ", warnings))
+    return state.as_unavailable("no-space", warnings[-1]) if percent >= 100 else state
 
 
 def lost(host: Host, params: Params) -> str:

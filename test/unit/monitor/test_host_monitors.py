@@ -109,6 +109,7 @@ def test_command_output_determines_the_result(prints, kind, keys, outputs, condi
     found = look(kind, **dict(pair.split("=") for pair in keys.split()))
     assert (found.condition, bool(found.warning)) == (condition, bool(warning)), found
     assert said in found.detail and warning in found.warning
+    assert bool(found.unavailable) is (kind == "pool" and warning == "100 % full")
 
 
 def test_growing_pool_warns_of_the_day_it_will_be_full(prints, monkeypatch):

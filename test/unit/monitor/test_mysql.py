@@ -38,6 +38,7 @@ def test_expired_certificate_privileges_locks_and_full_server_are_not_failures(s
         assert warns("falls back to level read")(server.look(reserve=reserve, **reader))
         assert server.look(reserve=reserve, **reader).detail == "read succeeded on the reserved connection"
         assert server.look(again=True, **reader).condition is UNKNOWN
+        assert server.look(**reader).unavailable is None
         root.query("lock tables shop.sundog_monitor write")
         assert (
             server.until(lambda found: found.detail.startswith("the database reports"), within_s=1.0).condition
@@ -61,9 +62,18 @@ def test_a_replica_that_lags_or_is_disconnected_is_a_warning(start):
         second.query("start slave")
         source.until(lambda found: not found.warning, replicas="1")
         replica.until(warns("this replica is more than 500ms behind"), lag="500ms")
+        assert replica.look().unavailable is None
 
 
 def test_root_logs_in_on_the_unix_socket_without_a_password(start):
     server = start(SERVERS["mysql"])
     found = server.look(real=server.real._replace(params={"user": "root"}), socket=f"{server.top}/socket")
     assert found.detail == "read succeeded", found
+
+
+def test_global_read_lock_stops_commits(start):
+    server = start(SERVERS["mysql"])
+    with as_root(server) as root:
+        root.query("flush tables with read lock")
+        found = server.until(lambda found: found.unavailable, within_s=2.0)
+    assert (found.condition, found.unavailable.code) == (UNKNOWN, "no-commit")

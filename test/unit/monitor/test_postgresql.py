@@ -104,6 +104,7 @@ def test_reserved_connection_is_used_when_none_is_free_and_closed_when_its_group
         reserves.follow({"db": {"epoch": 1}, "web": {"epoch": 4}})
         found = look(reserve=reserves.of("db"), **asked)
         assert found.detail == "read succeeded on the reserved connection" and "no free connection" in found.warning
+        assert found.unavailable is None  # the limit is that of the monitor's user
         found = look(again=True, **asked)
         assert found.condition is UNKNOWN and "too many connections" in found.detail
     finally:
@@ -157,15 +158,17 @@ def test_reserved_connection_survives_a_slow_login(server, sql, reserve):
     assert server.look(**asked).detail == "read succeeded on the reserved connection"
 
 
-def test_an_expired_certificate_is_a_warning(server, sql):
+def test_an_expired_certificate_stops_only_clients_that_verify_it(server, sql):
     file = expired_certificate(server.top, "postgres")
     for setting in f"ssl_cert_file = '{file}'", f"ssl_key_file = '{file}'", "ssl = on":
         sql(f"alter system set {setting}")
     sql("select pg_reload_conf()")
-    warning = server.until(certificate="trusted").warning
+    found = server.until(certificate="trusted")
+    unverified = server.look(certificate="any")
     sql("alter system reset ssl")
     sql("select pg_reload_conf()")
-    assert "not trusted" in warning and "expired on" in warning
+    assert "not trusted" in found.warning and "expired on" in found.warning
+    assert found.unavailable.code == "certificate" and unverified.unavailable is None
 
 
 def test_refused_connection_is_bad_also_in_a_zone(look, entered_zone):
@@ -281,11 +284,12 @@ def setting(server, sql):
     server.until(lambda found: found.condition is GOOD and not found.warning)
 
 
-def test_a_missing_synchronous_standby_is_a_warning(server, sql, setting):
+def test_a_missing_synchronous_standby_stops_commits(server, sql, setting):
     sql(f"create user unprivileged password '{SECRET}'")
     setting("synchronous_standby_names", "ANY 2 (second, third)")
     found = server.until(lambda found: found.warning, user="unprivileged", level="read")
     assert found.condition is GOOD and "commits wait: 0 of 2 synchronous standbys" in found.warning, found
+    assert found.unavailable.code == "no-commit"
     setting("synchronous_commit", "local")
     server.until(lambda found: not found.warning)
 
@@ -415,3 +419,9 @@ def test_pgbouncer_without_its_database_is_bad(server, start):
     pooler = start(pgbouncer(server, database.port, "server_login_retry = 0.2\n"))
     database.signal(signal.SIGKILL)
     pooler.until(lambda found: found.condition is BAD and "08P01" in found.detail, within_s=2.0)
+
+
+def test_read_only_primary_is_unavailable_only_at_level_write(server, setting):
+    setting("default_transaction_read_only", "on")
+    assert server.until(lambda found: found.unavailable, level="write").unavailable.code == "read-only"
+    assert server.look(level="read").unavailable is None

@@ -173,3 +173,9 @@ def test_foreground_start_command_is_killed_at_its_timeout(tmp_path: Path, monke
 def test_preflight_finds_an_unknown_user() -> None:
     p = exec_.Params(Command("/bin/true"), user=exec_.CommandUser("no-such-user"))
     assert "no user no-such-user" in str(exec_.preflight(host()[0], p)[0])
+
+
+def test_probe_command_reports_that_clients_cannot_work(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
+    state = exec_.probe(host()[0], exec_.Params(Command("true"), probe=Command("echo SUNDOG_UNAVAILABLE: no licence")))
+    assert (state.condition, state.unavailable) == (Condition.ONLINE, ("reported", "no licence"))

@@ -149,6 +149,14 @@ def test_health_check_reads_the_mount_table_and_queries_only_its_own_file_system
     assert {line.split()[0] for line in script.asked} <= {"mount", "df", "dd"}
 
 
+@pytest.mark.parametrize("mode, available, is_unavailable", [("rw", 0, True), ("rw", 10, False), ("ro", 0, False)])
+def test_writable_file_system_without_space_is_unavailable(mode: str, available: int, is_unavailable: bool) -> None:
+    df = (0, f"x 9000 8990 {available} 100% /u\n", "")
+    here, _ = host(mount=(0, f"{DISK} - /u ufs - no {mode}\n", ""), df=df, dd=NOTHING)
+    state = filesystem.probe(here, ufs("/u"))
+    assert (state.condition, bool(state.unavailable)) == (Condition.ONLINE, is_unavailable)
+
+
 def test_missing_disk_is_detected_although_ufs_responds_from_memory() -> None:
     for dd, first, second in (
         (NOTHING, Condition.ONLINE, Condition.UNKNOWN),

@@ -204,6 +204,14 @@ def test_unresponsive_server_gives_unknown(names: NameServer, monkeypatch: pytes
         assert hostname.probe(host()[0], SHOP).condition is Condition.UNKNOWN
 
 
+def test_health_check_only_warns_about_a_failing_name_server(names: NameServer) -> None:
+    here, _ = host()
+    here.check_interval_s = 10.0
+    names.code = 2
+    state = hostname.probe(here, SHOP)
+    assert state.condition is Condition.ONLINE and state.warning and state.unavailable is None
+
+
 def test_missing_route_to_the_server_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     def unreachable(*_: Any) -> None:
         raise OSError(101, "Network is unreachable")

@@ -2,7 +2,7 @@
 
 from typing import Annotated, Optional, TypedDict
 
-from sundog.control.replies.common import MonitorStatus, Reply
+from sundog.control.replies.common import MonitorStatus, Reply, UnavailableStatus
 from sundog.control.replies.optional import NotRequired
 
 
@@ -86,4 +86,5 @@ class MonitorTestReply(Reply):
     state: Annotated[str, "`good`, `bad` or `unknown`."]
     said: Annotated[str, "The output of the check."]
     warning: Annotated[str, "A warning; may be empty."]
+    unavailable: NotRequired[Annotated[UnavailableStatus, "Present if the check finds that clients cannot work."]]
     took_s: Annotated[float, "The duration in seconds."]

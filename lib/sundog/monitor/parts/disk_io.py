@@ -46,6 +46,7 @@ IN_ZONE = {
 #: Errors that mean that the disk or its path has failed. A full file system or a wrong name would be the same on any
 #: host.
 FAILURES = ("I/O error", *map(os.strerror, (errno.EIO, errno.ENXIO, errno.ENODEV, errno.EROFS, errno.ESTALE)))
+_NO_SPACE = (os.strerror(errno.ENOSPC), os.strerror(errno.EDQUOT))
 #: This exit status and higher ones mean that the command could not be run.
 _NOT_EXECUTED = 126
 
@@ -83,6 +84,8 @@ def _run_timed(call: CheckContext, description: str, slow: Duration, operation: 
         )
         if os.strerror(errno.ENOENT) in result.err and result.rc < _NOT_EXECUTED:
             raise TargetMissing(summary)
+        if any(text in result.err for text in _NO_SPACE):
+            raise CheckInconclusive(summary, tells=True, unavailable="no-space")
         raise (
             CheckFailed(summary)
             if any(failure in result.err for failure in FAILURES)

@@ -3,14 +3,20 @@
 A small table, `LineProtocol`, describes each protocol.
 """
 
-from typing import Any, Callable, NamedTuple
+import re
+from typing import TYPE_CHECKING, Any, Callable, NamedTuple, Optional
 
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, quote_output, wrong_protocol_error
 from sundog.monitor.parts.connection import CheckContext, ServerConnection
 
+if TYPE_CHECKING:
+    from sundog.kinds import UnavailableCode
+
 Prefixes = tuple[bytes, ...]
+#: A refusal of one client: a locked mailbox, a policy (RFC 3463), or a limit for each address or user.
+_OF_ONE_CLIENT = re.compile(rb"(?i)\[IN-USE\]|^45[04]|^4...4\.7\.|(connections|clients).* from ")
 
 
 class LineProtocol(NamedTuple):
@@ -91,6 +97,7 @@ def send_login(conn: ServerConnection, protocol: LineProtocol, command: str, *ac
             msg("the server refuses the login: {output}", output=quote_output(reply)),
             msg("correct user and password_file"),
             tells=not reply.startswith(protocol.busy),
+            unavailable=_classify_refusal(reply, protocol),
         )
     return reply
 
@@ -103,11 +110,19 @@ def log_out(conn: ServerConnection, protocol: LineProtocol) -> None:
         pass  # the check has already succeeded
 
 
+def _classify_refusal(reply: bytes, protocol: LineProtocol) -> "Optional[UnavailableCode]":
+    """Return "not-ready" if every client would get this reply."""
+    return "not-ready" if reply.startswith(protocol.busy) and not _OF_ONE_CLIENT.search(reply) else None
+
+
 def _require_reply(reply: bytes, protocol: LineProtocol, accepted: Prefixes) -> None:
     if reply.startswith(accepted):
         return
     if reply.startswith(protocol.busy):
-        raise CheckInconclusive(msg("the server is busy: {output}", output=quote_output(reply)))
+        raise CheckInconclusive(
+            msg("the server is busy: {output}", output=quote_output(reply)),
+            unavailable=_classify_refusal(reply, protocol),
+        )
     raise CheckFailed(msg("the server returns {output}", output=quote_output(reply)))
 
 

@@ -27,6 +27,7 @@ from spnego._ntlm_raw.md4 import md4
 
 from sundog.errors import SundogError
 from sundog.messages import msg
+from sundog.monitor.parts import smb_status
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, TargetMissing, wrong_protocol_error
 from sundog.monitor.parts.connection import MAX_REPLY_BYTES, ServerConnection
 from sundog.monitor.parts.smb_status import (
@@ -123,6 +124,7 @@ class Smb3Session:
                     msg("{login_refused}: {status}", login_refused=LOGIN_REFUSED, status=describe_status(error.status)),
                     LOGIN_REMEDY,
                     tells=error.status not in TRANSIENT_ERRORS,
+                    unavailable=smb_status.UNAVAILABLE.get(error.status),
                 ) from None
             except CheckFailed as error:
                 raise ClosedDuringLogin(error.what) from None

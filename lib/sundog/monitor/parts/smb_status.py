@@ -1,8 +1,13 @@
 """Maps the status of an SMB reply to a check result (NTSTATUS: MS-ERREF, 2.3.1)."""
 
+from typing import TYPE_CHECKING
+
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, TargetMissing
+
+if TYPE_CHECKING:
+    from sundog.kinds import UnavailableCode
 
 TEST_FILE = "sundog-monitor.tmp"
 FAILURES = {
@@ -35,6 +40,14 @@ CONFIG_ERRORS = {
     0xC0000234: msg("the account is locked"),
     0xC0000418: msg("NTLM is disabled, and the monitor cannot use Kerberos"),
 }
+#: The statuses that other clients get too.
+UNAVAILABLE: "dict[int, UnavailableCode]" = {
+    0xC000009A: "no-connection",
+    0xC00000D0: "no-connection",
+    0xC00000CF: "not-ready",
+    0xC000007F: "no-space",
+    0xC00000A2: "read-only",
+}
 LOGIN_REFUSED = msg("the server refuses the login")
 LOGIN_REMEDY = msg("correct user and password_file, or unlock the account")
 
@@ -64,5 +77,5 @@ def error_for_status(status: int, what: str, remedy: str) -> SundogError:
     if status in MISSING:
         return TargetMissing(text, msg("correct share, or share the directory again"))
     if status in TRANSIENT_ERRORS:
-        return CheckInconclusive(text)
-    return CheckInconclusive(text, remedy, tells=True)
+        return CheckInconclusive(text, unavailable=UNAVAILABLE.get(status))
+    return CheckInconclusive(text, remedy, tells=True, unavailable=UNAVAILABLE.get(status))

@@ -197,7 +197,7 @@ def check_mount(host: Host, source: str, mountpoint: str) -> State:
         return State(Condition.FAILED, msg("{mountpoint}: {output}", mountpoint=mountpoint, output=result.last_line))
     used = re.search(r"\s(\d+)%", result.out)
     full = used is not None and int(used[1]) >= FULL_WARNING_PERCENT
-    return State(
+    state = State(
         Condition.ONLINE,
         msg("mounted on {mountpoint}", mountpoint=mountpoint),
         warning=msg(
@@ -209,6 +209,10 @@ def check_mount(host: Host, source: str, mountpoint: str) -> State:
         if full
         else "",
     )
+    if full and not current.is_read_only and re.search(r"\s0\s+\d+%", result.out):
+        text = msg("{source} is full: free space on {mountpoint}", source=source, mountpoint=mountpoint)
+        return state.as_unavailable("no-space", text)
+    return state
 
 
 def mountpoint_problems(host: Host, source: str, mountpoint: str) -> list[Problem]:

@@ -16,6 +16,7 @@ class Mount(NamedTuple):
     place: str
     kind: str  # zfs, lofs, nfs, …
     in_zone: bool = False  # True if it was mounted from inside a zone, unlike the zone's /dev and `add fs`
+    is_read_only: bool = False
 
 
 def list_mounts(run: Run) -> list[Mount]:
@@ -25,5 +26,12 @@ def list_mounts(run: Run) -> list[Mount]:
         raise CommandFailed(result)
     rows = filter(None, map(_ROW.match, result.out.splitlines()))
     return [
-        Mount(row[1], row[2], row[3], any(option.startswith("zone=") for option in row[4].split(","))) for row in rows
+        Mount(
+            row[1],
+            row[2],
+            row[3],
+            any(option.startswith("zone=") for option in row[4].split(",")),
+            "ro" in row[4].split(","),
+        )
+        for row in rows
     ]

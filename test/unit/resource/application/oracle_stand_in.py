@@ -23,6 +23,7 @@ HOME = Path(os.environ["ORACLE_HOME"])
 STATE = HOME / "state"
 SID = os.environ["ORACLE_SID"]
 STATE_QUERY = "select 'STATE=' || status || ',' || database_role from v$instance, v$database;"
+ARCHIVER_QUERY = "select 'ARCHIVER=' || archiver || ',' || log_switch_wait from v$instance;"
 BACKUP_QUERY = "select 'BACKUP=' || count(*) from v$backup where status = 'ACTIVE';"
 ACCESS_QUERY = "select 'ACCESS=' || database_role || ',' || open_mode || ',' || logins from v$instance, v$database;"
 DATA_QUERY = (
@@ -106,6 +107,8 @@ def execute(statement):
         return "ERROR at line 1:\nORA-01034: ORACLE not available"
     if statement == STATE_QUERY:
         return f"STATE={read('status')},{read('role', 'PRIMARY')}"
+    if statement == ARCHIVER_QUERY:
+        return f"ARCHIVER={read('archiver', 'STARTED,')}"
     if statement == ACCESS_QUERY:
         return f"ACCESS={read('role', 'PRIMARY')},{read('access', 'READ WRITE,ALLOWED')}"
     if statement == DATA_QUERY:

@@ -180,7 +180,17 @@ def test_read_only_primary_and_missing_data_are_warnings(database, top):
     (database.state / "access").write_text("READ ONLY,ALLOWED")
     state = database.probe()
     assert state.condition is Condition.ONLINE and "READ ONLY" in state.warning
+    assert state.unavailable.code == "read-only"
     (database.state / "role").write_text("PHYSICAL STANDBY")
     assert database.probe().warning == ""
     (database.state / "data").write_text(f"{top}/lost")
     assert f"{top}/lost" in database.probe().warning
+
+
+def test_failed_archiver_stops_commits_once_a_log_switch_waits(database):
+    database.start()
+    (database.state / "archiver").write_text("FAILED,")
+    assert database.probe().unavailable is None
+    (database.state / "archiver").write_text("FAILED,ARCHIVE LOG")
+    state = database.probe()
+    assert (state.condition, state.unavailable.code) == (Condition.ONLINE, "no-commit")

@@ -12,6 +12,7 @@ from contextlib import ExitStack
 from pathlib import Path
 from unittest.mock import Mock
 
+import pymysql
 import pytest
 
 from sundog.errors import ConfigProblem, SundogError
@@ -174,7 +175,7 @@ def test_server_that_ignores_its_stop_is_killed_with_its_children(create):
 
 
 @pytest.mark.parametrize("type_name", ["postgresql", "mysql"])
-def test_full_database_is_healthy_with_a_warning(create, type_name):
+def test_full_database_is_unavailable_and_not_restarted(create, type_name):
     server = create(type_name)
     server.configure("max_connections=10")
     server.start()
@@ -196,6 +197,27 @@ def test_full_database_is_healthy_with_a_warning(create, type_name):
             return "too many" in state.warning.lower()
 
         until(add_client_and_check)
+        assert server.probe().unavailable.code == "no-connection"
+
+
+def test_mariadb_is_full_although_its_administrator_can_log_in(create):
+    server = create("mysql")
+    server.configure("max_connections=10")
+    server.start()
+    with ExitStack() as stack:
+        for _ in range(10):
+            assert until(lambda: server.probe().unavailable is None)
+            stack.enter_context(pymysql.connect(unix_socket=str(server.top / "mysql.sock"), user="root"))
+        assert until(lambda: "ordinary users" in server.probe().warning)
+
+
+def test_nginx_whose_start_page_turns_into_503_is_unavailable(create):
+    server = create("nginx")
+    server.start()
+    assert server.probe().unavailable is None
+    server.replace("listen ", "return 503; listen ")
+    os.kill(int((server.top / "server.pid").read_text()), signal.SIGHUP)
+    assert until(lambda: server.probe().unavailable).code == "not-ready"
 
 
 def test_full_apache_is_not_restarted(create):
@@ -208,6 +230,7 @@ def test_full_apache_is_not_restarted(create):
         until(lambda: "AH00161" in (server.top / "error.log").read_text())
         state = until(lambda: (look := with_short_checks(server, server.second_look)).warning and look)
     assert state.condition is Condition.UNKNOWN and "MaxRequestWorkers" in state.warning
+    assert state.unavailable.code == "no-connection"
 
 
 def test_refused_login_is_a_warning(create):
@@ -216,6 +239,7 @@ def test_refused_login_is_a_warning(create):
     server.start()
     state = server.probe()
     assert state.condition is Condition.ONLINE and "password" in state.warning
+    assert state.unavailable is None
 
 
 @pytest.mark.parametrize(("type_name", "name"), [("postgresql", ".s.PGSQL.*[0-9]"), ("mysql", "mysql.sock")])

@@ -175,6 +175,7 @@ def test_server_may_listen_locally_unless_it_is_the_only_one(in_group, type_name
     assert warning(server) == ""
     server.host.surroundings["is_only_server"] = True
     assert ADDRESS in warning(server)
+    assert server.probe().unavailable.code == "not-listening"
     server.replace("127.0.0.1", ADDRESS)
     assert ADDRESS in warning(server)
     server.stop()
@@ -232,3 +233,29 @@ def test_mariadb_may_be_read_only_if_its_option_file_says_so(in_group):
 def test_storage_is_recognised_by_its_mount(source, kind, surroundings, place):
     places = storage.StorageMap([ROOT, Mount(source, "/db", kind)], GroupSurroundings(**surroundings))
     assert places.locate("/db/table").name == place
+
+
+@pytest.mark.parametrize(
+    "type_name, statement, fault, code",
+    [
+        ("postgresql", "alter system set synchronous_standby_names = {}", "'any 2 (a, b)'", "no-commit"),
+        ("postgresql", "alter system set default_transaction_read_only = {}", "on", "read-only"),
+        ("mysql", "set global read_only = {}", "1", "read-only"),
+    ],
+)
+def test_outage_begins_and_ends_between_regular_surveys(in_group, monkeypatch, type_name, statement, fault, code):
+    monkeypatch.setattr("sundog.resource.parts.application.survey.schedule.SURVEY_INTERVAL_S", 3600.0)
+    server = in_group(type_name)
+    server.start()
+    server.host.check_interval_s = 10.0
+
+    def change(value):
+        server.sql(statement.format(value))
+        if type_name == "postgresql":
+            server.sql("select pg_reload_conf()")
+
+    assert server.probe().unavailable is None
+    change(fault)
+    assert until(lambda: server.probe().unavailable).code == code
+    change("default")
+    until(lambda: server.probe().unavailable is None)

@@ -218,3 +218,8 @@ def test_rsyncd_serves_clients(tmp_path):
 
     run_life_cycle(OcfResource("heartbeat:rsyncd", params={"binpath": "/usr/bin/rsync", "conffile": config}), connect)
     until(lambda: not is_running(pids[0]))
+
+
+def test_agent_reports_that_clients_cannot_work(tmp_path):
+    state = OcfResource(ScriptedAgent(tmp_path, monitor="echo SUNDOG_UNAVAILABLE: no licence").path).check()
+    assert (state.condition, state.unavailable) == (Condition.ONLINE, ("reported", "no licence"))

@@ -12,6 +12,7 @@ from sundog.errors import SundogError
 from sundog.messages import msg, msg_in
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, TargetMissing
 from sundog.monitor.parts.connection import CheckContext
+from sundog.monitor.parts.sql.client_errors import classify_client_error
 from sundog.net.key_files import read_password
 from sundog.text import clean
 
@@ -42,10 +43,13 @@ class DatabaseError(SundogError):
 
     def to_check_error(self) -> SundogError:
         """Return the error that determines the check result."""
-        if self.cause in (SqlErrorKind.FULL, SqlErrorKind.PASSING):
-            return CheckInconclusive(msg("the database reports {output}", output=self.what))
-        if self.cause is SqlErrorKind.FAILURE:
+        unavailable = classify_client_error(self.what)
+        if self.cause is SqlErrorKind.FAILURE and unavailable != "no-space":
             return CheckFailed(msg("database failure: {output}", output=self.what))
+        is_transient = self.cause in (SqlErrorKind.FULL, SqlErrorKind.PASSING)
+        if is_transient or unavailable is not None:
+            text = msg("the database reports {output}", output=self.what)
+            return CheckInconclusive(text, tells=not is_transient, unavailable=unavailable)
         if self.cause in (SqlErrorKind.NO_TABLE, SqlErrorKind.NO_DATABASE) and _HIDDEN_TABLE not in self.what:
             return TargetMissing(
                 msg("the database refuses: {output}", output=self.what), msg("correct the monitor, or restore the data")
@@ -152,7 +156,11 @@ def _login(database: Database, call: CheckContext, password: str) -> Optional[Da
 
 
 def _query_reserved(database: Database, call: CheckContext, full: DatabaseError) -> str:
-    call.warn(msg("the database has no free connection: {output}", output=full.what))
+    text = msg("the database has no free connection: {output}", output=full.what)
+    if classify_client_error(full.what) is None:
+        call.warn(text)
+    else:
+        call.report_unavailable("no-connection", text)
     if database.params.level == "connect":
         raise full
     try:
@@ -175,18 +183,29 @@ def _query(database: Database, call: CheckContext) -> str:
     if params.level == "connect":
         return msg("login as {user} succeeded", user=params.user or msg("the monitor"))
     database.read(call)
-    _check_replicas(database, call)
+    is_replica = _check_replicas(database, call)
     return (
         msg("read and write succeeded")
-        if params.level == "write" and _try_write(database, call)
+        if params.level == "write" and _try_write(database, call, is_replica)
         else msg("read succeeded")
     )
 
 
-def _try_write(database: Database, call: CheckContext) -> bool:
+def _write_row(database: Database, call: CheckContext) -> None:
+    """Write the monitor's row. No client locks its table, so a write that times out shows that all writes wait."""
+    has_time = statement_timeout_s(call) >= call.within_s / 2
+    try:
+        database.write(call)
+    except (DatabaseError, CheckInconclusive):
+        if has_time and call.is_time_up():
+            call.report_unavailable("no-commit", msg("the database answers reads, but completes no write in time"))
+        raise
+
+
+def _try_write(database: Database, call: CheckContext, is_replica: bool) -> bool:
     try:
         try:
-            database.write(call)
+            _write_row(database, call)
         except DatabaseError as error:
             if error.cause is not SqlErrorKind.NO_TABLE:
                 raise
@@ -195,9 +214,13 @@ def _try_write(database: Database, call: CheckContext) -> bool:
         return True
     except DatabaseError as error:
         if error.cause is SqlErrorKind.READ_ONLY:
-            call.warn(
-                msg("the database is read-only, so the monitor falls back to level read: {output}", output=error.what)
+            text = msg(
+                "the database is read-only, so the monitor falls back to level read: {output}", output=error.what
             )
+            if is_replica:
+                call.warn(text)
+            else:
+                call.report_unavailable("read-only", text)
         elif error.cause is SqlErrorKind.NO_RIGHT:
             call.warn(
                 msg(
@@ -212,13 +235,16 @@ def _try_write(database: Database, call: CheckContext) -> bool:
         return False
 
 
-def _check_replicas(database: Database, call: CheckContext) -> None:
+def _check_replicas(database: Database, call: CheckContext) -> bool:
+    """Warn about the replication. Return whether the server itself is a connected replica."""
+    is_replica = False
     wanted = getattr(database.params, "replicas", None)
     connected = 0
     try:
         for name, lag_s in database.replicas(call):
             subject = msg("replica {name}", name=name) if name else msg("this replica")
             connected += bool(name) and lag_s is not None
+            is_replica = is_replica or (not name and lag_s is not None)
             if lag_s is None:
                 call.warn(msg("{subject} is not connected", subject=subject))
             elif lag_s > database.params.lag.seconds:
@@ -229,6 +255,7 @@ def _check_replicas(database: Database, call: CheckContext) -> None:
             raise
         if wanted is not None:
             call.warn(msg("replication cannot be checked: {output}", output=error.what))
-        return
+        return is_replica
     if wanted is not None and connected < int(wanted):
         call.warn(msg("{connected} of {wanted} replicas are connected", connected=connected, wanted=wanted))
+    return is_replica

@@ -3,6 +3,8 @@
 from enum import IntEnum
 from typing import NamedTuple, Sequence
 
+from sundog import kinds
+
 
 class PathRole(IntEnum):
     """What happens without a path. The ledger stores these numbers."""
@@ -32,6 +34,7 @@ class ServerFacts(NamedTuple):
     paths: Sequence[ServerPath] = ()
     listeners: Sequence[ServerListener] = ()  # empty if they are unknown
     restriction: str = ""  # why clients lack the access that the configuration promises, with the remedy
+    restriction_code: "kinds.UnavailableCode" = "read-only"
 
 
 #: Stands for a server without a TCP port.

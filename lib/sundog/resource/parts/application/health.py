@@ -14,7 +14,7 @@ from sundog.platforms.processes import StoppedProcesses
 from sundog.resource.parts.application import discovery
 from sundog.resource.parts.application.processes import ProcessTracker, ServerProcess
 from sundog.resource.parts.application.server import Application, ReplyKind
-from sundog.resource.parts.application.survey.schedule import survey_if_due
+from sundog.resource.parts.application.survey.schedule import update_survey
 from sundog.solaris.host import Host
 from sundog.solaris.process_contracts import STOPPED
 
@@ -29,7 +29,7 @@ _CONDITIONS = {ReplyKind.ANSWERS: Condition.ONLINE, ReplyKind.BROKEN: Condition.
 def check_server(
     server: Application, timeout_s: float, is_second_look: bool, check_host: Optional[Host] = None
 ) -> State:
-    """With `check_host`, a server that answers is also surveyed, which can only add a warning."""
+    """With `check_host`, a server that answers is also surveyed, which starts no recovery."""
     deadline = time.monotonic() + timeout_s
     hang = Condition.FAILED if is_second_look else Condition.UNKNOWN
     running = ProcessTracker(server.shell, server.select_processes).list_current()
@@ -51,11 +51,14 @@ def check_server(
             hang, msg("{title} did not respond within {timeout_s:g} s", title=server.title, timeout_s=timeout_s)
         )
     condition = hang if reply.kind is ReplyKind.REFUSED else _CONDITIONS.get(reply.kind, Condition.UNKNOWN)
-    warnings = [reply.warning]
+    state = State(condition, reply.text, warning=reply.warning)
     if check_host is not None and condition is Condition.ONLINE:
         survey_s = max(SURVEY_FRACTION * (deadline - time.monotonic()), SHORTEST_QUERY_S)
-        warnings.append(survey_if_due(check_host, server, setup, main[0].pid, survey_s))
-    return State(condition, reply.text, warning=join("; ", filter(None, warnings)))
+        survey = update_survey(check_host, server, setup, main[0].pid, survey_s, reply.access)
+        state = state._replace(warning=join("; ", filter(None, (reply.warning, survey.warning))))
+        if survey.unavailable is not None:
+            return state.as_unavailable(*survey.unavailable)
+    return state.as_unavailable(reply.unavailable, reply.warning or reply.text) if reply.unavailable else state
 
 
 def find_stopped(server: Application) -> Optional[StoppedProcesses]:

@@ -7,6 +7,7 @@ from abc import ABC, abstractmethod
 from enum import Enum, auto
 from typing import Any, ClassVar, Collection, Mapping, NamedTuple, Optional, Sequence
 
+from sundog import kinds
 from sundog.errors import ConfigProblem
 from sundog.messages import msg
 from sundog.resource.parts.application import processes
@@ -64,6 +65,8 @@ class ServerReply(NamedTuple):
     kind: ReplyKind
     text: str
     warning: str = ""
+    unavailable: "Optional[kinds.UnavailableCode]" = None  # set if clients cannot work; `warning` or `text` says why
+    access: str = ""  # the settings that may restrict clients; a change makes the survey due
 
 
 class StopStage(NamedTuple):

@@ -31,6 +31,7 @@ from sundog.resource.parts.application.shell import SH
 #: The server answers this itself, also on a TLS port, so a slow or failed application behind it causes no restart.
 SERVER_REQUEST = "OPTIONS *"
 PAGE_REQUEST = "HEAD /"
+_SERVER_ERROR = re.compile(rb"HTTP/\S+ 50[0234]")
 _GOOD_STATUS = re.compile(rb"HTTP/\S+ [23]\d\d")
 MAX_ADDRESSES = 8
 #: With one of these options, the program only reads its configuration or signals the server.
@@ -202,11 +203,15 @@ class WebServer(Application):
             return ServerReply(kind, error.what, str(error) if isinstance(error, ResolverSilent) else "")
         if not status:
             # Only a working server closes a connection: a full nginx, or one that expects another protocol.
-            return ServerReply(ReplyKind.ANSWERS, msg("{where} accepts and closes connections", where=where))
+            text = msg("{where} accepts and closes connections", where=where)
+            return ServerReply(
+                ReplyKind.ANSWERS, text, unavailable="no-connection" if request == PAGE_REQUEST else None
+            )
         if request == SERVER_REQUEST and not _GOOD_STATUS.match(status):
             # nginx and every TLS port refuse this request by design, and log that only at the level info.
             return ServerReply(ReplyKind.ANSWERS, msg("{where} answers requests", where=where))
-        return ServerReply(ReplyKind.ANSWERS, msg("{where} answers {output}", where=where, output=quote_output(status)))
+        text = msg("{where} answers {output}", where=where, output=quote_output(status))
+        return ServerReply(ReplyKind.ANSWERS, text, unavailable="not-ready" if _SERVER_ERROR.match(status) else None)
 
     def _exchange(self, address: tuple[str, int], timeout_s: float, request: str) -> tuple[str, bytes]:
         """Return the address as text, and the status line, which is empty if the server closes the connection."""

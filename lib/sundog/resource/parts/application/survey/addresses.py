@@ -54,6 +54,15 @@ def find_address_warnings(
         )
 
 
+def is_closed_to_clients(
+    server: Application, listeners: Sequence[ServerListener], surroundings: GroupSurroundings
+) -> bool:
+    """Return whether every floating address refuses connections to every port of the group's only server."""
+    if not surroundings.is_only_server:
+        return False
+    return all(_is_refused(server.shell, address, one) for one in listeners for address in surroundings.addresses)
+
+
 def _resolve(shell: ServerShell, host: str) -> list[str]:
     if host in (*_WILDCARDS, "localhost"):
         return []

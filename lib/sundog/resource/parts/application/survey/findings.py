@@ -3,13 +3,14 @@
 import time
 from typing import Iterator, Mapping, NamedTuple, Optional, Sequence
 
+from sundog import kinds
 from sundog.errors import SundogError
 from sundog.messages import join, msg
 from sundog.resource.parts.application.facts import PathRole, ServerPath
 from sundog.resource.parts.application.server import Application, ServerSetup
 from sundog.resource.parts.application.shell import ServerAccount, ServerShell
 from sundog.resource.parts.application.survey import host_paths, storage
-from sundog.resource.parts.application.survey.addresses import find_address_warnings
+from sundog.resource.parts.application.survey.addresses import find_address_warnings, is_closed_to_clients
 from sundog.resource.parts.application.survey.files import PathTrace, trace_paths
 from sundog.resource.parts.application.survey.storage import StorageMap, StoragePlace
 from sundog.resource.parts.group_surroundings import GroupSurroundings
@@ -25,6 +26,7 @@ class ServerSurvey(NamedTuple):
     warning: str = ""
     record: Mapping[str, str] = {}  # entries of the group's resource identities
     has_timed_out: bool = False
+    unavailable: "Optional[kinds.Unavailability]" = None
 
 
 class DeadlineShell(ServerShell):
@@ -62,11 +64,13 @@ def _survey(host: Host, server: Application, setup: ServerSetup, surroundings: G
     facts = server.read_facts(setup)
     traces = trace_paths(server.shell, (path for one in facts.paths for path in (one.path, one.named_in)))
     paths = [one for one in facts.paths if one.path in traces and not _is_volatile(one, traces[one.path])]
-    warnings = [
-        facts.restriction,
-        *_find_lost_paths(server, paths, traces),
-        *find_address_warnings(server, facts.listeners, surroundings),
-    ]
+    closed_addresses = list(find_address_warnings(server, facts.listeners, surroundings))
+    warnings = [facts.restriction, *_find_lost_paths(server, paths, traces), *closed_addresses]
+    unavailable = None
+    if facts.restriction:
+        unavailable = kinds.Unavailability(facts.restriction_code, facts.restriction)
+    elif closed_addresses and is_closed_to_clients(server, facts.listeners, surroundings):
+        unavailable = kinds.Unavailability("not-listening", closed_addresses[0])
     record = {}
     if surroundings.has_standbys:
         places = StorageMap(storage.read_mounts(host), surroundings, storage.read_root(host, server.shell.zone))
@@ -78,7 +82,7 @@ def _survey(host: Host, server: Application, setup: ServerSetup, surroundings: G
         if surroundings.may_record and not server.shell.zone:
             text = host_paths.build_record(server.subject, paths, traces, places, surroundings.follows_script)
             record = {host_paths.record_key(server): text}
-    return ServerSurvey(join("; ", filter(None, dict.fromkeys(warnings))), record)
+    return ServerSurvey(join("; ", filter(None, dict.fromkeys(warnings))), record, unavailable=unavailable)
 
 
 def list_missing_paths(server: Application, paths: Sequence[ServerPath]) -> list[str]:

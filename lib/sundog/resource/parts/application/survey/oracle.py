@@ -36,4 +36,5 @@ def parse_facts(server: Application, instance_output: str, listener_output: str)
         paths,
         listeners,
         msg("{title} is open in the mode {mode}; a restart opens it normally", title=server.title, mode=mode[1]),
+        "not-ready" if mode[1] == "RESTRICTED" else "read-only",
     )

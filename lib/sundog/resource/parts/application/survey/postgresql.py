@@ -15,9 +15,10 @@ READ_ONLY = "default_transaction_read_only"
 _COMMITS_WAIT = (
     "current_setting('synchronous_standby_names') <> '' "
     "and current_setting('synchronous_commit') not in ('off', 'local') "
-    "and not exists (select 1 from pg_stat_replication where sync_state is distinct from 'async')"
+    "and (select count(*) from pg_stat_replication where sync_state is distinct from 'async') < coalesce("
+    "substring(current_setting('synchronous_standby_names') from '(?i)^ *(?:first|any)? *([0-9]+) *[(]')::int, 1)"
 )
-_ACCESS_QUERY = f"select pg_is_in_recovery(), current_setting('{READ_ONLY}'), {_COMMITS_WAIT}"
+ACCESS_COLUMNS = f"pg_is_in_recovery(), current_setting('{READ_ONLY}'), {_COMMITS_WAIT}"
 _SETTING = re.compile(r"(?m)^[ \t]*([\w.]+)[ \t=]+(?:'((?:[^'\n]|'')*)'|([^\s#]+))")
 _INCLUDES = {"include": PathRole.START, "include_dir": PathRole.START, "include_if_exists": PathRole.OPTIONAL}
 _TLS_FILES = {"ssl_cert_file": "server.crt", "ssl_key_file": "server.key", "ssl_ca_file": "", "ssl_crl_file": ""}
@@ -75,8 +76,9 @@ def read_facts(server: Application, setup: ServerSetup) -> ServerFacts:
     ]
     port = int(setup.settings["port"])
     listeners = [ServerListener(host, port) for host in settings.split("listen_addresses", "localhost")]
-    restriction = "" if is_declared_read_only else _find_restriction(server, setup, settings, config)
-    return ServerFacts(paths, listeners or [LOCAL_ONLY], restriction or write_access.check_data_directory(server))
+    facts = ServerFacts() if is_declared_read_only else _find_restriction(server, setup, settings, config)
+    restriction = facts.restriction or write_access.check_data_directory(server)
+    return facts._replace(paths=paths, listeners=listeners or [LOCAL_ONLY], restriction=restriction)
 
 
 def _list_data(server: Application) -> Iterator[ServerPath]:
@@ -110,20 +112,25 @@ def _list_configured(
         yield locate("archive_command", path, PathRole.OPTIONAL)
 
 
-def _find_restriction(server: Application, setup: ServerSetup, settings: PostgreSQLSettings, config: str) -> str:
+def _find_restriction(
+    server: Application, setup: ServerSetup, settings: PostgreSQLSettings, config: str
+) -> ServerFacts:
     target = ["-h", setup.settings["host"], "-p", setup.settings["port"], "-d", "postgres"]
-    output = server.shell.run([setup.settings["client"], "-XwAtc", _ACCESS_QUERY, *target], setup.user).out
+    output = server.shell.run([setup.settings["client"], "-XwAtc", f"select {ACCESS_COLUMNS}", *target], setup.user).out
     in_recovery, _, others = "".join(output.split()[-1:]).partition("|")
     read_only, _, commits_wait = others.partition("|")
     if in_recovery == "t":
         has_source = settings.values.get("primary_conninfo") or settings.values.get("restore_command")
         if has_source or setup.installation.numbers[0] < 12:  # these versions have the source in recovery.conf
-            return ""
-        return write_access.describe_read_only(server, "standby.signal", READ_ONLY, config)
+            return ServerFacts()
+        return ServerFacts(restriction=write_access.describe_read_only(server, "standby.signal", READ_ONLY, config))
     if commits_wait == "t":
-        return msg(
-            "{title} completes no commit, because no synchronous standby is connected; start that standby, "
+        text = msg(
+            "{title} completes no commit, because a synchronous standby is not connected; start that standby, "
             "or clear synchronous_standby_names",
             title=server.title,
         )
-    return write_access.describe_read_only(server, READ_ONLY, READ_ONLY, config) if read_only == "on" else ""
+        return ServerFacts(restriction=text, restriction_code="no-commit")
+    if read_only == "on":
+        return ServerFacts(restriction=write_access.describe_read_only(server, READ_ONLY, READ_ONLY, config))
+    return ServerFacts()

@@ -18,24 +18,34 @@ class SavedSurvey(NamedTuple):
     main_pid: int
     valid_until: float
     first_timeout_at: Optional[float] = None  # since the last survey that ended in time
+    access: str = ""
 
 
 _latest: dict[tuple[str, str], SavedSurvey] = {}  # by zone and server
 
 
 def survey_if_due(host: Host, server: Application, setup: ServerSetup, main_pid: int, timeout_s: float) -> str:
-    """Return the survey's warning. `host` is that of the health check."""
+    """Return the survey's warning. Kept for callers of version 0.3.0."""
+    return update_survey(host, server, setup, main_pid, timeout_s).warning
+
+
+def update_survey(
+    host: Host, server: Application, setup: ServerSetup, main_pid: int, timeout_s: float, access: str = ""
+) -> ServerSurvey:
+    """Survey the server if that is due, and return the latest survey. `host` is that of the health check.
+
+    A finding that clients cannot work is always due, because a stored one could neither confirm nor end an outage.
+    """
     key = (server.shell.zone, server.name)
     saved = _latest.get(key)
     if saved is None or saved.main_pid != main_pid:
         saved = SavedSurvey(ServerSurvey(), main_pid, float("-inf"))
-    if time.monotonic() >= saved.valid_until:
+    if time.monotonic() >= saved.valid_until or access != saved.access or saved.survey.unavailable is not None:
         survey = survey_server(server, setup, parse_surroundings(host.surroundings), timeout_s)
         now = time.monotonic()
-        saved = _latest[key] = (
-            _update(saved, survey, now) if host.check_interval_s else SavedSurvey(survey, main_pid, now)
-        )
-    return saved.survey.warning
+        saved = _update(saved, survey, now) if host.check_interval_s else SavedSurvey(survey, main_pid, now)
+        _latest[key] = saved._replace(access=access)
+    return saved.survey
 
 
 def _update(saved: SavedSurvey, survey: ServerSurvey, now: float) -> SavedSurvey:
