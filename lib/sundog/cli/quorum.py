@@ -89,7 +89,9 @@ def format_quorum(answer: QuorumStatus) -> str:
         lines.append(
             answer["waits"] if answer["leader"] is None else msg("a change waits: {waits}", waits=answer["waits"])
         )
-    if answer["leader"] is None and answer["majority"]:
+    if answer.get("electing"):
+        lines.append(msg("enough voters answer, and an election is in progress; if this lasts, see 'sundog link list'"))
+    elif answer["leader"] is None and answer["majority"]:
         lines.append(
             msg("if the missing votes are lost, 'sundog quorum force --dry-run' shows how to continue without them")
         )

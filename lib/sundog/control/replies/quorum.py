@@ -45,6 +45,7 @@ class QuorumStatus(TypedDict):
     format: Annotated[int, "The format of the ledger."]
     majority: Annotated[list[int], "The votes needed; two numbers while the voters change."]
     changing: Annotated[bool, "True while the voters change."]
+    electing: NotRequired[Annotated[bool, "True if there is no leader although enough voters answer."]]
     waits: Annotated[str, "The reason why an election or a change of voters waits; empty otherwise."]
     holders: Annotated[dict[str, VoterStatus], "The voters by name."]
     forced: Annotated[Optional[ForcedQuorumStatus], "The last forced quorum, or null."]

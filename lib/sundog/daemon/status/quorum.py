@@ -57,6 +57,7 @@ async def build_quorum_status(daemon: QuorumContext) -> QuorumStatus:
         "format": ledger.format,
         "majority": [voters.majority(voter_set) for voter_set in voter_sets],
         "changing": bool(ledger.next_voters),
+        "electing": leader is None and _can_elect_leader(daemon),
         "waits": waits,
         "holders": {name: _voter_status(daemon, name, heard.get(name), leader) for name in names},
         "forced": _forced_quorum_status(ledger),
@@ -140,6 +141,17 @@ def list_missing_votes(daemon: QuorumContext) -> list[str]:
     return [
         name for name in daemon.node.ledger.voters if not (_is_heard(daemon, name) and _has_valid_store(daemon, name))
     ]
+
+
+def _can_elect_leader(daemon: QuorumContext) -> bool:
+    """Return whether a majority of the voters answers, and during a change also a majority of the new voters."""
+    ledger = daemon.node.ledger
+    if not ledger.voters or daemon.rollout.exclusion_reason:
+        return False
+    missing = set(list_missing_votes(daemon))
+    missing.update(name for name in ledger.next_voters if name not in ledger.voters and not _is_heard(daemon, name))
+    voter_sets = filter(None, (ledger.voters, ledger.next_voters))
+    return all(len(voter_set.keys() - missing) >= voters.majority(voter_set) for voter_set in voter_sets)
 
 
 def _explain_missing_votes(daemon: QuorumContext) -> str:
