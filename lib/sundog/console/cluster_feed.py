@@ -52,6 +52,7 @@ class ClusterFeed:
         self._changed = changed
         self.status: Optional[Answer] = None  # the last status, kept while the cluster is unreachable
         self.error: Optional[str] = msg("the console has just started, and has no reply from the cluster yet")
+        self._status_time: Optional[float] = None  # when it arrived, in seconds since 1970
         self.serial = 0  # grows with each change
         self._current = endpoints[0]
         self._full_json: dict[str, bytes] = {}  # by language
@@ -97,7 +98,8 @@ class ClusterFeed:
     ) -> bytes:
         health = status.get("health", UNKNOWN) if status and error is None else UNKNOWN
         cluster = {"name": self.name, "reachable": error is None, "error": error, "health": health, "status": status}
-        return json.dumps(add_translations({**cluster, "silent": silent}, language), separators=(",", ":")).encode()
+        extras = {"silent": silent, "status_time": self._status_time if status and error is not None else None}
+        return json.dumps(add_translations({**cluster, **extras}, language), separators=(",", ":")).encode()
 
     async def ask(self, request: Mapping[str, Any], within_s: float) -> Answer:
         """Send a request at most once, trying the current endpoint first. Raise `EndpointUnreachable` if no reply
@@ -184,6 +186,8 @@ class ClusterFeed:
     def _publish(self, status: Optional[Answer], error: Optional[str]) -> None:
         if error is not None and self.error is None:
             self._forget_old_rights()
+        if status is not self.status:
+            self._status_time = time.time()
         self.status = status
         self.error = error
         self._full_json.clear()
@@ -303,6 +307,7 @@ class ClusterFeed:
         """Store a polled status. Browsers receive it only if its health or its problems have changed."""
         if _health_summary(status) == _health_summary(self.status or {}):
             self.status = status
+            self._status_time = time.time()
             self._full_json.clear()
         else:
             self._publish(status, None)

@@ -125,6 +125,7 @@ def build_description() -> Plain:
                     error={"type": ["string", "null"]},
                     health=health,
                     status=status,
+                    status_time={"type": ["number", "null"]},
                     silent=build_schema(list[SilentNode]),
                 ),
                 **build_components(replies),

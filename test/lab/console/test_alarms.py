@@ -132,3 +132,29 @@ def test_a_phone_has_room_for_the_alarms_and_keeps_the_focus_over_a_new_login(br
 def test_the_totals_count_a_dead_server(window, web1):
     web1.show(None)
     expect(window.main.locator(".figures")).to_contain_text("Nodes up2 / 3Groups online1 / 2")
+
+
+def test_a_group_has_the_state_and_cause_of_its_service_and_old_knowledge_is_dated(window, shop):
+    def show(*codes, **service):
+        shop.show(status_with(*codes, why="a repaired failure", service={"since": "2026-01-01T12:00:00Z", **service}))
+
+    window.go("cluster/shop/groups")
+    row = window.row("db")
+    show(state="unverified", label="verifying", reason="a change is being verified")
+    expect(row.locator(".state.busy")).to_have_text("verifying")
+    expect(row).to_contain_text("a change is being verified")
+
+    known = {"state": "serving", "label": "online", "node": "n1", "time": "2026-01-15T12:00:00Z"}
+    show("no-quorum", state="unknown", label="unknown", reason="no quorum", last_known=known)
+    expect(row).to_contain_text("Last known state: online on n1 (2026-01-1")
+    expect(row.locator(".state.good")).to_have_count(0)
+
+    show("group-unhealthy", state="failed", label="unhealthy", reason="it completes no commit")
+    window.go("cluster/shop/groups/db")
+    expect(window.main.locator(".alarm summary")).to_contain_text("it completes no commit")
+
+    shop.show(None)
+    expect(window.main).to_contain_text(re.compile(r"Last known state: unhealthy on n1 \(\d{4}-"))
+    expect(window.main.locator(".facts .state").first).to_have_text("unknown")
+    shop.show(STATUS)
+    expect(window.main.locator(".pill")).to_have_text("healthy")

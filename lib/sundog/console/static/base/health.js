@@ -1,11 +1,13 @@
 // Labels and colour tones for the health, problems and states that a coordinator reports. No health is derived here.
 import { isCurrent, live } from "./api.js";
+import { formatTime, t, translate } from "./language.js";
+import { stateName } from "./states.js";
 import { toneOf } from "./widgets.js";
 
 const ORDER = ["critical", "unknown", "degraded", "stopped", "healthy"];
 const TONES = ["bad", "warn", "busy", "held", "idle", "good"];
 const SEVERITY_TONES = { critical: "bad", warning: "warn", unknown: "idle" };
-/** The problems that replace the state of their group. */
+/** The problems that replace the state of their group, under Pacemaker and in earlier releases. */
 const GROUP_LABELS = {
   "group-owner-down": "down",
   "group-down": "down",
@@ -45,8 +47,16 @@ function labelsFromProblems(status) {
   return groupLabels.get(status);
 }
 
-/** Returns a group's label. It is "online" only if the coordinator reports `serving`, which earlier versions do not. */
+/** Returns a group's label. An offline group is "down" if it should run, so that it stands out. */
 export function groupState(status, name) {
+  const { service, state } = status.groups[name];
+  if (!service) return labelWithoutService(status, name);
+  if (state !== "offline" || service.state === "unknown") return service.label;
+  return service.state === "failed" ? "down" : "offline";
+}
+
+/** Returns the label of a group under Pacemaker, or in the status of an earlier release. */
+function labelWithoutService(status, name) {
   const group = status.groups[name];
   const stateLabel = labelsFromProblems(status).get(name);
   if (stateLabel) return stateLabel;
@@ -98,10 +108,41 @@ export function liveNodeState(cluster, name) {
   return isSilent(cluster, name) && ["up", "drained", "draining"].includes(label) ? "silent" : label;
 }
 
-/** Returns a group's label like `groupState`, but never "online" on a silent node. */
+export const isStale = (cluster) => !cluster.reachable || !isCurrent();
+
+/** Returns a group's label like `groupState`, but "unknown" for an old status, and never "online" on a silent node. */
 export function liveGroupState(cluster, name) {
+  if (isStale(cluster)) return "unknown";
   const label = groupState(cluster.status, name);
   return label === "online" && isSilent(cluster, cluster.status.groups[name].owner) ? "unknown" : label;
+}
+
+/** Returns the present cause of a group's state, or nothing if the group serves or the status is old. */
+export function presentCause(cluster, name) {
+  const group = cluster.status.groups[name];
+  if (isStale(cluster)) return null;
+  if (group.service) return translate(group.service.reason);
+  return isReasonPast(group) ? null : translate(group.why);
+}
+
+/** Returns the last known state with its time, for a group whose present state is unknown. */
+export function lastKnownState(cluster, name) {
+  const group = cluster.status.groups[name];
+  const time = cluster.status_time ?? live.lastContactAt;
+  const known = group.service?.last_known
+    ?? (isStale(cluster) && { label: groupState(cluster.status, name), node: ownerOf(group), time });
+  if (!known) return null;
+  const fields = { state: stateName(known.label), node: known.node, time: formatTime(known.time) };
+  return known.node
+    ? t("Last known state: {state} on {node} ({time})", fields)
+    : t("Last known state: {state} ({time})", fields);
+}
+
+/** Returns a resource's label. `health` is the result of its own check, which knows of no monitor. */
+export function resourceState(service, name, reported, health) {
+  if (service?.state === "unknown") return "unknown";
+  if (health === "bad") return "unhealthy";
+  return reported === "online" && service?.resource === name ? service.label : reported;
 }
 
 /** Returns {stateLabel, tone, problems}, the worst problem first. Stale data or a silent node is never "healthy". */

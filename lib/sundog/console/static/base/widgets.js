@@ -9,7 +9,7 @@ const TONES = {
   bad: ["down", "out", "lost", "bad", "stop-failed", "maintenance", "error", "silent", "ill", "unhealthy",
     "critical", "nowhere", "blocked", "open", "unfit", "failed", "unclean", "active twice"],
   warn: ["warning", "risk", "degraded", "unheard", "waits", "pending", "shutdown"],
-  busy: ["starting", "stopping", "restarting", "draining", "starting again", "online*", "offline*"],
+  busy: ["starting", "stopping", "restarting", "verifying", "draining", "starting again", "online*", "offline*"],
   held: ["drained", "detached", "suspended", "frozen", "stopped"],
 };
 const TONE = new Map(Object.entries(TONES).flatMap(([tone, words]) => words.map((word) => [word, tone])));

@@ -4,7 +4,7 @@ import { drainButton } from "../actions/hosts.js";
 import { resumeButton } from "../actions/maintenance.js";
 import { hasRight, isCurrent } from "../base/api.js";
 import { h } from "../base/dom.js";
-import { drainOf, groupState, groupsOn, nodesOf } from "../base/health.js";
+import { drainOf, groupsOn, liveGroupState, nodesOf } from "../base/health.js";
 import { formatTime, translate, t } from "../base/language.js";
 import { isStale, query } from "../base/query.js";
 import { link } from "../base/route.js";
@@ -55,7 +55,7 @@ function groupTable(cluster, rows, drain) {
   return table(t("Groups"), heads, rows.map(({ group, step, to, code, reason }) => {
     const name = h("a", { href: link(cluster, "groups", group) }, group);
     const canMove = code === "in-use" && hasRight(cluster, "manage", group);
-    const label = groupState(cluster.status, group);
+    const label = liveGroupState(cluster, group);
     const progress = step === "done" && label === "offline" ? state("stopped", "idle") : stepLabel(step, drain);
     return row(group, name, progress, state(label), to ?? "–", translate(reason),
       canMove && button(t("Move"), () => moveGroup(cluster, group)));

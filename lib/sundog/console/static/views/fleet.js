@@ -1,5 +1,5 @@
 // All clusters and single hosts on one page, the least healthy first.
-import { live, session } from "../base/api.js";
+import { isCurrent, live, session } from "../base/api.js";
 import { describeKind } from "../base/capabilities.js";
 import { h } from "../base/dom.js";
 import { health, nodeState, worstFirst } from "../base/health.js";
@@ -15,8 +15,9 @@ const groupsOnline = (status) => Object.values(status.groups)
   .map((group) => group.serving === undefined ? group.state === "online" : group.serving);
 
 function figure(label, flags) {
-  const good = flags.filter(Boolean).length;
-  return h("div.figure", h("span.muted", label), h("strong", good, h("small", ` / ${flags.length}`)),
+  const good = isCurrent() ? flags.filter(Boolean).length : 0;
+  return h("div.figure", h("span.muted", label),
+    h("strong", isCurrent() ? good : "?", h("small", ` / ${flags.length}`)),
     h("div.meter", h("i", { style: { width: `${100 * good / (flags.length || 1)}%` } })));
 }
 

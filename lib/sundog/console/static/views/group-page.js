@@ -4,7 +4,9 @@ import { freezeButton } from "../actions/maintenance.js";
 import { hasRight } from "../base/api.js";
 import { isSupported, serviceManagerOf } from "../base/capabilities.js";
 import { h } from "../base/dom.js";
-import { isReasonPast, liveGroupState, nodesOf, ownerOf } from "../base/health.js";
+import {
+  isReasonPast, isStale, lastKnownState, liveGroupState, nodesOf, ownerOf, presentCause,
+} from "../base/health.js";
 import { formatTime, t, translate } from "../base/language.js";
 import { query } from "../base/query.js";
 import { stateName } from "../base/states.js";
@@ -53,6 +55,11 @@ function placement(cluster, name, { explain }) {
   return table(t("Placement"), [t("Node"), t("Reason"), t("Actions")], explain.candidates.map(line));
 }
 
+function stateSince(group) {
+  if (group.service && ![group.state, "off"].includes(group.service.label)) return formatTime(group.service.since);
+  return `${group.earlier ? "< " : ""}${formatTime(group.since)}`;
+}
+
 export function groupPage(cluster, name) {
   if (!Object.hasOwn(cluster.status.groups, name)) {
     if (!hasRight(cluster, "read")) return empty(t("You have no rights to group {group}.", { group: name }));
@@ -60,6 +67,7 @@ export function groupPage(cluster, name) {
   }
   const group = cluster.status.groups[name];
   const fact = (label, value) => value?.length !== 0 && value != null && h("div", h("dt", label), h("dd", value));
+  const lastKnown = lastKnownState(cluster, name);
   const failed = methodLogs(cluster, name);
   const show = (op, draw) => renderReply(query(cluster, op, { group: name }), draw);
   const has = (op) => isSupported(cluster, op, name);
@@ -69,10 +77,12 @@ export function groupPage(cluster, name) {
       h("dl.facts",
         fact(t("State"), state(liveGroupState(cluster, name))),
         fact(t("Node"), nodesOf(group).map((node) => nodeWithRole(group, node)).join(", ") || "–"),
-        fact(t("Since"), `${group.earlier ? "< " : ""}${formatTime(group.since)}`),
-        fact(isReasonPast(group) ? t("Last move") : t("Reason"), translate(group.why)),
+        !isStale(cluster) && fact(t("Since"), stateSince(group)),
+        fact(t("Reason"), presentCause(cluster, name)),
+        isReasonPast(group) && fact(t("Last move"), translate(group.why)),
         fact(t("Waits for"), translate(group.waits_for)),
-        fact(t("Placement"), translate(group.misplaced)))),
+        fact(t("Placement"), translate(group.misplaced))),
+      lastKnown && h("p.note", lastKnown)),
     failureCard(cluster, name, failed),
     problemCard(cluster, name),
     h("div.stack", maintenanceBanners(cluster, concernsGroup)),

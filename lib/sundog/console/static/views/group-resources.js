@@ -1,5 +1,6 @@
 // What a group consists of: a drawing of the dependencies, and each resource's type and settings.
 import { h, redraw } from "../base/dom.js";
+import { resourceState } from "../base/health.js";
 import { t } from "../base/language.js";
 import { query } from "../base/query.js";
 import { stateName } from "../base/states.js";
@@ -53,7 +54,7 @@ function arrange(resources) {
   return { steps, arrows };
 }
 
-const stateOf = (item) => item.health === "bad" ? "unhealthy" : item.state;
+const stateOf = (item) => resourceState(item.service, item.resource, item.state, item.health);
 
 function box(item, [x, y], size, hasFailed) {
   const limit = Math.floor((size.width - 22) / CHARACTER_WIDTH);

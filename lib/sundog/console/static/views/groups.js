@@ -2,7 +2,9 @@
 import { groupActions, manyGroupButtons } from "../actions/groups.js";
 import { hasRight } from "../base/api.js";
 import { h } from "../base/dom.js";
-import { isReasonPast, liveGroupState, nodesOf, toneRank } from "../base/health.js";
+import {
+  isReasonPast, isStale, lastKnownState, liveGroupState, nodesOf, presentCause, resourceState, toneRank,
+} from "../base/health.js";
 import { t, translate } from "../base/language.js";
 import { filter, link } from "../base/route.js";
 import { sortableTable } from "../base/sortable.js";
@@ -14,11 +16,12 @@ import { replicaSummary } from "./replicas.js";
 
 const PAGE = 50;
 
-const reason = (group) => translate(group.why);
+const note = (text) => text && h("p.muted", text);
 
-function resources(group) {
+function resources(cluster, group) {
   return h("div.words", Object.entries(group.resources).map(([name, reported]) => {
-    const stateLabel = group.watch?.[name]?.state === "bad" ? "unhealthy" : reported;
+    const health = group.watch?.[name]?.state;
+    const stateLabel = isStale(cluster) ? "unknown" : resourceState(group.service, name, reported, health);
     return h("span.state", { class: toneOf(stateLabel), title: stateName(stateLabel) }, name,
       !["online", "disabled"].includes(stateLabel) && ` (${stateName(stateLabel)})`);
   }));
@@ -35,7 +38,8 @@ function columns(cluster, hasReplicas) {
     {
       name: "state",
       label: t("State"),
-      cell: ({ group, stateLabel }) => [state(stateLabel), !isReasonPast(group) && h("p.muted", reason(group))],
+      cell: ({ name, stateLabel }) =>
+        [state(stateLabel), note(presentCause(cluster, name)), note(lastKnownState(cluster, name))],
       sort: ({ stateLabel }) => `${toneRank(toneOf(stateLabel))} ${stateLabel}`,
     },
     {
@@ -44,9 +48,9 @@ function columns(cluster, hasReplicas) {
       cell: ({ group }) => nodesOf(group).join(", ") || "–",
       sort: ({ group }) => nodesOf(group)[0] ?? null,
     },
-    { name: "resources", label: t("Resources"), cell: ({ group }) => resources(group) },
+    { name: "resources", label: t("Resources"), cell: ({ group }) => resources(cluster, group) },
     hasReplicas && { name: "replica", label: t("Replication"), cell: ({ name }) => replicaSummary(cluster, name) },
-    { name: "reason", label: t("Last move"), cell: ({ group }) => isReasonPast(group) && reason(group) },
+    { name: "reason", label: t("Last move"), cell: ({ group }) => isReasonPast(group) && translate(group.why) },
     { name: "actions", label: t("Actions"), cell: ({ name }) => groupActions(cluster, name) },
   ];
 }

@@ -3,7 +3,7 @@ import { moveGroup } from "../actions/groups.js";
 import { hasRight } from "../base/api.js";
 import { isSupported } from "../base/capabilities.js";
 import { h } from "../base/dom.js";
-import { isSilent, liveGroupState, liveNodeState, nodesOf, ownerOf } from "../base/health.js";
+import { isSilent, lastKnownState, liveGroupState, liveNodeState, nodesOf, ownerOf } from "../base/health.js";
 import { t } from "../base/language.js";
 import { query } from "../base/query.js";
 import { link } from "../base/route.js";
@@ -57,20 +57,21 @@ function glide(element, from) {
 function chip(cluster, name, node, dense, from) {
   const group = cluster.status.groups[name];
   const stateLabel = liveGroupState(cluster, name);
+  const lastKnown = lastKnownState(cluster, name);
   const role = stateLabel !== "unknown" && group.active_on?.[node];
   const props = {
     key: name,
     class: toneOf(stateLabel),
     href: link(cluster, "groups", name),
     "data-group": name,
-    title: stateName(stateLabel),
+    title: lastKnown ?? stateName(stateLabel),
     created: from && ((element) => glide(element, from)),
   };
   return h("a.chip", props,
     h("strong.state", { class: toneOf(stateLabel) }, name),
     (!dense || stateLabel !== "online") && h("span", stateName(stateLabel)),
     !dense && h("small", role && role !== "started" && [h("strong", stateName(role)), " · "],
-      Object.keys(group.resources).join(" · ")));
+      lastKnown ?? Object.keys(group.resources).join(" · ")));
 }
 
 /** Returns, by node and link, the link's states in both directions towards the other nodes that are up. */
@@ -109,9 +110,10 @@ function votes(cluster) {
   const answers = ([, item]) => item.answers;
   const drawn = voters.length > 7 ? voters.filter((item) => item[1].kind !== "node" || !answers(item)) : voters;
   const counts = { n: voters.filter(answers).length, all: voters.length, needed: quorum.majority[0] ?? "–" };
-  // Only a leader hears from the quorum devices.
-  const isUnknown = (item) => quorum.leader === null && !item.answers && !["node", "ping"].includes(item.kind);
-  const tally = voters.some(([, item]) => isUnknown(item))
+  // A quorum device that answers a node without a leader may give its vote to another node.
+  const isUnknown = (name, item) => quorum.leader === null && !item.answers && !["node", "ping"].includes(item.kind)
+    && !cluster.status.missing_votes?.includes(name);
+  const tally = voters.some(([name, item]) => isUnknown(name, item))
     ? t("At least {n} of {all} votes present, {needed} needed for quorum", counts)
     : t("{n} of {all} votes present, {needed} needed for quorum", counts);
   const vote = ([name, item]) => h("div.vote", { key: name }, icon(item.kind),

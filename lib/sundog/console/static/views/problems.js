@@ -20,8 +20,12 @@ function subject(cluster, problem, props = {}) {
 const keyOf = (problem) => `${problem.code} ${problem.subject.name} ${problem.node}`;
 
 /** Returns the problem's sentence, which unfolds to the coordinator's message and remedy. */
-function alarm(problem) {
-  return h("details.alarm", h("summary", { title: t("Show details") }, alarmSentence(problem)),
+function alarm(cluster, problem) {
+  const service = problem.code === "group-unhealthy" && cluster.status.groups[problem.group]?.service;
+  const sentence = service?.state === "failed"
+    ? t("Group {name} is unhealthy: {why}", { name: problem.group, why: translate(service.reason) })
+    : alarmSentence(problem);
+  return h("details.alarm", h("summary", { title: t("Show details") }, sentence),
     h("p", translate(problem.message), " ", h("span.tag", { lang: "en" }, problem.code)),
     h("p.muted", translate(problem.remedy)));
 }
@@ -42,14 +46,14 @@ export function problemList(cluster, most) {
   }
   return h("ul.problems", problems.slice(0, most).map((item) =>
     h("li.words", { key: keyOf(item) }, subject(cluster, item, { class: `state ${problemTone(item)}` }),
-      alarm(item), alarmButton(cluster, item))),
+      alarm(cluster, item), alarmButton(cluster, item))),
   problems.length > most && h("li.muted", t("and {n} more", { n: problems.length - most })));
 }
 
 function problemTable(cluster, problems) {
   const heads = [t("Subject"), t("Severity"), t("Problem"), t("Since"), t("Actions")];
   return table(t("Problems"), heads, problems.map((item) =>
-    row(keyOf(item), subject(cluster, item), state(item.severity, problemTone(item)), alarm(item),
+    row(keyOf(item), subject(cluster, item), state(item.severity, problemTone(item)), alarm(cluster, item),
       h("time", formatTime(item.since)), alarmButton(cluster, item))));
 }
 
@@ -65,5 +69,5 @@ export function problemCard(cluster, group) {
 export function noticeCard(cluster) {
   const notices = (cluster.status?.notices ?? []).map((item) => ({ subject: { name: cluster.name }, ...item }));
   return notices.length > 0 && card(t("Notices"), null, notices.map((item) =>
-    h("div.tools", alarm(item), alarmButton(cluster, item))));
+    h("div.tools", alarm(cluster, item), alarmButton(cluster, item))));
 }
