@@ -92,6 +92,7 @@ nav:
       - reference/monitors.md
       - reference/service-monitors.md
       - reference/host-monitors.md
+      - reference/unavailable.md
       - reference/recovery.md
       - reference/reachability.md
       - reference/quorum.md

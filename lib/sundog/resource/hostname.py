@@ -11,6 +11,7 @@ import os
 import socket
 import stat
 from binascii import crc32
+from contextlib import suppress
 from typing import Annotated, Mapping, NamedTuple, Optional, Sequence
 
 from sundog import runtime
@@ -232,7 +233,11 @@ def stop(host: Host, params: Params) -> None:
 def probe(host: Host, params: Params) -> State:
     reason = _pending_update(params).read_reason()
     if reason is not None:
-        return State(Condition.ONLINE, msg("its update is pending"), warning=_describe_pending(params, reason))
+        state = State(Condition.ONLINE, msg("its update is pending"), warning=_describe_pending(params, reason))
+        with suppress(DnsQueryFailed):
+            if host.check_interval_s and _look_up(params, is_urgent=True).condition is Condition.OFFLINE:
+                return state.as_unavailable("not-listening", state.warning)
+        return state
     try:
         return _look_up(params)
     except DnsQueryFailed as error:

@@ -286,6 +286,16 @@ def leave_pending(names: NameServer) -> None:
     names.code = 0
 
 
+def test_pending_update_is_an_outage_only_if_the_name_leads_elsewhere(names: NameServer) -> None:
+    leave_pending(names)
+    here, _ = host()
+    here.check_interval_s = 10.0
+    for code, address, is_unavailable in ((0, "10.0.0.9", True), (0, "10.0.0.7", False), (2, "10.0.0.9", False)):
+        names.code = code
+        names.addresses = [address]
+        assert bool(hostname.probe(here, SHOP).unavailable) is is_unavailable
+
+
 def test_update_stays_pending_until_the_server_has_applied_it(names: NameServer) -> None:
     leave_pending(names)
     hostname.keep(Host(), SHOP)
