@@ -161,6 +161,7 @@ find_stopped = _hooks.find_stopped
 known = _hooks.known
 is_other = _hooks.is_other
 preflight = _hooks.preflight
+check_start = _hooks.check_start
 standby_warnings = _hooks.standby_warnings
 activity = _hooks.activity
 can_die = _hooks.can_die

@@ -135,8 +135,7 @@ class MySQLServer(Application):
             return Installation("", "MySQL", "8.0")
         return Installation("", "MariaDB" if self.shell.exists(f"{self.subject}/aria_log_control") else "", "")
 
-    def choose_installation(self, installed: Sequence[Installation]) -> Installation:
-        """Choose the data's own release series. A later one converts the data for good, so only `bin` selects it."""
+    def require_data(self) -> None:
         if not self.shell.exists(f"{self.subject}/mysql"):
             raise ConfigProblem(
                 msg(
@@ -148,6 +147,10 @@ class MySQLServer(Application):
                     "'mysqld --initialize'"
                 ),
             )
+
+    def choose_installation(self, installed: Sequence[Installation]) -> Installation:
+        """Choose the data's own release series. A later one converts the data for good, so only `bin` selects it."""
+        self.require_data()
         data = self._read_data_version()
         names = ", ".join(map(str, installed))
         if self.params.bin is not None:
@@ -345,6 +348,7 @@ find_stopped = _hooks.find_stopped
 known = _hooks.known
 is_other = _hooks.is_other
 preflight = _hooks.preflight
+check_start = _hooks.check_start
 standby_warnings = _hooks.standby_warnings
 activity = _hooks.activity
 can_die = _hooks.can_die

@@ -166,6 +166,9 @@ class PostgreSQLServer(Application):
             )
         return major
 
+    def require_data(self) -> None:
+        self._read_data_version()
+
     def choose_installation(self, installed: Sequence[Installation]) -> Installation:
         major = self._read_data_version()
         for installation in installed:
@@ -378,6 +381,7 @@ find_stopped = _hooks.find_stopped
 known = _hooks.known
 is_other = _hooks.is_other
 preflight = _hooks.preflight
+check_start = _hooks.check_start
 standby_warnings = _hooks.standby_warnings
 activity = _hooks.activity
 can_die = _hooks.can_die

@@ -90,6 +90,15 @@ class ApplicationHooks:
 
         return check_standby(self._server(host, params), known)
 
+    def check_start(self, host: Host, params: Any, files: Mapping[str, str]) -> None:
+        """Check that the user, the data and the programs exist. None of the programs is run. Raises SundogError."""
+        from sundog.resource.parts.application import discovery
+
+        server = self._server(host.uncached(), params)
+        discovery.find_user(server)
+        server.require_data()
+        discovery.find_programs(server)
+
     def activity(self, host: Host, params: Any, known: Mapping[str, str]) -> Optional[Activity]:
         from sundog.resource.parts.application.standby import find_stray
 

@@ -159,6 +159,9 @@ class Application(ABC):
     def parse_version(self, program: str, output: str) -> Optional[Installation]:
         """Return the installation that printed `output`, or None if the output has no version."""
 
+    def require_data(self) -> None:  # noqa: B027
+        """Raise ConfigProblem if the server has a data directory, and that holds no database."""
+
     def choose_installation(self, installed: Sequence[Installation]) -> Installation:
         """Choose among the installations, which are sorted with the newest first. Raises ConfigProblem."""
         return installed[0]

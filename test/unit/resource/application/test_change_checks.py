@@ -1,0 +1,38 @@
+"""The owner refuses a change after which a server would not find its files."""
+
+import pytest
+
+from sundog.config.load import parse
+from sundog.resource import parameters
+from sundog.resource.parts.config_change_checks import PlannedResource, check_planned_resources
+from sundog.solaris.host import Host
+from unit.two_nodes import WITNESS
+
+
+def find_problems(keys, has_storage=True):
+    text = f"{WITNESS}groups: {{db: {{nodes: [n1, n2], resources: {{server: {{{keys}}}}}}}}}\n"
+    group = parse(text, name="c.yaml", types=parameters(), files={}).groups["db"]
+    plan = PlannedResource(group, group.resources[0], has_preflight=False, is_supported=has_storage, is_unclaimed=False)
+    return [problem.text for problem in check_planned_resources(Host(), [plan], {})]
+
+
+@pytest.mark.parametrize(
+    "keys", ["postgresql, data", "mysql, data", "apache, config", "nginx, config", "oracle, sid: SHOP, home"]
+)
+def test_a_missing_path_counts_only_where_the_storage_is(tmp_path, keys):
+    keys = f"type: {keys}: {tmp_path}/missing"
+    (problem,) = find_problems(keys)
+    assert f"{tmp_path}/missing" in problem and "does not exist" in problem
+    assert find_problems(keys, has_storage=False) == []
+
+
+@pytest.mark.parametrize(
+    "kind, marker, program", [("postgresql", "PG_VERSION", "postgres"), ("mysql", "mysql", "mysqld")]
+)
+def test_a_database_needs_its_data_and_its_program(tmp_path, kind, marker, program):
+    keys = f"type: {kind}, data: {tmp_path}, bin: {tmp_path}"
+    assert "data directory" in find_problems(keys)[0]
+    (tmp_path / marker).write_text("15\n")
+    assert f"there is no {tmp_path}/" in find_problems(keys)[0]
+    (tmp_path / program).touch(0o755)
+    assert find_problems(keys) == []
