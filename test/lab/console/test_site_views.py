@@ -63,6 +63,13 @@ def test_nodes_are_grouped_by_site_and_remote_copies_show_their_lag_and_drill(wi
     expect(window.main.get_by_role("table").first.get_by_role("rowheader")).to_contain_text(["n1", "n2", "n3"])
 
 
+def test_a_copy_that_is_cut_off_shows_its_last_state_and_round(window, monkeypatch):
+    old = {"condition": "unknown", "last_condition": "in-step", "last_round": "2026-01-15T12:00:00Z", "lag_s": None}
+    monkeypatch.setitem(COPIES, "n3", {**COPIES["n3"], **old})
+    window.go("cluster/shop")
+    expect(window.row("db")).to_contain_text("unknown (was in step) last round 2026-01-1")
+
+
 def test_the_builder_edits_and_keeps_the_keys_for_sites(window):
     window.go("cluster/shop/configuration")
     data = "groups.db.resources.data"

@@ -53,6 +53,16 @@ def message(silent_s=0.0, **fields):
     )
 
 
+def test_a_fault_in_an_old_report_is_not_shown_as_current():
+    old = message(copy=CopyReport(CopyState.COMPLETE, fault=duties.ReplicationFault(duties.FaultCode.NO_SPACE))), 31.0
+    copy = status_of(RECORD, n2=old)["copies"]["n2"]
+    assert (copy["condition"], copy["last_condition"], copy["cause"]) == ("unknown", "failing", None)
+
+    standby = duties.StandbyReport("n2", fault=duties.ReplicationFault(duties.FaultCode.UNREACHABLE))
+    copy = status_of(RECORD, n1=(message(standbys=(standby,)), 0.0), n2=old)["copies"]["n2"]
+    assert (copy["condition"], copy["cause"]["code"]) == ("failing", "unreachable")
+
+
 def test_status_joins_the_reports_of_source_and_standby_and_states_their_age():
     full = duties.ReplicationFault(duties.FaultCode.NO_SPACE, "tank is full")
     standby = duties.StandbyReport("n2", 7, -12.0, 4, 4096, duties.FullCopyProgress(1, 2), full)

@@ -117,7 +117,8 @@ export function testFence(cluster, node) {
 
 export function fenceDevices(levels) {
   return levels?.map((level) => h("div", level.device, " ",
-    level.error ? marked(translate(level.error), "bad") : state(level.state || "unknown", "idle"))) ?? "–";
+    level.error ? marked(translate(level.error), "bad") : state(level.state || "unknown", "idle"),
+    level.tested && h("p.muted", t("tested {time}", { time: formatTime(level.tested) })))) ?? "–";
 }
 
 /** Returns a node's main action, and a menu of the others. */

@@ -140,7 +140,9 @@ export function picture(cluster) {
   const canMove = (group) => hasRight(cluster, "manage", group) && isSupported(cluster, "request:move", group);
   const takes = (name) => dragged && canMove(dragged) && ![null, name].includes(ownerOf(status.groups[dragged]));
   const noGroups = (name) => {
-    if (status.manager && status.nodes[name].state === "unknown") return h("p.muted", t("No known groups"));
+    const { state: liveness } = status.nodes[name];
+    const isUnknown = status.manager ? liveness === "unknown" : liveness !== "up" && !status.leader;
+    if (isUnknown) return h("p.muted", t("No known groups"));
     return h("p.muted", hasRight(cluster, "read") ? t("No groups") : t("None of your groups"));
   };
   const isInDoubt = status.manager && !status.leader;
