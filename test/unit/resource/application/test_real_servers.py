@@ -213,6 +213,7 @@ def test_mariadb_is_full_although_its_administrator_can_log_in(create):
 
 def test_nginx_whose_start_page_turns_into_503_is_unavailable(create):
     server = create("nginx")
+    (server.top / "index.html").write_text("shop")
     server.start()
     assert server.probe().unavailable is None
     server.replace("listen ", "return 503; listen ")

@@ -57,10 +57,15 @@ def find_address_warnings(
 def is_closed_to_clients(
     server: Application, listeners: Sequence[ServerListener], surroundings: GroupSurroundings
 ) -> bool:
-    """Return whether every floating address refuses connections to every port of the group's only server."""
+    """Return whether the server is the only one of its group, and listens at none of the floating addresses."""
     if not surroundings.is_only_server:
         return False
-    return all(_is_refused(server.shell, address, one) for one in listeners for address in surroundings.addresses)
+    return all(
+        _is_refused(server.shell, address, listener)
+        for listener in listeners
+        for address in (str(ipaddress.ip_address(one)) for one in surroundings.addresses)
+        if listener.host in _WILDCARDS or address in _resolve(server.shell, listener.host)
+    )
 
 
 def _resolve(shell: ServerShell, host: str) -> list[str]:
