@@ -4,7 +4,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from sundog import runtime
-from sundog.alert import Message
+from sundog.alert import ANSWER_S, Message
 from sundog.alertd.main import run_alertd
 from sundog.errors import SundogError
 from virtual import threads
@@ -21,19 +21,22 @@ class Mail(NamedTuple):
 
 
 class Mailbox(list):
-    """The mails of all alerts, in order of arrival. The nodes in `unreached_by` cannot deliver."""
+    """The mails of all alerts, in order of arrival.
+
+    The nodes in `unreached_by` fail to deliver at once, and those in `unanswered` after a timeout.
+    """
 
     def __init__(self):
         super().__init__()
         self.unreached_by = set()
-        self.delivery_s = 0.05
+        self.unanswered = set()
 
 
 def deliver(type_name, params, message):
     machine = runtime.current().host
     mailbox = machine.cluster.mailbox
-    threads.sleep(mailbox.delivery_s)
-    if machine.name in mailbox.unreached_by:
+    threads.sleep(ANSWER_S if machine.name in mailbox.unanswered else 0.05)
+    if machine.name in mailbox.unreached_by | mailbox.unanswered:
         raise SundogError("the mail server does not answer")
     machine.note(f"MAIL {message.key} {message.subject}")
     mailbox.append(Mail(machine.scheduler.now, machine.name, message))

@@ -11,6 +11,7 @@ from sundog.alert import PING, Message
 from sundog.alertd.clock import SteadyClock
 from sundog.alertd.delivery_records import Deliveries
 from sundog.alertd.failover_tracker import FailoverTracker
+from sundog.alertd.group_states import GroupStates, list_recovered_groups
 from sundog.alertd.incident_tracker import CurrentTime, IncidentTracker
 from sundog.alertd.legacy_receipts import Receipts
 from sundog.alertd.messages import DueMessage, is_queued, ping_message
@@ -86,7 +87,7 @@ class AlertDispatcher:
         if cluster is None or not cluster.alerts:
             return False
         self._configure(cluster)
-        status = self._ask(op="status").get("status")
+        status = self._read_status(cluster)
         now = self._clock.now()
         wall = self._wall()
         self._read_history(now, wall)
@@ -100,6 +101,7 @@ class AlertDispatcher:
             due += self._problems.due(cluster, status, self._notes.unresolved, now, wall, recorded)
             due += self._failovers.due(cluster.name, status, recorded)
         for one in due:
+            self._problems.record_recoveries(list_recovered_groups(one.message))
             self._offer(one, now, wall)
         if due or (
             now >= self._asked_at + POLL_INTERVAL_S and any(one.is_waiting() for one in self._channels.values())
@@ -107,7 +109,7 @@ class AlertDispatcher:
             self._sync_with_peers(self._duty.nodes_to_poll())
         self._send_periodic(cluster, status, wall)
         self._save(cluster, wall)
-        self._send()
+        self._send(cluster)
         return self._notes.has_pending() or any(channel.is_waiting() for channel in self._channels.values())
 
     def finish(self, within_s: float) -> None:
@@ -150,6 +152,15 @@ class AlertDispatcher:
         for item in self.queue.items():
             if item.alert not in queued:
                 self.queue.drop(item)
+
+    def _read_status(self, cluster: Cluster) -> Optional[Mapping[str, Any]]:
+        """Pass the present states of the groups on. Return the status, or None if the coordinator does not answer."""
+        status = self._ask(op="status").get("status")
+        groups = GroupStates(status, list(cluster.groups))
+        self._notes.follow_groups(groups)
+        for channel in self._channels.values():
+            channel.follow_groups(groups)
+        return status
 
     def _read_history(self, now: float, wall: float) -> None:
         """Read the history if its file has changed, or if a message is due, because its durations count up to now."""
@@ -222,13 +233,15 @@ class AlertDispatcher:
             return None  # This node could not send an alert.
         return ping_message(cluster.name, self._duty.me, config.ping_s, wall)
 
-    def _send(self) -> None:
+    def _send(self, cluster: Cluster) -> None:
         for channel in self._channels.values():
             channel.claim(self._duty, self._clock.now())
         self._report()
         if any(channel.has_claim for channel in self._channels.values()):
             self._sync_with_peers(self._duty.others())
+            self._read_status(cluster)  # The queries take seconds if a node is lost.
             for channel in self._channels.values():
+                channel.update(self._clock.now())
                 channel.send(self._duty, self._clock.now())
 
     def _report(self) -> None:

@@ -1,25 +1,38 @@
 """Decides when a message about an incident is due, and remembers the state in the last message.
 
+Bad news is sent within seconds: a group that is down, or a failure that the incident did not have before. Retries
+change neither, so they send nothing. Good news waits until the status confirms it.
+
 All delays are measured on the steady clock, from when this node first saw a change. The times in an incident are used
 only to skip old history when alertd starts.
 """
 
 import json
+import math
 import os
 from typing import Any, Iterator, Mapping, NamedTuple, Optional, Sequence
 
+from sundog.alertd.group_states import GroupStates, list_recovered_groups
 from sundog.alertd.messages import DueMessage, closing_message, digest, incident_message
 from sundog.alertd.state_files import parse_rows, read_object, write_object
 from sundog.incident import render
-from sundog.incident.model import Incident
+from sundog.incident.failure_keys import identify_failures
+from sundog.incident.model import DOWN, OFF, SERVES, Incident
 from sundog.incident.timestamps import ClusterClockReading, parse_timestamp
 
 FILE = "incidents"
 EARLIER_FILE = "notes"
 #: An incident that has ended is sent when no entry has followed for this long.
 SETTLES_S = 3.0
-#: An open incident is sent after this long, and so is each later change.
+#: Bad news about a group is sent after this long, so that one message can describe a quick recovery.
+OUTAGE_DELAY_S = 10.0
+#: Any other change of an open incident is sent after this long.
 MAX_DELAY_S = 60.0
+#: When a failure's alert was closed FLAPS times within FLAPS_WITHIN_S, the next stays open until FLAP_QUIET_S have
+#: passed without that failure.
+FLAPS = 3
+FLAPS_WITHIN_S = 3600.0
+FLAP_QUIET_S = 600.0
 #: An incident that ended this long before alertd first saw it is not sent.
 OLD_S = 600.0
 
@@ -30,6 +43,8 @@ class IncidentRecord(NamedTuple):
     messages: int = 0  # the number of messages so far
     opened: Optional[Mapping[str, Any]] = None  # `headline` and `groups`, while the last one is unresolved
     only: Optional[list[str]] = None  # the alerts that the next message is for; None: all
+    failures: Optional[int] = None  # how many different failures `state` has; None in an earlier version's record
+    down: Sequence[str] = ()  # the groups that the last message reported as down
 
 
 class CurrentTime(NamedTuple):
@@ -63,12 +78,20 @@ class IncidentTracker:
         self.unresolved: list[Incident] = []
         self._changed: dict[str, Incident] = {}  # incidents whose state differs from their record
         self._quiet_since: dict[str, tuple[Any, float]] = {}  # for each of them: its last entry, and since when
+        self._worse_since: dict[str, float] = {}  # for those of them that have bad news
+        self._failures: dict[str, frozenset[str]] = {}  # of each incident
+        self._closings: list[tuple[float, frozenset[str]]] = []  # the recent recoveries from a reported outage
         self._vanished: set[str] = set()
         self._once_resolved: set[str] = set()  # incidents that a message has reported as resolved
+        self._groups = GroupStates(None)
+
+    def follow_groups(self, groups: GroupStates) -> None:
+        self._groups = groups
 
     def follow(self, incidents: Sequence[Incident], now: float, present: CurrentTime) -> None:
         """Update the records from the complete list of incidents."""
-        self.states = {incident.id: _state(incident) for incident in incidents}
+        self._failures = {incident.id: identify_failures(incident.entries) for incident in incidents}
+        self.states = {incident.id: _state(incident, len(self._failures[incident.id])) for incident in incidents}
         self.late = {incident.id for incident in incidents if incident.late}
         self.unresolved = [incident for incident in incidents if _is_unresolved(incident)]
         self._changed = {}
@@ -80,6 +103,11 @@ class IncidentTracker:
         marks = {name: (one.changed, len(one.entries), self.states[name]) for name, one in self._changed.items()}
         kept = {name: quiet for name, quiet in self._quiet_since.items() if marks.get(name) == quiet[0]}
         self._quiet_since = {name: kept.get(name, (mark, now)) for name, mark in marks.items()}
+        self._worse_since = {
+            name: self._worse_since.get(name, now if self._notes[name].state else self._notes[name].at)
+            for name, one in self._changed.items()
+            if self._is_worse(one)
+        }
         self._notes = {name: note for name, note in self._notes.items() if name in self.states or note.opened}
         self._vanished = self._notes.keys() - self.states.keys()
         self._once_resolved &= self.states.keys()
@@ -88,7 +116,6 @@ class IncidentTracker:
         return incident.id in self._notes and self._notes[incident.id].opened is not None
 
     def _has_changed(self, incident: Incident, now: float, present: CurrentTime) -> bool:
-        state = self.states[incident.id]
         note = self._notes.get(incident.id)
         was_opened = self._is_open(incident)
         if incident.asked and not was_opened:
@@ -100,50 +127,124 @@ class IncidentTracker:
                 note = self._notes[incident.id] = IncidentRecord("", now, 1)
             is_past = note is None or not note.messages
         if incident.ended and not was_opened and is_past:
-            if note is None or note.state != state:
-                self._notes[incident.id] = IncidentRecord(state, now, note.messages if note else 0)
-            return False
-        if note is None:
-            note = self._notes[incident.id] = IncidentRecord("", now)
-        elif note.state == state and note.opened is None and note.messages and _is_unresolved(incident):
-            self._notes[incident.id] = note._replace(opened=_summary(incident))  # noted by an earlier version
-        return note.state != state
+            if note is None or note.state != self.states[incident.id]:
+                self._record(incident, now, note.messages if note else 0, is_open=False)
+        elif note is None:
+            self._notes[incident.id] = IncidentRecord("", now)
+        elif note.failures is None and note.state == digest(_signature(incident)):
+            self._record(incident, note.at, note.messages, is_open=bool(note.messages) and _is_unresolved(incident))
+        return self._notes[incident.id].state != self.states[incident.id]
+
+    def _record(self, incident: Incident, at: float, messages: int, is_open: bool) -> None:
+        """Record that the incident's present state needs no further message."""
+        opened = _summary(incident) if is_open else None
+        failures = len(self._failures[incident.id])
+        state = self.states[incident.id]
+        self._notes[incident.id] = IncidentRecord(state, at, messages, opened, None, failures, _list_down(incident))
+
+    def _is_worse(self, incident: Incident) -> bool:
+        """Return whether the incident has an outage or a failure that no message has reported."""
+        note = self._notes[incident.id]
+        is_new = not note.messages or len(self._failures[incident.id]) > (note.failures or 0)
+        return bool(incident.groups) and (is_new or not set(_list_down(incident)) <= set(note.down))
 
     def has_pending(self) -> bool:
         """Return whether a message will become due without any further event."""
-        return bool(self._changed)
+        return any(at < math.inf for at in self._schedule().values())
 
     def has_due(self, now: float) -> bool:
-        return any(self._is_due(incident, now) for incident in self._changed.values())
+        return any(now >= at for at in self._schedule().values())
 
     def due(self, cluster: str, now: float, wall: float) -> Iterator[DueMessage]:
-        for incident in [one for one in self._changed.values() if self._is_due(one, now)]:
-            note = self._notes[incident.id]
-            state = self.states[incident.id]
-            message = incident_message(cluster, incident, note.messages)
-            opened = None if message.resolved else _summary(incident)
-            self._notes[incident.id] = IncidentRecord(state, now, note.messages + 1, opened)
-            del self._changed[incident.id]
-            if message.resolved:
-                self._once_resolved.add(incident.id)
-            yield DueMessage(message, state, note.only, json.dumps(render.state_signature(incident)))
+        for repetitions in self._find_repetitions().values():
+            for incident in [one for one in repetitions if not _is_unresolved(one)][:-1]:
+                if self._changed.pop(incident.id, None):
+                    self._record(incident, now, 0, is_open=False)
+        for name in [name for name, at in self._schedule().items() if now >= at]:
+            yield self._report(cluster, self._changed[name], now)
         yield from self._close_vanished(cluster, wall)
 
-    def _is_due(self, incident: Incident, now: float) -> bool:
+    def _report(self, cluster: str, incident: Incident, now: float) -> DueMessage:
+        name = incident.id
+        note = self._notes[name]
+        message = incident_message(cluster, incident, note.messages)
+        self._worse_since.pop(name, None)
+        if self._is_unconfirmed(incident):
+            message = self._groups.keep_open(message)
+            self._record(incident, now, note.messages + 1, is_open=True)
+            self._notes[name] = self._notes[name]._replace(state=f"{self.states[name]} unconfirmed")
+        else:
+            self._record(incident, now, note.messages + 1, is_open=not message.resolved)
+            del self._changed[name]
+        if message.resolved:
+            self._once_resolved.add(name)
+        if message.resolved and note.down:
+            self._closings = [one for one in self._closings if now - one[0] < FLAPS_WITHIN_S]
+            self._closings.append((now, self._failures[name]))
+        self._forget_outages(list_recovered_groups(message))
+        return DueMessage(message, self._notes[name].state, note.only, _signature(incident))
+
+    def _forget_outages(self, groups: Sequence[str]) -> None:
+        """Record that a message announces the recovery of these groups, so that no open alert covers a relapse."""
+        for name in self._changed:
+            note = self._notes[name]
+            self._notes[name] = note._replace(down=[group for group in note.down if group not in groups])
+
+    def _is_unconfirmed(self, incident: Incident) -> bool:
+        """Return whether the incident is over by the history, while the status does not show its groups serving."""
+        return bool(incident.ended and self._groups.select_unserved([one.group for one in incident.groups]))
+
+    def _schedule(self) -> dict[str, float]:
+        """Return the time at which each changed incident is due."""
+        times = {name: self._due_at(incident) for name, incident in self._changed.items()}
+        for name, repetitions in self._find_repetitions().items():
+            quiet_since = max(self._quiet_since[one.id][1] for one in (self._changed[name], *repetitions))
+            times[name] = max(times[name], quiet_since + FLAP_QUIET_S)
+            for one in repetitions:  # A repetition that lasts is worse than a flap.
+                times[one.id] = self._notes[one.id].at + MAX_DELAY_S if _is_unresolved(one) else times[name]
+        return times
+
+    def _due_at(self, incident: Incident) -> float:
+        name = incident.id
+        # A loss of quorum is recorded only when it has lasted.
+        latest = self._worse_since.get(name, math.inf) + (SETTLES_S if incident.leaderless else OUTAGE_DELAY_S)
+        if self._is_unconfirmed(incident):
+            return latest
+        quiet_since = self._quiet_since[name][1]
         # A node that is lost without groups may rejoin within the minute.
         is_over = incident.ended and (incident.groups or not incident.nodes)
-        if is_over and incident.id in self._once_resolved and not _is_unresolved(incident):
-            return now >= self._quiet_since[incident.id][1] + MAX_DELAY_S  # its last recovery did not hold
-        if is_over and now >= self._quiet_since[incident.id][1] + SETTLES_S:
-            return True
-        return now >= self._notes[incident.id].at + MAX_DELAY_S
+        if is_over and name in self._once_resolved and not _is_unresolved(incident):
+            return min(latest, quiet_since + MAX_DELAY_S)  # its last recovery did not hold
+        if is_over:
+            return min(latest, quiet_since + SETTLES_S)
+        return latest if name in self._worse_since else self._notes[name].at + MAX_DELAY_S
+
+    def _find_repetitions(self) -> dict[str, list[Incident]]:
+        """Return each incident whose alert stays open because it flaps, with the unsent incidents that repeat it."""
+        unsent = [one for one in self._changed.values() if one.groups and not self._notes[one.id].messages]
+        return {
+            name: [
+                one
+                for one in unsent
+                if self._failures[one.id] == self._failures[name]
+                and all(outcome.group in self._notes[name].down for outcome in one.groups)
+            ]
+            for name, incident in self._changed.items()
+            if self._is_flapping(incident)
+        }
+
+    def _is_flapping(self, incident: Incident) -> bool:
+        note = self._notes[incident.id]
+        if not note.down or not incident.ended or incident.nodes or incident.id in self._worse_since:
+            return False
+        recent = [failures for at, failures in self._closings if note.at - at < FLAPS_WITHIN_S]
+        return recent.count(self._failures[incident.id]) >= FLAPS
 
     def _close_vanished(self, cluster: str, wall: float) -> Iterator[DueMessage]:
         """Close the open alerts of incidents that were merged into another, or rotated out of the history."""
-        troubled = {one.group for incident in self.unresolved if not incident.ended for one in incident.groups}
         for name in sorted(self._vanished):
             note = self._notes[name]
-            if note.opened is not None and troubled.isdisjoint(note.opened["groups"]):
+            if note.opened is not None and not self._groups.select_unserved(note.opened["groups"]):
                 self._vanished.remove(name)
                 del self._notes[name]
                 yield DueMessage(closing_message(cluster, name, note.messages, note.opened, wall), "closed")
@@ -156,8 +257,20 @@ class IncidentTracker:
             self._saved = dict(self._notes)
 
 
-def _state(incident: Incident) -> str:
-    return digest(json.dumps(render.state_signature(incident)))
+def _signature(incident: Incident) -> str:
+    return json.dumps(render.state_signature(incident))
+
+
+def _state(incident: Incident, failures: int) -> str:
+    """Return a value that changes when a group goes down or serves, a node leaves or returns, or a failure is added."""
+    down = set(_list_down(incident))
+    groups = tuple(one._replace(state=DOWN) if one.group in down else one for one in incident.groups)
+    state = digest(_signature(incident._replace(groups=groups)))
+    return f"{state}+{failures}" if failures > 1 else state
+
+
+def _list_down(incident: Incident) -> list[str]:
+    return [one.group for one in incident.groups if one.state not in (SERVES, OFF)]
 
 
 def _is_about_quorum(incident: Incident) -> bool:
@@ -173,11 +286,17 @@ def _summary(incident: Incident) -> dict[str, Any]:
 
 
 def _parse(row: Any, now: float) -> IncidentRecord:
-    state, at, count, opened, only = row
+    state, at, count, opened, only, failures, down = IncidentRecord(*row)
     if opened is not None:
         opened = {"headline": str(opened["headline"]), "groups": [str(group) for group in opened["groups"]]}
     return IncidentRecord(
-        str(state), min(float(at), now), int(count), opened, None if only is None else list(map(str, only))
+        str(state),
+        min(float(at), now),
+        int(count),
+        opened,
+        None if only is None else list(map(str, only)),
+        None if failures is None else int(failures),
+        list(map(str, down)),
     )
 
 

@@ -10,7 +10,7 @@ from sundog.alert.parts.sanitize import sanitized
 from sundog.alertd.recorded_downtime import Downtime
 from sundog.config.model import Alert
 from sundog.incident import render
-from sundog.incident.model import SERVES, GroupOutcome, Incident, NodeFinding
+from sundog.incident.model import DOWN, SERVES, GroupOutcome, Incident, NodeFinding
 from sundog.incident.timestamps import format_timestamp
 from sundog.text import clean
 
@@ -73,10 +73,10 @@ def closing_message(cluster: str, incident: str, number: int, opened: Mapping[st
     headline = clean(f"incident {incident} is closed; the earlier alert said: {opened['headline']}", _LONGEST_HEADLINE)
     text = (
         f"{headline}\n\nThe incident is closed because it is no longer in the incident history.\n"
-        "No other incident is open for its groups, but that does not prove that they are online.\n"
-        "To check, run 'sundog health' and 'sundog incident list'.\n"
+        "For the present state, run 'sundog health' and 'sundog incident list'.\n"
     )
     facts = {**_plain_facts(incident, headline, wall, wall), "kinds": [render.WELL], "severity": "notice"}
+    facts["groups"] = _build_outcomes(dict.fromkeys(opened["groups"], ""), SERVES, wall)
     return Message(cluster, incident, number, (render.WELL,), "notice", headline, text, facts)
 
 
@@ -133,6 +133,9 @@ def problem_message(
         lines.append(f"Resolved: {render.format_local_time(format_timestamp(ended))}")
     if downtime is not None:
         lines.append(downtime.describe())
+    owners = problem.get("groups", {})
+    if owners:
+        lines.append("Groups: " + ", ".join(owners))
     lines += [f"To do: {remedy}" for remedy in todo]
     lines += ["", f"Cluster {cluster}, problem {problem['code']}: sundog health", ""]
     finding = NodeFinding(problem.get("node") or "", problem.get("group") or "", problem["subject"]["name"], False)
@@ -143,10 +146,18 @@ def problem_message(
         "cause": problem["message"],
         "todo": todo,
         "finding": finding._asdict(),
+        "groups": _build_outcomes(owners, DOWN if is_open else SERVES, ended or began),
+        "leaderless": problem.get("leaderless", "") if is_open else "",
         "problem": problem,
     }
     number = follow_ups if is_open else follow_ups + 1
     return sanitized(Message(cluster, name, number, (kind,), severity, headline, "\n".join(lines), facts))
+
+
+def _build_outcomes(owners: Mapping[str, str], state: str, since: float) -> list[dict[str, Any]]:
+    """Return the `groups` of a message that has no incident, from the last known node of each group."""
+    time = format_timestamp(since)
+    return [GroupOutcome(name, state, node, "", time, None, "", "")._asdict() for name, node in owners.items()]
 
 
 def ping_message(cluster: str, node: str, every_s: float, wall: float) -> Message:
@@ -164,6 +175,11 @@ def ping_message(cluster: str, node: str, every_s: float, wall: float) -> Messag
 def problem_kind(problem: Mapping[str, Any]) -> str:
     """Return the value of `when` that selects this problem and its end."""
     return _PROBLEM_KINDS.get(problem["severity"], alert.DEGRADED)
+
+
+def is_urgent(message: Message) -> bool:
+    """Return whether the message reports an outage: one that lasts, or one that no earlier message has reported."""
+    return render.AWAY in message.kinds or (message.number == 0 and bool(message.facts["groups"]))
 
 
 def is_queued(config: Alert) -> bool:

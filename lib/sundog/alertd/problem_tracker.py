@@ -5,24 +5,27 @@ from collections import Counter
 from typing import Any, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.alert import problem_key
-from sundog.alertd.messages import DueMessage, problem_message
+from sundog.alertd.group_states import GroupStates
+from sundog.alertd.incident_tracker import FLAPS_WITHIN_S, OUTAGE_DELAY_S
+from sundog.alertd.messages import DueMessage, digest, problem_message
 from sundog.alertd.recorded_downtime import RecordedDowntime
 from sundog.alertd.state_files import parse_rows, read_object, write_object
 from sundog.config.model import Cluster
-from sundog.incident.correlate import Incident
+from sundog.incident.model import OFF, SERVES, Incident
+from sundog.incident.outcome_sentences import join_names
 
 FILE = "problems"
 OPEN = "open"
 RESOLVED = "resolved"
 #: The delay for a problem that has no `alert_after_s`.
 AFTER_S = 60.0
-#: A problem that an incident should report is sent if no incident has reported it after this long.
+#: A problem that an incident should report is sent if no incident has reported it after this long. For an
+#: outage, the delay is OUTAGE_DELAY_S.
 UNREPORTED_S = 90.0
 #: The end is sent when the problem has been gone for this long. The delay doubles each time that the problem returns
 #: within FLAPS_WITHIN_S, so that a flapping link stays one open alert.
 GONE_S = 15.0
 LONGEST_GONE_S = 600.0
-FLAPS_WITHIN_S = 3600.0
 #: The first rise of a problem's `count` is sent at once. The pause before the next doubles, up to the longest.
 REPEAT_S = 60.0
 LONGEST_REPEAT_S = 3600.0
@@ -32,6 +35,7 @@ MAX_PER_CODE = 10
 _NEVER_SENT = ("check-warning", "failure-recorded")
 #: A node with one of these cannot report its own incidents.
 _SILENCING = ("alertd-down", "state-disk-full", "history-failed")
+NO_QUORUM = "no-quorum"
 
 Problem = Mapping[str, Any]
 
@@ -51,6 +55,13 @@ class ProblemTracker:
         self._suppressed_at: dict[str, float] = {}  # when it was last planned, or left to an incident
         self._flaps: dict[str, tuple[int, float]] = {}  # how often it has ended recently, and when it last did
         self._repeat_at: dict[str, float] = {}  # the earliest time for its next follow-up
+        # This is not saved, because another node may announce a recovery while this one is off.
+        self._reported: dict[str, set[str]] = {}  # for each open problem, the groups that were reported as down
+
+    def record_recoveries(self, groups: Sequence[str]) -> None:
+        """Record that a message has announced the recovery of these groups, so that their next outage is news."""
+        for reported in self._reported.values():
+            reported.difference_update(groups)
 
     def due(
         self,
@@ -63,34 +74,29 @@ class ProblemTracker:
     ) -> list[DueMessage]:
         """Return the messages that are due.
 
-        None is due without a leader: the list of problems is then incomplete, and the loss of quorum is an incident.
-        The incidents of another manager raise no alerts, so its problems are sent regardless.
+        Without a leader, the list of problems is incomplete, so only the loss of quorum is sent. The problems of
+        another manager are sent regardless.
         """
-        if not (status["leader"] or "manager" in status) or "problems" not in status:
+        if "problems" not in status:
             self._gone_since.clear()
             return []
         view = _StatusView(cluster, status, unresolved)
-        present = {problem_key(problem): problem for problem in status["problems"]}
+        present = {problem_key(problem): problem for problem in view.problems}
         self._suppressed_at = {
             key: now if view.is_suppressed(one) else self._suppressed_at.get(key, float("-inf"))
             for key, one in present.items()
         }
-        due = list(
-            self._open(
-                cluster,
-                [
-                    one
-                    for key, one in present.items()
-                    if key not in self._opened and _has_lasted(one, now - self._suppressed_at[key])
-                ],
-            )
-        )
+        lasting = {key: one for key, one in present.items() if _has_lasted(one, now - self._suppressed_at[key])}
+        due = list(self._open(cluster, [one for key, one in lasting.items() if key not in self._opened]))
         due += self._follow_up(cluster, present, now)
         for summary in _summaries(cluster, self._opened):
-            present[problem_key(summary)] = summary
-            if problem_key(summary) not in self._opened:
-                self._opened[problem_key(summary)] = OpenProblem(summary, False)
-                due.append(DueMessage(problem_message(cluster.name, summary), OPEN))
+            key = problem_key(summary)
+            present[key] = lasting[key] = summary
+            if key not in self._opened:
+                due.append(self._report(cluster, OpenProblem(summary, False)))
+        for key, problem in lasting.items():
+            if not _find_down_groups(problem) <= self._reported.get(key, set()):
+                due.append(self._report_again(cluster, problem))
         self._gone_since = {
             key: self._gone_since.get(key, now)
             for key, one in self._opened.items()
@@ -107,8 +113,24 @@ class ProblemTracker:
         counts = Counter(one.problem["code"] for one in self._opened.values())
         for problem in problems:
             counts[problem["code"]] += 1
-            opened = self._opened[problem_key(problem)] = OpenProblem(problem, counts[problem["code"]] > MAX_PER_CODE)
-            yield DueMessage(problem_message(cluster.name, problem), OPEN, only=_audience(cluster, opened))
+            yield self._report(cluster, OpenProblem(problem, counts[problem["code"]] > MAX_PER_CODE))
+
+    def _report(self, cluster: Cluster, opened: OpenProblem) -> DueMessage:
+        key = problem_key(opened.problem)
+        down = _find_down_groups(opened.problem)
+        self._opened[key] = opened
+        self._reported.setdefault(key, set()).update(down)
+        state = f"{OPEN} {opened.follow_ups}" if opened.follow_ups else OPEN
+        if opened.problem.get("groups"):
+            state += " " + digest(" ".join(sorted(down)))
+        message = problem_message(cluster.name, opened.problem, follow_ups=opened.follow_ups)
+        return DueMessage(message, state, only=_audience(cluster, opened))
+
+    def _report_again(self, cluster: Cluster, problem: Problem) -> DueMessage:
+        opened = self._opened[problem_key(problem)]
+        # `since` is a part of the ID that all messages about the problem share.
+        problem = {**problem, "since": opened.problem["since"]}
+        return self._report(cluster, OpenProblem(problem, opened.summarised, opened.follow_ups + 1))
 
     def _follow_up(self, cluster: Cluster, present: Mapping[str, Problem], now: float) -> Iterator[DueMessage]:
         """Yield a message for each open problem that has occurred again."""
@@ -122,12 +144,7 @@ class ProblemTracker:
             if problem["count"] == opened.problem.get("count", problem["count"]) or key in self._repeat_at:
                 continue
             self._repeat_at[key] = now + min(REPEAT_S * 2 ** min(opened.follow_ups, 10), LONGEST_REPEAT_S)
-            number = opened.follow_ups + 1
-            # `since` is a part of the ID that all messages about the problem share.
-            problem = {**problem, "since": opened.problem["since"]}
-            opened = self._opened[key] = OpenProblem(problem, opened.summarised, number)
-            message = problem_message(cluster.name, problem, follow_ups=number)
-            yield DueMessage(message, f"{OPEN} {number}", only=_audience(cluster, opened))
+            yield self._report_again(cluster, problem)
 
     def _resolve(
         self, cluster: Cluster, now: float, wall: float, recorded: Optional[RecordedDowntime]
@@ -138,6 +155,7 @@ class ProblemTracker:
             if now - since >= min(GONE_S * 2**count, LONGEST_GONE_S):
                 opened = self._opened.pop(key)
                 del self._gone_since[key]
+                self._reported.pop(key, None)
                 self._flaps[key] = min(count + 1, 10), now
                 downtime = recorded.of_problem(opened.problem) if recorded else None
                 message = problem_message(
@@ -159,6 +177,11 @@ class _StatusView:
         problems = status["problems"]
         self._cluster = cluster
         self._me = status["node"]
+        self._groups = GroupStates(status)
+        self.problems: list[Problem] = problems
+        if not status["leader"] and "manager" not in status:
+            owners = self._groups.list_last_owners()
+            self.problems = [_add_groups(one, self._me, owners) for one in problems if one["code"] == NO_QUORUM]
         self._up = {name for name, node in status["nodes"].items() if node["state"] == "up"}
         self._silenced = {one["node"] for one in problems if one["code"] in _SILENCING}
         self._unheard = (status["nodes"].keys() - self._up) | {
@@ -167,7 +190,9 @@ class _StatusView:
         self._is_incomplete = not status["leader"] or any(one["code"] == "health-failed" for one in problems)
         self._critical_groups = {one.get("group") for one in problems if one["severity"] == "critical"} - {None}
         self._lost = {one.node for incident in unresolved for one in incident.nodes if not one.back}
-        self._troubled = {one.group for incident in unresolved if not incident.ended for one in incident.groups}
+        outcomes = [one for incident in unresolved if not incident.asked for one in incident.groups]
+        self._troubled = {one.group for one in outcomes if one.state not in (SERVES, OFF)}
+        self._quorum_losses = [one for one in unresolved if one.leaderless and not one.asked]
         self._bad_hosts: set[str] = {incident.finding.node for incident in unresolved if incident.finding}
 
     def is_suppressed(self, problem: Problem) -> bool:
@@ -180,6 +205,8 @@ class _StatusView:
         return group is not None and not self._lost.isdisjoint(group.nodes)
 
     def _is_left_to_an_incident(self, problem: Problem) -> bool:
+        if problem["code"] == NO_QUORUM:
+            return any(one.groups or not _list_groups(problem) for one in self._quorum_losses)
         node = problem.get("node")
         reporting = self._up - self._silenced
         if self._me in self._silenced and reporting:
@@ -195,9 +222,25 @@ class _StatusView:
 
         A problem is also absent when its node cannot report it, or when a worse problem has replaced it.
         """
-        if self._is_incomplete:
+        if self._is_incomplete or self._groups.select_unserved(_list_groups(problem)):
             return False
         return problem.get("node") not in self._unheard and problem.get("group") not in self._critical_groups
+
+
+def _add_groups(problem: Problem, node: str, owners: Mapping[str, str]) -> Problem:
+    """Extend the loss of quorum on `node` by the groups that ran, with their last `owners`."""
+    consequence = f"; {join_names(list(owners))} may be down" if owners else ""
+    message = f"{node} has {problem['message']}{consequence}"
+    return {**problem, "message": message, "groups": dict(owners), "leaderless": node}
+
+
+def _list_groups(problem: Problem) -> list[str]:
+    return [problem["group"]] if problem.get("group") else list(problem.get("groups", ()))
+
+
+def _find_down_groups(problem: Problem) -> set[str]:
+    """Return the groups whose outage the problem stands for. It is sent again when one is added."""
+    return set(_list_groups(problem)) if problem.get("incident") and problem["severity"] == "critical" else set()
 
 
 def _has_lasted(problem: Problem, unexcused_s: float) -> bool:
@@ -205,7 +248,12 @@ def _has_lasted(problem: Problem, unexcused_s: float) -> bool:
 
     The time also counts from the end of planned work, because a node that has just rejoined is not a ready standby yet.
     """
-    needed_s = UNREPORTED_S if problem.get("incident") else problem.get("alert_after_s", AFTER_S)
+    if _find_down_groups(problem):
+        needed_s = OUTAGE_DELAY_S
+    elif problem.get("incident"):
+        needed_s = UNREPORTED_S
+    else:
+        needed_s = problem.get("alert_after_s", AFTER_S)
     return unexcused_s > 0 and bool(min(problem["since_s"], unexcused_s) >= needed_s)
 
 
@@ -216,7 +264,9 @@ def _summaries(cluster: Cluster, opened: Mapping[str, OpenProblem]) -> Iterator[
         if one.summarised:
             rest.setdefault(one.problem["code"], []).append(one.problem)
     for code, problems in rest.items():
+        owners = {one["group"]: one["node"] or "" for one in problems if _find_down_groups(one)}
         yield {
+            **({"groups": owners} if owners else {}),
             **{name: value for name, value in problems[0].items() if name != "count"},
             "subject": {"kind": "cluster", "name": cluster.name},
             "node": None,

@@ -16,6 +16,7 @@ from sundog.alertd import rate_limit
 from sundog.alertd.clock import SteadyClock
 from sundog.alertd.state_files import MALFORMED, read_object, write_object
 from sundog.config.model import Alert
+from sundog.incident.failure_keys import identify_failures
 from sundog.message_codec import attach, restore
 from sundog.text import clean
 
@@ -183,6 +184,7 @@ def _parse(path: str, stored: Mapping[str, Any], now: float) -> QueuedMessage:
         *message.groups,
         *message.nodes,
         *rate_limit.subjects(message),
+        *identify_failures(message.facts.get("entries", ())),
     )
     if not all(isinstance(text, str) for text in texts):
         raise TypeError("not a text")

@@ -7,7 +7,8 @@ from sundog import alert
 from sundog.alert import Message
 from sundog.alertd import legacy_receipts
 from sundog.alertd.delivery_records import Deliveries
-from sundog.alertd.messages import DueMessage, is_wanted_by
+from sundog.alertd.group_states import GroupStates
+from sundog.alertd.messages import DueMessage, is_urgent, is_wanted_by
 from sundog.alertd.queue import MAX_MESSAGES, AlertQueue, QueuedMessage
 from sundog.alertd.rate_limit import RepeatLimiter, can_repeat, subjects
 from sundog.alertd.sender_election import SenderElection
@@ -27,7 +28,7 @@ _BATCH = 20
 class _Progress:
     """This process's delivery attempts for one item."""
 
-    free_since: Optional[float] = None  # None while the rate limit holds the item
+    free_since: Optional[float] = None  # None while the rate limit holds the item, or it is premature
     failures: int = 0
     retry_at: float = 0.0
     others_were_accepted: bool = False
@@ -53,7 +54,11 @@ class AlertChannel:
         self._failures = 0
         self._retry_at = 0.0
         self._paused_until = min(max([0.0, *(item.paused_until for item in self.items())]), now + LONGEST_PAUSE_S)
+        self._groups = GroupStates(None)
         self.has_claim = False
+
+    def follow_groups(self, groups: GroupStates) -> None:
+        self._groups = groups
 
     def items(self) -> list[QueuedMessage]:
         return self._queue.items(self.alert.name)
@@ -75,6 +80,8 @@ class AlertChannel:
         if not wanted and not self._must_follow_up(message.key):
             return False
         evicted = self._queue.put(name, message, now, wall, due.state, self._deliveries.serial(name, message.key))
+        if is_urgent(message):
+            self._retry_at = 0.0
         if evicted is not None:
             log_line(
                 f"{name}: the queue is full ({MAX_MESSAGES} messages), so this message is dropped: "
@@ -132,7 +139,7 @@ class AlertChannel:
             self._queue.drop(item)
 
     def _apply_limits(self, now: float) -> None:
-        """Apply the rate limit and the age limit.
+        """Apply the rate limit and the age limit, and hold a recovery while its group does not serve.
 
         The newest item is handled first, because it replaces a held message.
         """
@@ -149,7 +156,7 @@ class AlertChannel:
                 log_line(f"{item.alert}: not delivered within three days, and dropped: {message.subject}")
                 self._queue.drop(item)
             else:
-                if is_held:
+                if is_held or self._groups.is_premature(message):
                     progress.free_since = None
                 elif progress.free_since is None:
                     progress.free_since = now
@@ -174,6 +181,7 @@ class AlertChannel:
         `states` and `late` are the attributes of `IncidentTracker`, and the third argument has the receipts of other
         nodes.
         """
+        self._apply_limits(now)  # A message replaces the held ones before it, also if another node has delivered it.
         for item in self.items():
             key = item.message.key
             present = states.get(key, item.state)
@@ -207,19 +215,24 @@ class AlertChannel:
     # ---- sending
 
     def is_waiting(self) -> bool:
-        """Return whether there is a message that the rate limit does not hold."""
+        """Return whether there is a message that is not held."""
         return any(progress.free_since is not None for progress in self._progress.values())
 
     def claim(self, duty: SenderElection, now: float) -> None:
         """Claim the alert if a message is ready. If two nodes claim at once, the first by name keeps its claim."""
-        rivals = duty.competing_nodes(self.alert.name, now)
+        ready = self._ready_items(duty, now)
+        rivals = self._find_rivals(duty, ready, now)
         may_claim = not rivals or (self.has_claim and duty.me < min(rivals))
-        self.has_claim = may_claim and bool(self._ready_items(duty, now))
+        self.has_claim = may_claim and bool(ready)
+
+    def _find_rivals(self, duty: SenderElection, ready: list[QueuedMessage], now: float) -> list[str]:
+        is_critical = any(is_urgent(item.message) and item.message.level != "ok" for item in ready)
+        return duty.competing_nodes(self.alert.name, now, is_critical)
 
     def send(self, duty: SenderElection, now: float) -> None:
         """Send the ready messages. Call this after the claim was reported and all other nodes were queried."""
         ready = self._ready_items(duty, now)
-        if not self.has_claim or not ready or duty.competing_nodes(self.alert.name, now):
+        if not self.has_claim or not ready or self._find_rivals(duty, ready, now):
             return
         batch = _first_batch(ready)
         is_suspect = len(ready) > 1 and self._progress[ready[0]].failures >= _SUSPECT_AFTER
@@ -232,16 +245,23 @@ class AlertChannel:
         )
 
     def _ready_items(self, duty: SenderElection, now: float) -> list[QueuedMessage]:
-        if self.outlet.is_busy or not duty.is_settled(now) or now < max(self._retry_at, self._paused_until):
+        if self.outlet.is_busy or now < max(self._retry_at, self._paused_until):
             return []
-        waits_s = {is_problem: duty.wait_s(self.alert.name, is_problem) for is_problem in (False, True)}
         return [
             item
             for item, progress in self._progress.items()
             if progress.free_since is not None
             and now >= progress.retry_at
-            and now >= progress.free_since + waits_s[bool(item.message.problem)]
+            and now >= progress.free_since + self._wait_s(duty, item.message, now)
         ]
+
+    def _wait_s(self, duty: SenderElection, message: Message, now: float) -> float:
+        """Return how long this node leaves the message to others."""
+        # A node that has just started knows nothing current, except that it has no quorum.
+        is_current = duty.has_had_leader or bool(duty.me and message.facts.get("leaderless"))
+        if is_urgent(message) and is_current:
+            return duty.urgent_wait_s(self.alert.name, bool(message.problem))
+        return duty.wait_s(self.alert.name, bool(message.problem)) if duty.is_settled(now) else float("inf")
 
     def _final_message(self, item: QueuedMessage) -> Message:
         message = item.message
@@ -252,7 +272,7 @@ class AlertChannel:
             message = message._replace(number=max(message.number, last.number + 1))
         if missed:
             message = message._replace(headline=f"{message.headline} ({missed} more times since the last alert)")
-        return message
+        return self._groups.qualify(message)
 
     def report(self, now: float) -> dict[str, Any]:
         free_since = [one.free_since for one in self._progress.values() if one.free_since is not None]
@@ -265,6 +285,7 @@ class AlertChannel:
             "failing": bool(error),
             "error": error,
             "claimed": self.has_claim or (self.outlet.is_busy and not overdue),
+            "sending_s": round(self.outlet.sending_s, 1),
             "paused": now < self._paused_until,
         }
 

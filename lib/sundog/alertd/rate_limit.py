@@ -1,7 +1,8 @@
 """The rate limit of one alert. It holds back only messages that change nothing for the receiver.
 
 Such a message is the first one about an incident that is already resolved, when the last message about the same groups
-and nodes reported the same, for example "db recovered on n1". A message that opens or closes an alert is never held.
+and nodes reported the same, for example "db recovered on n1". A message that opens or closes an alert is never held,
+and neither is one with another failure or a much longer downtime.
 """
 
 import os
@@ -9,9 +10,12 @@ from typing import Any, NamedTuple, Optional
 
 from sundog.alert import Message
 from sundog.alertd.state_files import parse_rows, read_object, write_object
+from sundog.incident.failure_keys import identify_failures
 
 #: A repeated message is sent at most once in this time.
 REPEAT_INTERVAL_S = 3600.0
+#: A downtime is worse if it exceeds twice the longest that was reported, and also this.
+_SHORT_S = 10.0
 
 
 class SentRecord(NamedTuple):
@@ -19,6 +23,8 @@ class SentRecord(NamedTuple):
     missed: int  # repetitions that were dropped since
     places: str  # where the groups ran
     subjects: frozenset[str]
+    failures: frozenset[str] = frozenset()  # all that were reported while the limit held
+    downtime_s: float = 0.0
 
 
 class RepeatLimiter:
@@ -29,7 +35,9 @@ class RepeatLimiter:
 
     def is_held(self, message: Message, now: float) -> bool:
         sent = self._same(message) if can_repeat(message) else None
-        return sent is not None and now < sent.until and sent.places == _places(message)
+        if sent is None or now >= sent.until or sent.places != _places(message):
+            return False
+        return _failures(message) <= sent.failures and _downtime_s(message) <= max(2 * sent.downtime_s, _SHORT_S)
 
     def dropped_count(self, message: Message) -> int:
         """Return how many equal messages were dropped since the last one was sent."""
@@ -46,13 +54,21 @@ class RepeatLimiter:
         if message.problem:
             return
         about = subjects(message)
+        failures = _failures(message)
+        downtime_s = _downtime_s(message)
+        last = self._same(message)
+        if last is not None and now < last.until:  # Two failures that alternate are repetitions too.
+            failures |= last.failures
+            downtime_s = max(downtime_s, last.downtime_s)
         self._sent = {
             news: sent
             for news, sent in self._sent.items()
             if sent.until > now - REPEAT_INTERVAL_S and about.isdisjoint(sent.subjects)
         }
         if message.resolved:
-            self._sent[_repeat_key(message)] = SentRecord(now + REPEAT_INTERVAL_S, 0, _places(message), about)
+            self._sent[_repeat_key(message)] = SentRecord(
+                now + REPEAT_INTERVAL_S, 0, _places(message), about, failures, downtime_s
+            )
         self._is_saved = False
 
     def _same(self, message: Message) -> Optional[SentRecord]:
@@ -64,7 +80,15 @@ class RepeatLimiter:
             self._is_saved = write_object(
                 self._path,
                 {
-                    news: [0, sent.missed, sent.until, sent.places, sorted(sent.subjects)]
+                    news: [
+                        0,
+                        sent.missed,
+                        sent.until,
+                        sent.places,
+                        sorted(sent.subjects),
+                        sorted(sent.failures),
+                        sent.downtime_s,
+                    ]
                     for news, sent in self._sent.items()
                 },
             )
@@ -92,8 +116,24 @@ def _places(message: Message) -> str:
     return " ".join(sorted(f"{one['group']}:{one.get('state')}@{one.get('node')}" for one in message.facts["groups"]))
 
 
+def _failures(message: Message) -> frozenset[str]:
+    return identify_failures(message.facts.get("entries", ()))
+
+
+def _downtime_s(message: Message) -> float:
+    return max((one.get("away_s") or 0.0 for one in message.facts["groups"]), default=0.0)
+
+
 def _parse(row: Any, now: float) -> SentRecord:
     if len(row) == 2:
         return SentRecord(now, int(row[1]), "", frozenset())  # of an earlier version: only the count is kept
-    _, missed, until, places, about = row
-    return SentRecord(min(float(until), now + REPEAT_INTERVAL_S), int(missed), str(places), frozenset(about))
+    _, missed, until, places, about, *added = row
+    failures, downtime_s = added or ((), 0.0)
+    return SentRecord(
+        min(float(until), now + REPEAT_INTERVAL_S),
+        int(missed),
+        str(places),
+        frozenset(about),
+        frozenset(map(str, failures)),
+        float(downtime_s),
+    )

@@ -4,6 +4,8 @@ The nodes are ordered: first the leader, then the others by name. A node gives e
 deliver a message, unless that node is known to be unable to. It then claims the alert in its report, reads the reports
 of all other nodes, and sends if no other node has a claim. If two nodes claim at once, at least one sees the other's
 claim. A claim counts only while its node's reports are fresh. If a node cannot be queried, a message may go out twice.
+
+A message about an outage is urgent: it had better arrive twice than late.
 """
 
 from typing import Any, Mapping, NamedTuple, Optional
@@ -14,9 +16,12 @@ from sundog.alertd import status_report
 TURN_S = 10.0
 UNREPORTED_TURN_S = 30.0
 LONGEST_WAIT_S = 60.0
+#: For an urgent message: the time allowed for a node ahead, or for an attempt that another node has begun.
+URGENT_TURN_S = 4.0
+LONGEST_URGENT_WAIT_S = 8.0
 #: A report of this age no longer shows the state of its alertd.
 STALE_S = 15.0
-#: After the leader is lost, nothing is sent for this long, because the nodes do not know which others are up.
+#: After the leader is lost, only urgent messages are sent for this long: the nodes do not know who is up.
 ELECTION_S = 30.0
 #: While a message waits, this many nodes from the head of the order are asked whether it was delivered.
 _WATCHED = 4
@@ -45,6 +50,7 @@ class SenderElection:
         self._others: list[str] = []
         self._peers: dict[str, PeerReport] = {}
         self._has_leader = False
+        self.has_had_leader = False
         # Another node may have sent the messages that an earlier process left in the queue.
         self._held_until = now + 2 * ELECTION_S
 
@@ -60,6 +66,7 @@ class SenderElection:
         self._others = sorted(name for name in (up if leader else status["nodes"]) if name != self.me)
         self._peers = {name: peer for name, peer in self._peers.items() if name in self._others}
         if leader:
+            self.has_had_leader = True
             self._held_until = now
         elif self._has_leader:
             self._held_until = now + ELECTION_S
@@ -96,6 +103,14 @@ class SenderElection:
         """Return how long this node leaves a message to the nodes ahead of it."""
         return min(sum(self._turn_s(node, alert, is_problem) for node in self.ahead()), LONGEST_WAIT_S)
 
+    def urgent_wait_s(self, alert: str, is_problem: bool) -> float:
+        """Return `wait_s` for an urgent message. It does not wait for a node that cannot be queried."""
+        peers = {node: self._peers[node] for node in self.ahead() if node in self._peers}
+        if not is_problem and any(peer.is_older for peer in peers.values()):
+            return self.wait_s(alert, is_problem)  # That version makes no claims.
+        able = sum(peer.is_working and not peer.channel(alert).get("failing") for peer in peers.values())
+        return min(able * URGENT_TURN_S, LONGEST_URGENT_WAIT_S)
+
     def _turn_s(self, node: str, alert: str, is_problem: bool) -> float:
         peer = self._peers.get(node)
         if peer is None:
@@ -104,12 +119,16 @@ class SenderElection:
             return 0.0 if peer.is_older and is_problem else UNREPORTED_TURN_S
         return TURN_S if peer.is_working and not peer.channel(alert).get("failing") else 0.0
 
-    def competing_nodes(self, alert: str, now: float) -> list[str]:
-        """Return the nodes that claim the alert, or whose receiver has asked for a pause."""
+    def competing_nodes(self, alert: str, now: float, is_critical: bool = False) -> list[str]:
+        """Return the nodes that claim the alert, or whose receiver has asked for a pause.
+
+        A critical message disregards the claim of a node whose attempt hangs, as when its network drops all traffic.
+        """
         return [
             name
             for name, peer in self._peers.items()
             if now - peer.asked_at < STALE_S and _is_busy(peer.channel(alert))
+            if not (is_critical and peer.channel(alert).get("sending_s", 0.0) >= URGENT_TURN_S)
         ]
 
     def is_first_able(self, alert: str) -> bool:

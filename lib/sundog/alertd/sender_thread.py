@@ -16,6 +16,8 @@ from sundog.text import clean
 PAUSES_S = (5.0, 10.0, 20.0, 60.0)
 #: The upper limit for a receiver's Retry-After.
 LONGEST_PAUSE_S = 3600.0
+#: After this long, the rest of a batch returns to the queue, because it may no longer be true.
+_BATCH_S = 1.0
 
 
 def log_line(text: str) -> None:
@@ -78,12 +80,15 @@ class SenderThread:
             self._outcomes.append(SendResult(messages[0], str(NoThread(error))))
 
     def _send(self, config: Alert, messages: Sequence[Message], fallback: Optional[Message]) -> None:
+        ends_at = self._clock() + _BATCH_S
         try:
             for message in messages:
                 outcome = self._attempt(config, message)
                 if outcome.error and not outcome.is_refused:
                     if fallback is not None and message is messages[0] and not outcome.pause_s:
                         self._attempt(config, fallback)
+                    break
+                if self._clock() >= ends_at:
                     break
         finally:
             self._is_done = True
@@ -103,10 +108,15 @@ class SenderThread:
         """True until the last result has been collected."""
         return not self._is_done or bool(self._outcomes)
 
+    @property
+    def sending_s(self) -> float:
+        """The age of the current attempt, or 0."""
+        return 0.0 if self._is_done else self._clock() - self._attempt_at
+
     def overdue(self, config: Alert) -> str:
         """Return an error if the current attempt takes longer than its type allows, or else ""."""
         limit_s = alert.longest_send_s(config.type)
-        if self._is_done or self._clock() - self._attempt_at < limit_s:
+        if self.sending_s < limit_s:
             return ""
         return msg("the receiver has not accepted a message within {limit_s:g} s", limit_s=limit_s)
 

@@ -13,20 +13,15 @@ def build_state_message(
     """Return the cluster's state as a message.
 
     If `groups` is not empty, only those groups count, and no nodes. `status` is empty if no coordinator responds.
+    Only then do the incidents count, as the last known state.
     """
-    open_incidents = [one for one in incidents if not one.ended and not one.asked]
-    down = {one.group for incident in open_incidents for one in incident.groups if one.state not in (SERVES, OFF)}
-    if "groups" in status:
-        down &= set(status["groups"])  # A group may be removed while it is down.
     problems = [
         one
         for one in status.get("problems", ())
-        if not one.get("planned") and (not groups or one.get("group") in groups)
+        if not one.get("planned") and (not groups or one.get("group") in groups or one["code"] == "no-quorum")
     ]
-    is_critical = any(one["severity"] == "critical" for one in problems) or any(
-        one.leaderless or one.finding and not groups for one in open_incidents
-    )
-    if is_critical or down.intersection(groups or down):
+    is_critical = any(_is_critical(one) for one in problems)
+    if is_critical or (not status and _was_down(incidents, groups)):
         kind = render.AWAY
         severity = "error"
     elif not groups and any(node["state"] != "up" for node in status.get("nodes", {}).values()):
@@ -39,3 +34,13 @@ def build_state_message(
         kind = render.WELL
         severity = "notice"
     return Message(cluster, STATE, 0, (kind,), severity, kind, "", {"groups": [], "nodes": []})
+
+
+def _is_critical(problem: Mapping[str, Any]) -> bool:
+    return bool(problem["severity"] == "critical" or problem["code"] == "host-monitor-failed")
+
+
+def _was_down(incidents: Sequence[Incident], groups: Sequence[str]) -> bool:
+    lasting = [one for one in incidents if not one.ended and not one.asked]
+    down = {one.group for incident in lasting for one in incident.groups if one.state not in (SERVES, OFF)}
+    return any(one.leaderless for one in lasting) or not down.isdisjoint(groups or down)

@@ -135,11 +135,10 @@ def test(session: Session, alert: Optional[str], file: str) -> int:
 
 
 def _format_topics(row: AlertRow) -> str:
-    return (
-        msg("ping every {ping_s:g} s", ping_s=row["ping_s"])
-        if row.get("ping_s")
-        else " ".join(row["when"] + row["groups"]) or msg("all")
-    )
+    if row.get("ping_s"):
+        return msg("ping every {ping_s:g} s", ping_s=row["ping_s"])
+    topics = " ".join(row["when"] + row["groups"])
+    return topics if row["when"] else msg("{topics}, no warnings", topics=topics or msg("incidents and problems"))
 
 
 def _print_warnings(session: Session, warnings: list[str]) -> None:

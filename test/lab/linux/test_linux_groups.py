@@ -171,19 +171,20 @@ def set_up(site):
     assert events.index("start base") < events.index("start top")
 
 
-def a_hung_nginx_is_restarted_and_one_mail_is_sent(site, subjects):
+def a_hung_nginx_is_restarted_and_one_alert_is_sent(site, subjects):
     with new_run(site, NGINX):
         site.sh(HOST, f"systemctl kill --signal=STOP {NGINX}")
     until_healthy(site, "web")
     assert fetch_page(site) == "200"
-    site.until("the mail arrives", subjects)
+    site.until("the recovery is mailed", lambda: any(one.startswith("OK: ") for one in subjects()))
 
     def is_all_sent():
         (alert,) = json.loads(site.sh(HOST, "sundog alert list --json"))["alerts"]
         return not alert["waiting"] and site.status(HOST)["health"] == "ok"
 
     site.until("no other mail is due", is_all_sent)
-    (subject,) = subjects()
+    *opening, subject = subjects()
+    assert [one.partition(":")[0] for one in opening] in ([], ["CRITICAL"])  # the latter after a slow restart
     assert subject.startswith("OK: [web1] resource server of web failed")
 
 
@@ -380,6 +381,6 @@ STEPS = (
 def test_a_linux_host_runs_and_recovers_its_groups(tmp_path):
     with linux_hosts("lg", (HOST,)) as site, mail_server(site, tmp_path / "mail") as subjects:
         set_up(site)
-        a_hung_nginx_is_restarted_and_one_mail_is_sent(site, subjects)
+        a_hung_nginx_is_restarted_and_one_alert_is_sent(site, subjects)
         for step in STEPS:
             step(site)

@@ -30,6 +30,11 @@ def serves(at, group="db", node="n2"):
     return {**db(at, "GROUP-ONLINE", node, ""), "group": group}
 
 
+def _build_service(state):
+    last_known = {"last_known": {"state": "serving", "node": "n1"}} if state == "unknown" else {}
+    return {"state": state, "reason": "its reason", **last_known}
+
+
 class Node:
     """One node. With `is_hung` its alertd does not run, and with `is_older` its coordinator returns only receipts."""
 
@@ -104,6 +109,7 @@ class Site:
         self.leader = "n2"
         self.up = {"n2", "n3", *names}
         self.problems = {}
+        self.services = {}  # the state of each group
         self.sent = []
         self.attempts = []
         self.looking = ""
@@ -130,6 +136,7 @@ class Site:
             "node": node,
             "leader": self.leader,
             "problems": problems,
+            "groups": {name: {"service": _build_service(state)} for name, state in self.services.items()},
             "nodes": {name: {"state": "up" if name in self.up else "down"} for name in ("n1", "n2", "n3")},
         }
 

@@ -35,9 +35,9 @@ def restart_quickly(site, at, node="n2"):
 
 def test_incident_is_sent_when_it_ends_and_again_after_a_later_change(site):
     site.happens(*FALLS)
-    site.until(8)
+    site.until(6)
     site.happens(SERVES)
-    site.until(12)
+    site.until(10)
     assert not site.sent
     site.until(300, step=4)
     site.happens(BACK)
@@ -51,13 +51,13 @@ def test_incident_is_sent_when_it_ends_and_again_after_a_later_change(site):
     assert [(one.key, one.number, one.resolved) for _, one in site.sent] == [("100", 0, False), ("100", 1, True)]
 
 
-def test_open_incident_is_sent_after_a_minute_although_alertd_restarts(site):
+def test_open_incident_is_sent_after_ten_seconds_although_alertd_restarts(site):
     site.happens(fails(0))
-    site.until(40)
+    site.until(6)
     site["n2"].restart()
-    site.until(60)
+    site.until(10)
     assert not site.sent
-    site.until(62)
+    site.until(12)
     assert site.subjects() == ["CRITICAL: [shop] db is stopping on n2"]
 
 
@@ -259,7 +259,8 @@ def test_queued_messages_are_sent_without_a_coordinator(site):
     site.until(2)
     site["n2"].is_cut_off = True
     restart_quickly(site, 10)
-    assert len(site.sent) == 1
+    site.until(30)
+    assert site.told() == [("n2", "unknown")]
 
 
 def test_on_a_full_disk_a_message_goes_out_once_although_alertd_restarts(site, monkeypatch):

@@ -32,7 +32,9 @@ def test_the_light_follows_the_cluster_however_often_it_changes(tmp_path):
     with fake_server(tower) as port:
         site = Site(tmp_path, names=("n2", "n3"), alerts=LIGHT.format(port))
         site.happens(*FALLS)
+        site.begin("group-recovering", "db", group="db")
         site.until(6)
+        site.problems.clear()
         site.happens(SERVES)
         site.until(10)
         site.up.add("n1")
@@ -50,6 +52,7 @@ def test_light_is_refreshed_periodically_by_one_working_node(tmp_path):
     with fake_server(tower) as port:
         site = Site(tmp_path, names=("n2", "n3"), alerts=LIGHT.format(port))
         site.happens(*FALLS)
+        site.begin("group-recovering", "db", group="db")
         site.until(3 * LIGHT_REFRESH_S)
         assert tower.heard == [RED] * 3
         site["n2"].is_hung = True
@@ -106,7 +109,9 @@ def test_the_light_does_not_stay_green_without_a_coordinator(tmp_path, falls, lo
     with fake_server(tower) as port:
         site = Site(tmp_path, names=("n2", "n3"), alerts=LIGHT.format(port))
         site.up.add("n1")
-        site.happens(*(FALLS if falls else ()))
+        if falls:
+            site.happens(*FALLS)
+            site.begin("group-recovering", "db", group="db")
         site.until(10)
         for node in lost:
             site[node].is_cut_off = True

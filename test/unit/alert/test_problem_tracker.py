@@ -89,7 +89,7 @@ def test_problem_that_an_incident_reports_is_not_sent_again(site):
     site.begin("failure-recorded", "db", "n2", "db")
     site.until(300, step=5)
     site.happens(BACK, serves(300))
-    site.until(310)
+    site.until(306)
     site.problems.clear()
     site.until(400, step=5)
     assert site.sent and not any(message.problem for _, message in site.sent)
@@ -122,7 +122,8 @@ def test_missing_evidence_is_not_sent_as_the_end(site, blindness):
     site.up = {"n2", "n3"}
     site.problems = {}
     site.until(200)
-    assert site.told() == [("n2", "unknown"), ("n2", "well")]
+    about_check = [(node, *one.kinds) for node, one in site.sent if one.problem["code"] != "group-down"]
+    assert about_check == [("n2", "unknown"), ("n2", "well")]
 
 
 def test_a_flapping_problem_makes_few_messages_and_the_last_is_true(site):

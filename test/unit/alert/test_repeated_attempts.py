@@ -101,4 +101,4 @@ def test_crashing_server_makes_few_messages_and_the_last_is_true(tmp_path, monke
         site.happens(serves(at + 25))
         site.until(at + 40, step=5)
     site.until(1100, step=5)
-    assert [message.resolved for _, message in site.sent] == [True, False, True]
+    assert [message.resolved for _, message in site.sent] == [False, True, False, True]

@@ -41,8 +41,9 @@ def test_another_node_sends_while_the_leaders_alertd_hangs(site, returns, return
         {"continues": lambda: None, "restarts": site["n2"].restart, "reboots": site["n2"].reboot}[returns]()
 
     site["n2"].is_hung = True
-    site.happens(fails(2))
-    site.until(66)
+    site.until(20)
+    site.happens(fails(20))
+    site.until(36)
     assert site.told() == [("n1", "down")]
     if returns_first:
         come_back()

@@ -1,0 +1,72 @@
+"""Compares messages with the service states in the status, so that none announces a recovery too early. Pure."""
+
+from typing import Any, Mapping, Optional, Sequence
+
+from sundog import alert
+from sundog.alert import Message
+from sundog.alert.parts.sanitize import sanitized
+from sundog.incident import render
+from sundog.incident.outcome_sentences import join_names
+
+Service = Mapping[str, Any]
+
+_SETTLED = ("serving", "stopped")
+_DOWN = ("interrupted", "failed")
+_UNANSWERED: Service = {"state": "unknown", "reason": "the coordinator does not answer"}
+
+
+class GroupStates:
+    """The `service` of each group. `status` is None if the coordinator does not answer: all `groups` are unknown."""
+
+    def __init__(self, status: Optional[Mapping[str, Any]], groups: Sequence[str] = ()) -> None:
+        if status is None:
+            services = dict.fromkeys(groups, _UNANSWERED)
+        else:
+            services = {name: one["service"] for name, one in status.get("groups", {}).items() if "service" in one}
+        self._unserved = {name: one for name, one in services.items() if one["state"] not in _SETTLED}
+
+    def select_unserved(self, groups: Sequence[str]) -> list[str]:
+        """Return those of the groups that should serve, and are not known to."""
+        return [name for name in groups if name in self._unserved]
+
+    def list_last_owners(self) -> dict[str, str]:
+        """Return the last known node of each group whose state is unknown, unless it was stopped."""
+        known = {name: one.get("last_known") or {} for name, one in self._unserved.items()}
+        return {name: last["node"] for name, last in known.items() if last.get("node") and last["state"] != "stopped"}
+
+    def is_premature(self, message: Message) -> bool:
+        """Return whether the message announces a recovery that the status does not confirm."""
+        return bool(self.select_unserved(list_recovered_groups(message)))
+
+    def keep_open(self, message: Message) -> Message:
+        """Turn a premature message into one that reports the outage and the present state, and resolves nothing."""
+        groups = self.select_unserved(message.groups)
+        kinds = set(message.kinds) - {render.WELL}
+        if any(self._unserved[name]["state"] in _DOWN for name in groups):
+            return self._amend(message, groups, sorted({*kinds, render.AWAY}), "error")
+        return self._amend(message, groups, sorted({*kinds, alert.UNKNOWN}), "warning")
+
+    def qualify(self, message: Message) -> Message:
+        """Turn the OK about a node or a device into a warning while a group does not serve. It still resolves."""
+        groups = list(self._unserved)
+        if message.level != "ok" or message.groups or not groups:
+            return message
+        return self._amend(message, groups, message.kinds, "warning")
+
+    def _amend(self, message: Message, groups: Sequence[str], kinds: Sequence[str], severity: str) -> Message:
+        headline = f"not confirmed to serve: {join_names(groups)}; {message.headline}"
+        lines = ["State of {}: {state}; {reason}".format(name, **self._unserved[name]) for name in groups]
+        amended = message._replace(
+            kinds=tuple(kinds),
+            severity=severity,
+            headline=headline,
+            text="\n".join([*lines, "", message.text]),
+            facts={**message.facts, "headline": headline, "kinds": list(kinds), "severity": severity},
+        )
+        return sanitized(amended)
+
+
+def list_recovered_groups(message: Message) -> list[str]:
+    """Return the groups that a reader of this message takes to be in order."""
+    is_good_news = not {render.WELL, render.MOVED}.isdisjoint(message.kinds)
+    return message.groups if is_good_news and {render.AWAY, alert.UNKNOWN}.isdisjoint(message.kinds) else []
