@@ -53,7 +53,7 @@ class GroupStates:
             return message
         return self._amend(message, groups, message.kinds, "warning")
 
-    def _amend(self, message: Message, groups: Sequence[str], kinds: Sequence[str], severity: str) -> Message:
+    def _amend(self, message: Message, groups: list[str], kinds: Sequence[str], severity: str) -> Message:
         headline = f"not confirmed to serve: {join_names(groups)}; {message.headline}"
         lines = ["State of {}: {state}; {reason}".format(name, **self._unserved[name]) for name in groups]
         amended = message._replace(
