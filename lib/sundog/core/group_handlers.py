@@ -128,6 +128,9 @@ class GroupHandlers:
     def on_restarted(self, now: float, event: events.Restarted) -> None:
         self._out += self._agent.handle_restarted(now, event)
 
+    def on_service_assessed(self, now: float, event: events.ServiceAssessed) -> None:
+        self._agent.handle_assessed(event)
+
     def on_interruption_changed(self, now: float, event: events.InterruptionChanged) -> None:
         self._agent.set_interrupted(event.group, event.is_interrupted)
 

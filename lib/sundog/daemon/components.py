@@ -14,6 +14,7 @@ from sundog.control.replies.groups import GroupExplanation
 from sundog.control.replies.quorum import LinkMatrix, QuorumStatus
 from sundog.control.replies.replicas import ReplicaInfo
 from sundog.control.replies.status import ClusterStatus
+from sundog.core.group.service_verdict import Verdict
 from sundog.core.messages import events
 from sundog.core.messages.effects import SetReplicaOrders
 from sundog.core.node import Node
@@ -49,7 +50,6 @@ from sundog.daemon.methods.method_server_control import MethodServerControl
 from sundog.daemon.methods.permits import Permits
 from sundog.daemon.methods.suspensions import Suspensions
 from sundog.daemon.methods.timeout_multipliers import TimeoutMultipliers
-from sundog.daemon.monitors.interruptions import InterruptionReporter
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.daemon.offload.child_process import ChildRunner
 from sundog.daemon.offload.monitor_history_and_tests import MonitorQueries
@@ -63,7 +63,7 @@ from sundog.daemon.reachability.network_watch import NetworkWatch
 from sundog.daemon.remote_events.service import RemoteEventService
 from sundog.daemon.replication.component import ReplicationComponent
 from sundog.daemon.scsi_reservations import ScsiReservations
-from sundog.daemon.service_evidence import ServiceEvidence
+from sundog.daemon.service_verdicts import ServiceVerdicts
 from sundog.daemon.status.cluster_status import explain_group
 from sundog.daemon.status.disk_heartbeats import DiskHeartbeatWatch
 from sundog.daemon.status.link_matrix import build_link_matrix
@@ -173,7 +173,6 @@ class Daemon(LocalNode):
             self._read_states_if_older,
         )
         execution.on_stop = self.health_tracker.end_checks
-        self._interruptions = InterruptionReporter(self, self.health_tracker)
         self.requested_restarts = RequestedRestarts(execution, self.submit)
         self.suspensions = Suspensions(self, os.path.dirname(control.path))
         self.host_services = HostServices(self, self.permits.restart_gate, self.suspensions.holds)
@@ -189,17 +188,12 @@ class Daemon(LocalNode):
         )
         self.history_recorder.failing_for_s = self.health_tracker.failing_for_s
         self.history_recorder.bad_monitors = lambda: self.health_tracker.failed_host_monitors
-        self.service_evidence = ServiceEvidence(
+        self.service_evidence = ServiceVerdicts(
             self, execution, self.health_tracker, self.history_recorder, self.defects
         )
-        execution.on_progress = self._follow_progress
         rollout.link_states = lambda peer: self.node.link_states(self.loop.time(), peer)
         self._unknown_groups = UnknownGroups(self.node, execution)
         self._connect_event_loop()
-
-    def _follow_progress(self, group: str) -> None:
-        self.service_evidence.examine(group)
-        self._interruptions.observe(self.execution.tracks.get(group))
 
     def _connect_event_loop(self) -> None:
         history_feed = HistoryFeed(
@@ -269,6 +263,9 @@ class Daemon(LocalNode):
         self.history_recorder.close()
 
     # ---- calls that are passed on to the responsible component
+
+    def find_verdict(self, group: str) -> Optional[Verdict]:
+        return self.service_evidence.find_verdict(group)
 
     def describe_outage(self, group: str) -> str:
         return self.service_evidence.describe_failure(group)

@@ -52,7 +52,7 @@ from sundog.daemon.health_reports.pool_data_errors import DataErrorMonitor
 from sundog.daemon.history_store import HistoryStore
 from sundog.daemon.history_sync import HistorySync
 from sundog.daemon.methods.timeout_multipliers import TimeoutMultipliers
-from sundog.daemon.monitors import monitord_bridge
+from sundog.daemon.monitors import monitord_connection
 from sundog.daemon.offload.child_process import ChildRunner
 from sundog.daemon.offload.monitor_history_and_tests import MonitorQueries
 from sundog.daemon.protection.deadline_clock import DeadlineClockPolicy
@@ -269,7 +269,7 @@ class DaemonRun:
         self.daemon.start_task(self.daemon.host_shutdown.start_cluster_after_boot())
         self.daemon.start_task(self.shutdown.follow_host_shutdown())
         enable_monitor = functools.partial(self.host.manager.enable_daemon_once, "monitor")
-        self.daemon.start_task(monitord_bridge.enable_monitord(self.loop, enable_monitor))
+        self.daemon.start_task(monitord_connection.enable_monitord(self.loop, enable_monitor))
         self.daemon.start_task(self.daemon.pools.watch())
         self.daemon.replication.start(self._handle_replica_change)
         self.daemon.start_task(self.daemon.drills.run())

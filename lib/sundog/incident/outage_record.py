@@ -228,6 +228,9 @@ class _GroupState:
         passed = set(entry_fields.names_in(step.entry, "checks"))
         if outage is not None and not outage.is_only_ordered and passed.issuperset(outage.failed_checks):
             self._end(step, step.entry["node"], entry_fields.silent_s(step.entry))
+        is_same_start = step.at - entry_fields.silent_s(step.entry) < self._served_at + _AT_ONCE_S
+        if step.entry.get("unseen") and self._open is None and self._ended is not None and is_same_start:
+            self._closed[-1] = self._closed[-1]._replace(is_lower_bound=True)  # no check has confirmed its end
 
     def _on_unhealthy(self, step: _Step) -> None:
         if not self._has_owner_reported:

@@ -2,6 +2,7 @@
 
 from typing import Any, Callable, Mapping, Optional
 
+from sundog.core.group.service_verdict import ServiceAssessment, assess_service
 from sundog.core.ledger import incarnation
 from sundog.core.messages import effects, events
 from sundog.core.messages.check_result import failed_check
@@ -227,6 +228,7 @@ class RehearsalHost:
             order.group,
             events.Restarted(order.group, order.epoch, order.resource, True),
             events.ResourceHealthy(order.group, order.resource),
+            events.ServiceAssessed(order.group, order.epoch, assess_service(ServiceAssessment(), [], [])),
         )
 
     def _stop_s(self, group: str) -> float:

@@ -7,8 +7,12 @@ give the same result.
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Optional, Union
 
-from sundog.core.messages.check_result import failed_check
-from sundog.core.messages.events import ResourceHealthy, ResourceUnhealthy
+from sundog.core.cause import codes
+from sundog.core.cause.codes import Cause
+from sundog.core.group.service_verdict import CheckEvidence, ServiceAssessment, Stoppage, assess_service
+from sundog.core.messages.check_result import BAD, GOOD, CheckResult, failed_check
+from sundog.core.messages.events import ResourceHealthy, ResourceUnhealthy, ServiceAssessed
+from sundog.core.recovery.failure_records import verification_period_s
 from sundog.kinds import RESTART
 
 if TYPE_CHECKING:
@@ -18,6 +22,7 @@ if TYPE_CHECKING:
 CHECK_INTERVAL_S = 2.0
 _CHECK_DURATION_S = 0.1  # including the second check that confirms a failure
 _NOT_REPORTED = "?"
+_PASSED = CheckResult(GOOD, "")
 #: Faults that follow each other this closely are one illness, because no check need have passed in between.
 _RELAPSE_S = 10.0
 
@@ -89,7 +94,7 @@ class ActiveFaults:
 
 
 class SimulatedMonitord:
-    """sundog-monitord of one boot of a host."""
+    """sundog-monitord of one boot of a host, and the verdicts that the coordinator derives from its results."""
 
     def __init__(self, machine: "Machine") -> None:
         self.machine = machine
@@ -98,6 +103,10 @@ class SimulatedMonitord:
         self._passed_in: dict[tuple[str, str], int] = {}  # the epoch in which each check was last good
         self._free_at = 0.0  # keeps the results in order
         self._run = 0  # results of an earlier run are dropped
+        # the results that the coordinator has, or None while it awaits one; a check without an entry has always passed
+        self._received: dict[tuple[str, str], Optional[CheckResult]] = {}
+        self._patient_until: dict[str, float] = {}  # by group
+        self._assessed: dict[str, ServiceAssessed] = {}
 
     def came_online(self, group: str) -> None:
         """Discard the group's earlier results, and check it again."""
@@ -107,6 +116,7 @@ class SimulatedMonitord:
                 self._passed_in[group, resource.name] = instance.epoch
         known = [key for key in self._reported if key[0] == group]
         self._reported.update(dict.fromkeys(known, _NOT_REPORTED))
+        self._await_results(group)
         if (
             known
             or self.machine.world.resource_faults.active
@@ -127,6 +137,9 @@ class SimulatedMonitord:
     def connected(self) -> None:
         """Report all results again, because this daemon or the coordinator has just started."""
         self._reported = dict.fromkeys(self._reported, _NOT_REPORTED)
+        self._assessed.clear()
+        for group in self.machine.smf.active if self.machine.smf else ():
+            self._await_results(group)
         self.schedule_all_checks()
 
     def schedule_all_checks(self) -> None:
@@ -135,6 +148,7 @@ class SimulatedMonitord:
                 self.schedule_check(group)
 
     def schedule_check(self, group: str) -> None:
+        self.machine.daemon_later(0.0, self._assess, group)
         self.machine.later(CHECK_INTERVAL_S * self.machine.world.random.random(), self._check, group)
 
     def _check(self, group: str) -> None:
@@ -180,4 +194,39 @@ class SimulatedMonitord:
         if instance is not None and instance.epoch == epoch and instance.is_settled:
             if isinstance(event, ResourceUnhealthy) and event.result.action != RESTART:
                 self.machine.world.recovery_checker.allow_new_budget(event.group)
+            self._received[event.group, event.resource] = getattr(event, "result", _PASSED)
             self.machine.handle_event(event)
+            self._assess(event.group)
+
+    def _await_results(self, group: str) -> None:
+        awaited = [key for key in self._reported if key[0] == group]
+        self._received.update(dict.fromkeys(awaited))
+        definition = self.machine.world.cluster.groups.get(group)
+        if awaited and definition is not None:
+            patience_s = max(verification_period_s(definition, one) for one in definition.resources)
+            self._patient_until[group] = self.machine.world.now + patience_s
+            self.machine.daemon_later(patience_s + _CHECK_DURATION_S, self._assess, group)
+        self.machine.daemon_later(0.0, self._assess, group)
+
+    def _assess(self, group: str) -> None:
+        instance = None if self.machine.smf is None else self.machine.smf.groups.get(group)
+        if instance is None:
+            return
+        stoppages = [
+            Stoppage(Cause(codes.RESOURCE_IN_TRANSITION, resource=name))
+            for name, state in instance.states.items()
+            if state != "on"
+        ]
+        has_time = self.machine.world.now < self._patient_until.get(group, 0.0)
+        results = {one.name: self._received.get((group, one.name), _PASSED) for one in instance.resources}
+        checks = [
+            CheckEvidence(name, is_starting=has_time)
+            if result is None
+            else CheckEvidence(name, "", result, result.state == BAD)
+            for name, result in results.items()
+        ]
+        last = self._assessed.get(group)
+        before = ServiceAssessment() if last is None else last.assessment
+        self._assessed[group] = ServiceAssessed(group, instance.epoch, assess_service(before, stoppages, checks))
+        if self._assessed[group] != last:
+            self.machine.handle_event(self._assessed[group])

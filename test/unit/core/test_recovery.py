@@ -7,6 +7,7 @@ import pytest
 from sundog.config.fields import Command, PoolName
 from sundog.config.model import Group, Monitor, Recovery, Resource, Steps
 from sundog.core.cause.codes import RESOURCE_FAILED, Cause
+from sundog.core.group.service_verdict import ServiceAssessment, assess_service
 from sundog.core.ledger.ledger import GroupEntry
 from sundog.core.messages import effects, events
 from sundog.core.messages.check_result import failed_check
@@ -94,7 +95,7 @@ def test_failure_is_reported_from_the_restart_limit_until_the_resource_is_health
     assert decide(ills, 605.0) == RecoveryDecision() and ills.groups == []
 
 
-def test_restarted_resource_is_healthy_after_the_verification_period() -> None:
+def test_restarted_resource_waits_for_the_verdict_and_not_for_a_timer() -> None:
     ills = LocalRecovery(2.0)
     ills.record_unit_failure(0.0, GroupFailed("web", "db", "the process died"))
     assert decide(ills, 0.0) == RecoveryDecision(
@@ -102,7 +103,10 @@ def test_restarted_resource_is_healthy_after_the_verification_period() -> None:
     )  # a failover is tried first
     assert decide(ills, 0.1, stays=True).restart == "db"
     ills.record_restart_result(1.0, Restarted("web", 1, "db", True), WEB)
-    assert decide(ills, 80.9).action == WAIT and decide(ills, 81.0) == RecoveryDecision()
+    ills.end_waits("web", {"db"})
+    assert decide(ills, 1000.0).action == WAIT
+    ills.end_waits("web", set())
+    assert decide(ills, 1000.0) == RecoveryDecision() and not ills.groups
 
 
 def test_failure_found_by_both_smf_and_a_health_check_fails_over_first() -> None:
@@ -115,13 +119,7 @@ def test_failure_found_by_both_smf_and_a_health_check_fails_over_first() -> None
 
 def test_verification_period_covers_a_long_start_timeout() -> None:
     slow = replace(DB, type="exec", params=exec_.Params(Command("/db &"), timeout=exec_.CommandTimeout("5m")))
-    ills = LocalRecovery(2.0)
-    web = replace(WEB, resources=(slow,))
-    ills.record_unit_failure(0.0, GroupFailed("web", "db", "the process died"))
-    assert ills.decide(0.0, web, True, True).restart == "db"
-    ills.record_restart_result(1.0, Restarted("web", 1, "db", True), web)
-    assert ills.decide(380.0, web, True, False).action == WAIT
-    assert ills.decide(381.0, web, True, False) == RecoveryDecision() and not ills.groups
+    assert failure_records.verification_period_s(replace(WEB, resources=(slow,)), slow) == 380.0
 
 
 def test_resource_that_recovers_after_its_verification_period_is_reported_healthy() -> None:
@@ -129,6 +127,7 @@ def test_resource_that_recovers_after_its_verification_period_is_reported_health
     ills.record_failure(unhealthy("db"))
     decide(ills, 0.0)
     ills.record_restart_result(1.0, Restarted("web", 1, "db", True), WEB)
+    ills.end_waits("web", set())
     assert decide(ills, 500.0) == RecoveryDecision()
     assert ills.record_healthy(ResourceHealthy("web", "db")) and not ills.has_failures
 
@@ -270,6 +269,8 @@ def test_running_group_tries_each_node_once_and_stays_if_it_is_unhealthy_on_all(
     )
     site.sick.clear()
     site.submit("n3", ResourceHealthy("web", "db"))
+    assert site.run(1.0).web.is_unhealthy  # a report without a failure is no evidence
+    site.submit("n3", events.ServiceAssessed("web", site.web.epoch, assess_service(ServiceAssessment(), [], [])))
     assert site.run(1.0).web.reason == "recovered after a failed health check"
 
 

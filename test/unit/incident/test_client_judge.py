@@ -5,7 +5,8 @@ import asyncio
 import pytest
 
 from sundog.daemon.recent_outages import RecentOutages
-from sundog.daemon.service_evidence import ServiceEvidence
+from sundog.daemon.service_evidence import VerdictRecorder
+from sundog.daemon.service_verdicts import ServiceVerdicts
 from sundog.incident import availability, outage_record
 from virtual.judge.applications import FAILS, NEVER_ANSWERS
 from virtual.judge.sequence import JudgedSequence
@@ -255,13 +256,13 @@ def expect_violation(folder, script, kind):
 
 
 def test_client_notices_health_that_trusts_a_restart(tmp_path, monkeypatch):
-    monkeypatch.setattr(ServiceEvidence, "describe_failure", lambda evidence, group: "")
+    monkeypatch.setattr(ServiceVerdicts, "describe_failure", lambda evidence, group: "")
     monkeypatch.setattr(RecentOutages, "failed_checks", lambda outages: {})
     expect_violation(tmp_path, break_through_a_restart, "health")
 
 
 def test_client_notices_a_restart_that_is_not_recorded(tmp_path, monkeypatch):
-    monkeypatch.setattr(ServiceEvidence, "_report_down", lambda *arguments: None)
+    monkeypatch.setattr(VerdictRecorder, "_open_outage", lambda *arguments: None)
     expect_violation(tmp_path, lambda sequence: run_command(sequence, "resource restart web.app"), "missing")
 
 
@@ -277,7 +278,7 @@ def test_client_notices_an_output_with_its_own_figure(tmp_path, monkeypatch):
 
 
 def test_client_notices_an_outage_that_ends_before_the_first_answer(tmp_path, monkeypatch):
-    monkeypatch.setattr(ServiceEvidence, "record_bad_start", lambda *arguments: None)
+    monkeypatch.setattr(VerdictRecorder, "_record_warm_up", lambda *arguments: None)
     expect_violation(tmp_path, answer_long_after_the_start, "too short")
 
 

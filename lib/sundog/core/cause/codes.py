@@ -94,6 +94,7 @@ FAILED = "failed"  # the start failed, or the service manager gave up
 # Recovery and stops.
 NO_FAILOVER = "no-failover"  # detail: the reason why an unhealthy group stays on its node
 RECOVERED = "recovered"
+UNVERIFIED = "unverified"  # resource, monitor, detail: the last failure; its checks neither fail nor pass; format 5
 RETRIED = "retried"  # the group is started again after it failed on all its nodes
 STOP_ABORTED = "stop-aborted"  # detail: the blocking processes; or node, detail: its replica is behind
 STOP_FAILED = "stop-failed"  # node, detail
@@ -113,6 +114,15 @@ SPLIT_BRAIN = "split-brain"  # group: the group itself
 # Failures that an owner reports (`GroupReport.finding`, `Failure.finding`).
 RESOURCE_FAILED = "resource-failed"  # detail; resource, if one resource failed; monitor, if a monitor detected it
 ADOPTED = "adopted"  # detail: the coordinator found the group in this state when it started
+
+# The causes of a verdict besides RESOURCE_FAILED (core/group/service_verdict.py). No ledger stores them.
+CLIENTS_BLOCKED = "clients-blocked"  # resource, monitor, detail
+RESOURCES_CHANGING = "resources-changing"  # resource, once the order has reached it
+RESOURCE_IN_TRANSITION = "resource-in-transition"  # resource
+CHECKS_NOT_RUNNING = "checks-not-running"
+CHECK_INCONCLUSIVE = "check-inconclusive"  # resource, monitor, detail
+CHECK_PENDING = "check-pending"  # resource, monitor, detail
+PART_SUSPENDED = "part-suspended"  # resource, monitor, detail
 
 NO_CAUSE = Cause(NONE)
 

@@ -48,6 +48,7 @@ TEMPLATES: Mapping[str, str] = {
     codes.FAILED: msg("failed on {node}: {check}"),
     codes.NO_FAILOVER: msg("no failover: {detail}"),
     codes.RECOVERED: msg("recovered after a failed health check"),
+    codes.UNVERIFIED: msg("its health checks have not passed since this failure: {check}"),
     codes.RETRIED: msg("retried after it failed on all its nodes"),
     codes.STOP_ABORTED: msg("stop aborted: {detail}"),
     codes.STOP_FAILED: msg("stop failed on {node}: {detail}"),
@@ -67,6 +68,14 @@ TEMPLATES: Mapping[str, str] = {
     # Reports of an owner.
     codes.RESOURCE_FAILED: msg("{finding}"),
     codes.ADOPTED: msg("found in this state when the coordinator started"),
+    # Verdicts.
+    codes.CLIENTS_BLOCKED: msg("clients cannot work: {check}"),
+    codes.RESOURCES_CHANGING: msg("its resources are stopping or starting"),
+    codes.RESOURCE_IN_TRANSITION: msg("the service manager is stopping or starting {part}"),
+    codes.CHECKS_NOT_RUNNING: msg("health checks are not running on its owner"),
+    codes.CHECK_INCONCLUSIVE: msg("health check {part} has no result{note}"),
+    codes.CHECK_PENDING: msg("health check {part} has yet to pass{note}"),
+    codes.PART_SUSPENDED: msg("{part} is suspended, and is not known to work{note}"),
 }
 #: These replace the template if the cause names a node.
 _WITH_NODE: Mapping[str, str] = {codes.RESTART_REQUESTED: msg("an operator changes the configuration")}
@@ -99,7 +108,11 @@ def _render_check(cause: Cause) -> str:
     return check + _render_note(cause)
 
 
-_PHRASES = {"note": _render_note, "finding": _render_finding, "check": _render_check}
+def _render_part(cause: Cause) -> str:
+    return cause.monitor or cause.resource
+
+
+_PHRASES = {"note": _render_note, "part": _render_part, "finding": _render_finding, "check": _render_check}
 
 
 def render_reason(causes: Causes) -> str:

@@ -19,6 +19,7 @@ from sundog.core.cause import codes, legacy, sentences
 from sundog.core.cause.codes import NO_CAUSE, Cause
 from sundog.core.cause.truncation import truncate_details
 from sundog.core.group import dependencies, permits, pool_device_records
+from sundog.core.group.service_verdict import SERVING, ServiceAssessment
 from sundog.core.ledger import failure_causes, formats, lease
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger
 from sundog.core.ledger.maintenance import find_suspension, suspended_parts
@@ -42,11 +43,12 @@ from sundog.core.messages.events import (
     ResourceUnhealthy,
     Restarted,
     RestartRequested,
+    ServiceAssessed,
 )
 from sundog.core.messages.frames import GroupReport, ReportedState
 from sundog.core.placement import state_transitions
 from sundog.core.recovery import retries
-from sundog.core.recovery.local import LocalRecovery
+from sundog.core.recovery.local import WAIT, LocalRecovery
 from sundog.kinds import RESET
 from sundog.messages import msg
 from sundog.records import dataclass
@@ -131,7 +133,8 @@ class GroupAgent:
         self._recovery = LocalRecovery(cluster.timing.timeout_s)
         # groups whose failures are explained by a host fault or by a failing dependency
         self._explained: dict[str, bool] = {}  # False if the only sign is that a dependency is in maintenance
-        self._interrupted: set[str] = set()
+        self._assessed: dict[str, ServiceAssessed] = {}
+        self._interrupted: set[str] = set()  # their dependents wait
         self._devices = pool_device_records.DeviceObservations()
         self._held_stops: set[str] = set()  # groups whose graceful stop waits for a replica to catch up
 
@@ -140,6 +143,7 @@ class GroupAgent:
         if record is None:
             del self.local[group]
             self._devices.forget(group)
+            self._assessed.pop(group, None)
         else:
             self.local[group] = record
         self.active = any(other.state != "stopped" for other in self.local.values())
@@ -151,6 +155,31 @@ class GroupAgent:
     def _build_report(self, group: str, record: LocalGroup) -> GroupReport:
         report = self._devices.attach(record.to_report(group))
         return replace(report, is_interrupted=True) if group in self._interrupted else report
+
+    def handle_assessed(self, event: ServiceAssessed) -> None:
+        """Record the verdict on a group, and have its dependents wait while it is unsettled."""
+        self._assessed[event.group] = event
+        self._sent = None
+        group = self._cluster.groups.get(event.group)
+        is_interrupted = group is not None and bool(group.rules.before and event.assessment.unsettled)
+        if is_interrupted != (event.group in self._interrupted):
+            self.set_interrupted(event.group, is_interrupted)
+
+    def _find_assessment(self, group: str) -> Optional[ServiceAssessment]:
+        event = self._assessed.get(group)
+        return event.assessment if event is not None and event.epoch == self.local[group].epoch else None
+
+    def _add_verdict(self, report: GroupReport, entry: GroupEntry) -> GroupReport:
+        """Add the verdict if the leader awaits it. While the group is unsettled, repeat the ledger's failure."""
+        if not entry.awaits_recovery or report.state != "online" or report.finding != NO_CAUSE:
+            return report
+        found = self._find_assessment(report.group)
+        if found is not None and (
+            found.state == SERVING or found.cause.code == codes.PART_SUSPENDED or not found.unsettled
+        ):
+            return replace(report, verdict=found.state)
+        finding = entry.cause.with_code(codes.RESOURCE_FAILED)
+        return replace(report, stored_finding=finding, action=WAIT).with_sentence()
 
     def set_interrupted(self, group: str, is_interrupted: bool) -> None:
         (self._interrupted.add if is_interrupted else self._interrupted.discard)(group)
@@ -169,6 +198,7 @@ class GroupAgent:
 
     def _shorten_reports(self, ledger: Ledger) -> tuple[GroupReport, ...]:
         reports = tuple(pool_device_records.without_recorded(report, ledger) for report in self.reports)
+        reports = tuple(self._add_verdict(report, ledger.groups.get(report.group, NEW_ENTRY)) for report in reports)
         if ledger.format < formats.NEWEST:
             reports = tuple(report.reduced(ledger.format) for report in reports)
         return tuple(
@@ -179,7 +209,7 @@ class GroupAgent:
         )
 
     def set_configuration(self, cluster: Cluster) -> None:
-        """Switch to a new configuration. A group that the change partly restarts begins with a clean health state."""
+        """Switch to a new configuration. A group that the change partly restarts begins its recovery afresh."""
         old = self._cluster
         self._cluster = cluster
         self._reconciled = None
@@ -188,6 +218,8 @@ class GroupAgent:
             is_kept = name in old.groups and name in cluster.groups
             return resources_to_stop(old, cluster, name, self.name) if is_kept else []
 
+        for event in list(self._assessed.values()):
+            self.handle_assessed(event)  # its dependents may have changed
         self._recovery.forget_restarts(lambda name, resource: resource in replaced(name))
         for name, record in list(self.local.items()):
             if record.state == "online" and replaced(name):
@@ -425,6 +457,9 @@ class GroupAgent:
             self._recovery.forget(group)
             return []
         configured = self._cluster.groups[group]
+        assessment = self._find_assessment(group)
+        if assessment is not None:
+            self._recovery.end_waits(group, assessment.unsettled)
         host_faults = self._recovery.host_faults(group)
         suspect = dependencies.find_awaited(configured, ledger, self._cluster.groups, is_monitor_failure=True)
         certain = suspect and dependencies.find_awaited(configured, ledger, self._cluster.groups, False)

@@ -19,6 +19,7 @@ from sundog.config.model import Group, Steps
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.group import dependencies
+from sundog.core.group.service_verdict import SERVING
 from sundog.core.lead import config_change_probation, fence_requests, replica_records
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger import failure_causes, formats, state_change_causes
@@ -41,10 +42,18 @@ def recover_group(view: LeaderView, draft: PlanDraft, group: Group, nodes: group
     if report.finding.code in (codes.NONE, codes.ADOPTED):  # the first release reports ADOPTED for any group
         if group.name in view.retries:
             view.retries[group.name].disruptive.record_healthy(view.now, entry.epoch)
-        if entry.is_unhealthy:
+        verdict = _read_verdict(report, draft.ledger.format)
+        if verdict == SERVING and entry.awaits_recovery:
             draft.put(group.name, entry.with_causes(Cause(codes.RECOVERED)))
+        elif verdict and entry.is_unhealthy:  # no check will tell soon, so its dependents stop waiting
+            draft.put(group.name, entry.with_causes(entry.cause.with_code(codes.UNVERIFIED)))
     elif report.action != RecoveryAction.WAIT and not nodes.awaited:
         draft.put(group.name, _decide_recovery(view, draft, group, nodes, report))
+
+
+def _read_verdict(report: GroupReport, ledger_format: int) -> str:
+    """Return the verdict of a report without a failure. Earlier formats have no other way to report a recovery."""
+    return report.verdict if ledger_format >= formats.FIFTH else SERVING
 
 
 def plan_consented_failover(

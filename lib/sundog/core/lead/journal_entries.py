@@ -102,12 +102,7 @@ def _health_entries(name: str, before: GroupEntry, entry: GroupEntry) -> list[Jo
                 entry,
             )
         ]
-    if (
-        entry.state == ONLINE
-        and before.is_unhealthy
-        and not entry.is_unhealthy
-        and entry.cause.code != codes.WAITS_FOR_FENCE
-    ):
+    if entry.state == ONLINE and before.awaits_recovery and entry.cause.code == codes.RECOVERED:
         return [
             _group_entry(
                 "GROUP-WELL",

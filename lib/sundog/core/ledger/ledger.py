@@ -186,6 +186,11 @@ class GroupEntry:
         """Whether the group is online and fails a health check."""
         return self.cause.code == codes.UNHEALTHY and self.state == ONLINE
 
+    @property
+    def awaits_recovery(self) -> bool:
+        """Whether the group is online, and has not been seen to serve since it was unhealthy."""
+        return self.cause.code in (codes.UNHEALTHY, codes.UNVERIFIED) and self.state == ONLINE
+
     def with_causes(self, *given: Cause) -> "GroupEntry":
         """Return the entry with these causes and their sentence, or the same object if it already has them."""
         stored = truncate_details(given)

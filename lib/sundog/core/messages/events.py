@@ -4,6 +4,7 @@ from dataclasses import field
 from typing import Mapping, NamedTuple, Optional, Union
 
 from sundog.config.model import Cluster
+from sundog.core.group.service_verdict import ServiceAssessment
 from sundog.core.ledger.failure_causes import Recheck
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.pool_devices import PoolDevices
@@ -65,8 +66,17 @@ class Activated:
 
 
 @dataclass(frozen=True)
+class ServiceAssessed:
+    """The verdict on a group of this node, or one of its findings, has changed."""
+
+    group: str
+    epoch: int
+    assessment: ServiceAssessment
+
+
+@dataclass(frozen=True)
 class InterruptionChanged:
-    """An interruption of a group on this node has begun or ended (`GroupEntry.is_interrupted`)."""
+    """Sets `GroupEntry.is_interrupted` directly. A released event; the coordinator sends ServiceAssessed."""
 
     group: str
     is_interrupted: bool
@@ -149,7 +159,7 @@ class ResourceUnhealthy:
 
 @dataclass(frozen=True)
 class ResourceHealthy:
-    """An unhealthy resource is healthy again. The event is also sent after a Restarted."""
+    """An unhealthy resource needs no further restart. Only ServiceAssessed says whether its group serves."""
 
     group: str
     resource: str
@@ -321,6 +331,7 @@ Event = Union[
     DiskReplied,
     Activated,
     Restarted,
+    ServiceAssessed,
     InterruptionChanged,
     IdentitiesFound,
     Deactivated,

@@ -8,6 +8,8 @@ A monitor with `restart_scope: group` extends the restart to the group's other r
 the monitor's resource.
 
 Only one resource of a group is restarted at a time, and a resource waits while one of its dependencies is unhealthy.
+This module never says that a group has recovered; core/group/service_verdict.py does.
+
 Times are seconds on this node's clock, and the state is lost when the coordinator restarts. See also
 docs/developer/subsystems.md, Recovery.
 """
@@ -38,15 +40,14 @@ class ResourceFailure:
     result: CheckResult
     is_reported: bool = False  # the failure is reported to the leader
     restart_at: float = _NEVER  # the earliest restart; until then the leader may fail the group over
-    healthy_at: Optional[float] = (
-        None  # after a restart: when the resource counts as healthy unless a check fails again
-    )
+    healthy_at: Optional[float] = None  # unused; a released field
     #: Set when a fault that may explain the failure has ended. The health checks have until then to pass, and restarts
     #: are tried before a failover.
     grace_until: Optional[float] = None
     monitor: str = ""  # the monitor that detected the failure; empty for the resource's own health check
     restart_error: str = ""  # the error of the last restart
     has_passed: bool = False  # as in ResourceUnhealthy
+    is_restarted: bool = False  # and its checks have had no result since
 
     def to_cause(self, resource: str) -> Cause:
         reason = self.result.message
@@ -143,7 +144,7 @@ class LocalRecovery:
     def record_healthy(self, event: ResourceHealthy) -> bool:
         """Record a good health check.
 
-        Return whether the resource had failed, even if its verification period is already over.
+        Return whether the resource had failed, even if `end_waits` has dropped it.
         """
         self._retries_of(event.group, event.resource).record_healthy()
         had_failed = self._unsuccessful_restarts.pop((event.group, event.resource), None) is not None
@@ -155,8 +156,8 @@ class LocalRecovery:
     def record_restart_result(self, now: float, event: Restarted, group: Optional[Group]) -> bool:
         """Record the result of a restart. Return False if this class did not order the restart.
 
-        After a successful restart, the resource and its dependents enter a verification period. After a failed one, the
-        error is added to the failure.
+        After a successful restart, the resource and its dependents wait for their health checks. After a failed one,
+        the error is added to the failure.
         """
         if self._restarting.get(event.group) != event.resource:
             return False
@@ -169,14 +170,17 @@ class LocalRecovery:
                     resource.name in restarted or event.resource in transitive_dependencies(group, resource)
                 ):
                     self._retries_of(group.name, resource.name).record_start(now)
-                    failures[resource.name] = replace(
-                        failures[resource.name],
-                        healthy_at=now + failure_records.verification_period_s(group, resource),
-                    )
+                    failures[resource.name] = replace(failures[resource.name], is_restarted=True)
         elif event.resource in failures:
             self._retries_of(event.group, event.resource).record_failed_restart(now)
             failures[event.resource] = replace(failures[event.resource], restart_error=event.reason)
         return True
+
+    def end_waits(self, group: str, unsettled: AbstractSet[str]) -> None:
+        """Drop the restarted resources that the verdict no longer waits for, so that they hold back no others."""
+        for name, failure in list(self._failures.get(group, {}).items()):
+            if failure.is_restarted and name not in unsettled:
+                self._drop(group, name)
 
     def host_faults(self, group: str) -> list[str]:
         """Return the resources whose health check reports a fault of this host, which a restart cannot fix."""
@@ -276,14 +280,10 @@ class LocalRecovery:
         `is_explained` means that a required group is failing.
         """
         failures = self._failures.get(group.name, {})
-        for name in [
-            name for name, failure in failures.items() if failure.healthy_at is not None and now >= failure.healthy_at
-        ]:
-            self._drop(group.name, name)
         if suspended:
             failures = {name: failure for name, failure in failures.items() if failure.monitor not in suspended}
         for name, failure in failures.items():
-            if failure.healthy_at is None:
+            if not failure.is_restarted:
                 self._retries_of(group.name, name).record_failure(now, failure.has_passed, bool(failure.monitor))
         stopped = {name for name in failures if self._retries_of(group.name, name).is_stopped}
         root_failures = [
@@ -312,13 +312,6 @@ class LocalRecovery:
             included = self._select_group_resources(group, chosen.restart_cause.monitor, suspended, keeps_pools)
             self._group_resources[group.name] = included
             return RecoveryDecision(chosen.restart, chosen.restart_cause, after.finding, after.action, included)
-        if not any(decision.finding.resource for decision in decisions.values()):
-            # The leader takes an empty report as recovery, so an unhealthy group reports any failure that remains.
-            decisions = {
-                name: RecoveryDecision(finding=failure.to_cause(name), action=WAIT)
-                for name, failure in failures.items()
-                if (stays or failure.is_reported) and name not in suspended
-            }
         # A fault of the host may explain the other failures, so it is reported first.
         subject = max(
             (name for name, decision in decisions.items() if decision.finding.resource),
@@ -378,7 +371,7 @@ class LocalRecovery:
         checks = failure_records.check_settings(group)
         steps = extend_window(steps, *checks.get(failure.monitor, checks[resource.name]))
         budget = self._budgets[key]
-        is_waiting = failure.healthy_at is not None or self._restarting.get(group.name) == resource.name
+        is_waiting = failure.is_restarted or self._restarting.get(group.name) == resource.name
         is_waiting = is_waiting or (failure.grace_until is not None and now < failure.grace_until)
         exhausted = failure.is_reported and failure.grace_until is None
         if not (exhausted or is_waiting) and self._unsuccessful_restarts.get(key, 0) >= steps.restarts:

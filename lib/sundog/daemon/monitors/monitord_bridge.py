@@ -1,18 +1,18 @@
-"""Tells monitord which health checks to run on this node, and turns their results into core events and status rows.
+"""Follows the runs of this node's health checks, and decides which of monitord's results start a recovery.
 
-The coordinator also works without monitord, and then logs a warning. Times are seconds on the loop's clock.
+The coordinator also works without monitord. Times are seconds on the loop's clock.
 """
 
 import asyncio
 import contextlib
 from functools import partial
-from typing import Any, Callable, Container, Iterable, Iterator, Mapping, NamedTuple, Optional
+from typing import Any, Callable, Iterable, Iterator, Mapping, NamedTuple, Optional
 
-from sundog import platforms
 from sundog.config import start_stop_timeouts
-from sundog.config.model import Cluster, Group, Monitor, Resource
-from sundog.core.cause.codes import RESOURCE_FAILED, Cause
-from sundog.core.ledger import formats, maintenance
+from sundog.config.model import Cluster, Group, Monitor
+from sundog.core.cause.codes import CLIENTS_BLOCKED, RESOURCE_FAILED, Cause
+from sundog.core.group.service_verdict import CheckEvidence
+from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.messages.check_result import BAD, GOOD, CheckResult, failed_check
 from sundog.core.messages.events import (
@@ -32,31 +32,23 @@ from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.state_machine import ACTIVE
 from sundog.daemon.groups.state_machine_types import with_dependents
 from sundog.daemon.monitors import peer_comparison, specs_and_status_rows
-from sundog.daemon.monitors.bad_results import BadResults
+from sundog.daemon.monitors.check_evidence import list_check_evidence
+from sundog.daemon.monitors.check_lists import CheckLists
+from sundog.daemon.monitors.check_results import CheckResults, NetworkFault
 from sundog.daemon.monitors.first_good_result_records import VerifiedMonitors
 from sundog.daemon.monitors.first_result_times import FirstResultTimer
 from sundog.daemon.monitors.host_monitors import HostMonitors
-from sundog.daemon.monitors.monitord_liveness import MonitordLiveness
-from sundog.daemon.monitors.online_run import OnlineRun, RetriedRun, check_names, decisive_checks, run_fields
+from sundog.daemon.monitors.monitord_connection import MonitordConnection
+from sundog.daemon.monitors.online_run import NO_RUN, OnlineRun, RetriedRun, check_names, decisive_checks
 from sundog.daemon.monitors.smf_restarts import SmfRestartLog, affected_checks
 from sundog.daemon.monitors.specs_and_status_rows import OFF, WAITING, status_row
-from sundog.daemon.tasks import TaskSet, in_thread
-from sundog.errors import SundogError
-from sundog.incident.entry_fields import check_result_fields
+from sundog.daemon.tasks import TaskSet
 from sundog.json_types import Plain
-from sundog.kinds import MONITORS
 from sundog.messages import msg
 from sundog.monitord.check_fingerprints import monitor_key
 from sundog.peer_requests import PeerClient
-from sundog.resource import trait
-from sundog.resource.parts.group_surroundings import describe_surroundings
 from sundog.system import host_speed
 
-MONITORD_MISSING = msg("health checks are not running on this node")
-#: Delay before a missing monitord is logged. One that was killed, or is not enabled yet, connects sooner.
-MISSING_AFTER_S = 60.0
-_ENABLE_DELAY_S = 1.0
-_ENABLE_RETRY_S = 60.0
 #: A failed health check is deferred at most this long while SMF runs a method: the method may hang in the kernel.
 METHOD_GRACE_S = 300.0
 _RECONSIDER_S = 1.0
@@ -82,14 +74,6 @@ class ReportedFailure(NamedTuple):
         if other is None or (other.epoch, other.run, other.by) != (self.epoch, self.run, self.by):
             return False
         return (other.result.message, other.result.action) == (self.result.message, self.result.action)
-
-
-class NetworkFault(NamedTuple):
-    """The result that replaces a resource's own while this node is cut off from the network of its address."""
-
-    result: CheckResult
-    found_at: float
-    good_at: float
 
 
 class HealthTracker:
@@ -119,31 +103,22 @@ class HealthTracker:
         self._online: dict[str, OnlineRun] = {}
         self._retried: dict[str, RetriedRun] = {}
         self._runs = 0
-        self._awaited: dict[str, list[str]] = {}
+        self._lists = CheckLists(execution, ledger)
         #: Called with a group's name when one of its checks has a new result.
         self.on_result: Callable[[str], None] = lambda group: None
         #: Called with a group and a resource that the service manager starts again.
         self.on_restart: Callable[[str, str], None] = lambda group, resource: None
         #: Called with a group and a check at its first bad result, if it has not passed since its start.
         self.on_bad_start: Callable[[str, str], None] = lambda group, check: None
-        self.bad_results = BadResults()
-        self.liveness = MonitordLiveness(loop.time)
+        self._results = CheckResults(loop.time, log)
+        self.bad_results = self._results.bad_results
+        self.good_at = self._results.good_at
+        self._connection = MonitordConnection(loop, log, lambda: bool(self._online))
+        self.liveness = self._connection.liveness
         self._first_results = FirstResultTimer(node, loop.time, log)
         self._smf_restarts = SmfRestartLog(loop.time, log)
-        self._results: dict[
-            tuple[str, str], tuple[int, CheckResult, float]
-        ] = {}  # run, result, and when the state began
         self._failures: dict[tuple[str, str], ReportedFailure] = {}
-        self.good_at: dict[tuple[str, str], float] = {}  # when each check was last good, as far as reported
-        self._network_faults: Mapping[tuple[str, str], NetworkFault] = {}
-        self._passed_in: dict[tuple[str, str], int] = {}  # the epoch in which each check was last good
-        self._warned: dict[tuple[str, str], str] = {}
-        self._unrecorded_format: Optional[int] = None  # the ledger format that keeps monitord from recording paths
-        self._subscribers: list[asyncio.Event] = []
-        self._missing_timer: Optional[asyncio.TimerHandle] = None
-        self._is_missing = False
         self._deferred: Optional[asyncio.TimerHandle] = None  # re-evaluates the deferred failures
-        self._changed_at = loop.time()  # when monitord last connected or disconnected
         # by GROUP.MONITOR: durations of its last and slowest check
         self.timings: Mapping[str, tuple[float, float]] = {}
         self._maintenance: maintenance.MaintenanceRecords = {}
@@ -176,6 +151,7 @@ class HealthTracker:
         """Keep the record of which monitors have had a good result in this file, and share it with these nodes."""
         self.verified = VerifiedMonitors(path, peers, self._tasks.start_task, self.notify_monitord)
         self.verified.configure(cluster)
+        self._lists.has_verified_monitors = True
 
     def is_verified(self, group: str, monitor: Monitor) -> bool:
         return self.verified is not None and monitor_key(group, monitor) in self.verified.keys
@@ -195,10 +171,9 @@ class HealthTracker:
             self.verified.configure(event.cluster)
         if isinstance(event, Configured) and self._host_monitors is not None:
             self._host_monitors.configure(event.cluster.monitors)
-            for changed in self._subscribers:
-                changed.set()
-        if self._unrecorded_format not in (None, self._ledger().format):
-            self._unrecorded_format = None
+            self._connection.notify()
+        if self._lists.unrecorded_format not in (None, self._ledger().format):
+            self._lists.unrecorded_format = None
             self.notify_monitord()
         if isinstance(event, Configured) or self._ledger().maintenance != self._maintenance:
             self._evaluate_all()
@@ -207,7 +182,7 @@ class HealthTracker:
         """End the current run of a group's checks."""
         if self._online.pop(group, None) or self._retried.pop(group, None):
             self.notify_monitord()
-            self._update_missing_timer()
+            self._connection.update_missing_timer()
 
     def _record_unit_failure(self, online: OnlineRun, event: GroupFailed) -> None:
         """Let a good result end the failure once the unit is repaired, even if the resource's check never failed."""
@@ -221,8 +196,7 @@ class HealthTracker:
 
     def notify_monitord(self) -> None:
         """Notify monitord that the result of `wanted` has changed, for example because of a timeout multiplier."""
-        for changed in self._subscribers:
-            changed.set()
+        self._connection.notify()
 
     def record_start(self, group: str, resource: str) -> None:
         """Record that a start method begins.
@@ -250,11 +224,10 @@ class HealthTracker:
         online = online.with_reset_checks(names, self._loop.time())
         self._online[group] = online._replace(restart_runs={**online.restart_runs, **dict.fromkeys(names, self._runs)})
         for name in names:
-            self._results.pop((group, name), None)
+            self._results.forget(group, name)
             if (group, name) in self._comparisons:
                 self._comparisons.pop((group, name)).cancel()
-        for changed in self._subscribers:
-            changed.set()
+        self._connection.notify()
         self._forget_removed_checks(self._online[group])
         self._end_suspended_failures(online.group, resource)
         return True
@@ -306,15 +279,14 @@ class HealthTracker:
             unchanged = unchanged_monitors(old.group.monitors, group.monitors)
             changed_monitors = {monitor.name for monitor in group.monitors} - unchanged
             for name in changed_monitors:
-                self._results.pop((group.name, name), None)
+                self._results.forget(group.name, name)
             reset = changed_monitors | (check_names(group) - check_names(old.group))
             self._online[group.name] = old._replace(group=group).with_reset_checks(reset, self._loop.time())
             self._forget_removed_checks(self._online[group.name])
             for resource in list(self._execution.tracks[group.name].starts.withheld):
                 self.record_withheld(group.name, resource)
-        for changed in self._subscribers:
-            changed.set()
-        self._update_missing_timer()
+        self._connection.notify()
+        self._connection.update_missing_timer()
 
     def _list_restarting(self, group: str) -> set[str]:
         track = self._execution.tracks.get(group)
@@ -335,8 +307,7 @@ class HealthTracker:
         """Drop the results of checks that are no longer configured, so that they keep no resource unhealthy."""
         group = online.group
         track = self._execution.tracks[online.group.name]
-        for key in [key for key in self._results if key[0] == group.name and key[1] not in check_names(group)]:
-            del self._results[key]
+        self._results.forget_removed(group)
         counted = check_names(group) - {name for one in group.monitors for name in one.members}
         # A resource that SMF has given up on is unhealthy without a check, and the core keeps one failure for both
         # causes.
@@ -357,104 +328,37 @@ class HealthTracker:
 
     def check_list(self) -> Plain:
         """Return the checks to run, as the control operation `watched` reports them (docs/reference/control.md)."""
-        groups = {name: self._list_checks(one, check_names(one.group)) for name, one in self._online.items()}
-        groups.update({name: self._list_checks(one.ended, one.checks) for name, one in self._retried.items()})
+        now = self._loop.time()
+        groups = {name: self._lists.list_checks(one, check_names(one.group), now) for name, one in self._online.items()}
+        groups.update(
+            {name: self._lists.list_checks(one.ended, one.checks, now) for name, one in self._retried.items()}
+        )
         if self._host_monitors is not None and self._host_monitors.monitors:
             groups[HOST] = {
                 "epoch": 0,
                 "run": 0,
                 "resources": {},
-                "monitors": self._specs(HOST, self._host_monitors.monitors),
+                "monitors": self._lists.list_monitors(HOST, self._host_monitors.monitors),
             }
         verified = {"verified": sorted(self.verified.keys)} if self.verified and self.verified.keys else {}
         specs_and_status_rows.apply_timeout_multipliers(groups, self._ledger().stretches)
         return {"node": self._node, "groups": groups, **verified}
 
-    def _list_checks(self, online: OnlineRun, names: Container[str]) -> Plain:
-        group = online.group
-        specs = self._specs(group.name, group.monitors, group)
-        monitors = {name: spec for name, spec in specs.items() if name in names}
-        return {
-            "epoch": online.epoch,
-            **run_fields(online),
-            **({"awaited": self._awaited[group.name]} if self._awaited.get(group.name) else {}),
-            "resources": {
-                resource.name: {
-                    **specs_and_status_rows.resource_spec(self._execution.manager, group, resource),
-                    **self._probe_variables(group, resource),
-                    **self._surroundings(group, resource),
-                }
-                for resource in group.resources
-                if resource.name in names
-            },
-            **({"monitors": monitors} if group.monitors else {}),
-        }
-
-    def _specs(self, group: str, monitors: tuple[Monitor, ...], definition: Optional[Group] = None) -> Plain:
-        specs = specs_and_status_rows.monitor_specs(monitors)
-        for one in monitors if self.verified is not None else ():
-            if one.name in specs:
-                specs[one.name]["question"] = monitor_key(group, one)
-        for one in monitors:
-            if definition is not None and one.name in specs:
-                specs[one.name].update(specs_and_status_rows.locate_processes(self._execution.manager, definition, one))
-        for one in monitors:
-            if MONITORS.hook(one.type, "RUNS_COMMANDS"):
-                specs[one.name]["variables"] = self._execution.variables.for_monitor(group, one)
-        return specs
-
-    def _surroundings(self, group: Group, resource: Resource) -> Plain:
-        if not trait(resource.type, "IS_SURVEYED"):
-            return {}
-        groups = {name: track.group for name, track in self._execution.tracks.items()}
-        may_record = self._ledger().format >= formats.FOURTH
-        self._unrecorded_format = None if may_record else self._ledger().format
-        return {"surroundings": describe_surroundings(groups, group, resource, may_record)._asdict()}
-
-    def _probe_variables(self, group: Group, resource: Resource) -> Plain:
-        if not trait(resource.type, "RUNS_COMMANDS") or getattr(resource.params, "probe", None) is None:
-            return {}
-        return {"variables": self._execution.variables.for_start(group, resource)}
-
     @contextlib.contextmanager
     def subscribe(self, changed: asyncio.Event) -> Iterator[None]:
         """Register a monitord connection. `changed` is set whenever the result of `wanted` changes."""
-        self._subscribers.append(changed)
-        self._handle_connection_change()
+        self._connection.add(changed)
         try:
             yield
         finally:
-            self._subscribers = [one for one in self._subscribers if one is not changed]
-            if not self._subscribers:
+            self._connection.remove(changed)
+            if not self.liveness.is_connected:
                 self._results.clear()
                 self.timings = {}
                 for comparison in self._comparisons.values():
                     comparison.cancel()
                 if self._host_monitors is not None:
                     self._host_monitors.forget()
-            self._handle_connection_change()
-
-    def _handle_connection_change(self) -> None:
-        self._changed_at = self._loop.time()
-        self.liveness.set_connected(bool(self._subscribers))
-        if self._subscribers and self._is_missing:
-            self._is_missing = False
-            self._log("MONITOR-BACK", "notice", msg("health checks are running again on this node"))
-        self._update_missing_timer()
-
-    def _update_missing_timer(self) -> None:
-        """Run the timer for the warning while groups are online here and monitord is not connected."""
-        if self._subscribers or not self._online:
-            if self._missing_timer is not None:
-                self._missing_timer.cancel()
-            self._missing_timer = None
-        elif self._missing_timer is None and not self._is_missing:
-            self._missing_timer = self._loop.call_later(host_speed.scale(MISSING_AFTER_S), self._warn_missing)
-
-    def _warn_missing(self) -> None:
-        self._missing_timer = None
-        self._is_missing = True
-        self._log("MONITOR-MISSED", "warning", _describe_missing_monitord())
 
     def close(self) -> None:
         self._tasks.cancel()
@@ -462,8 +366,7 @@ class HealthTracker:
             self._host_monitors.close()
         if self._deferred is not None:
             self._deferred.cancel()
-        if self._missing_timer is not None:
-            self._missing_timer.cancel()
+        self._connection.close()
 
     # ---- check results
 
@@ -505,23 +408,12 @@ class HealthTracker:
 
     def set_network_faults(self, faults: Mapping[tuple[str, str], NetworkFault]) -> None:
         """Replace the faults that daemon/reachability has found, by group and resource."""
-        earlier = self._network_faults
-        self._network_faults = faults
-        for key in {**earlier, **faults}:
-            group, resource = key
+        for group, resource in self._results.replace_network_faults(faults):
             online = self._online.get(group)
             if online is None or resource not in check_names(online.group):
                 continue
-            if key not in faults and key in self._results:
-                run, result, _ = self._results[key]
-                self._results[key] = run, result, self._loop.time()  # it has not been good all along
             self._evaluate(online, resource, resource)
             self.on_result(group)
-
-    def _last_good_at(self, online: OnlineRun, check: str, default: float) -> float:
-        key = online.group.name, check
-        fault = self._network_faults.get(key)
-        return self.good_at.get(key, default) if fault is None else max(fault.good_at, online.since)
 
     def _accept_result(self, group: str, run: int, name: str, result: CheckResult) -> bool:
         """Store a result. Return False if it is obsolete, because its resource no longer runs here or is being
@@ -547,23 +439,14 @@ class HealthTracker:
             online.group.monitors,
             self._maintenance,
             online.group.name,
-            lambda member: self._last_result(online, member)[0],
+            lambda member: self._results.find(online, member)[0],
         ).items():
             self._store_result(online, name, result)
 
     def _store_result(self, online: OnlineRun, name: str, result: CheckResult) -> None:
-        key = online.group.name, name
-        before, since = self._last_result(online, name)
-        self._results[key] = (
-            online.run,
-            result,
-            since if before is not None and before.state == result.state else self._loop.time(),
-        )
-        self._warn(key, result)
+        before = self._results.store(online, name, result)
         if result.state == GOOD:
-            self._first_results.record_good(*key)
-            self._passed_in[key] = online.epoch
-            self.bad_results.end(*key)
+            self._first_results.record_good(online.group.name, name)
         if result.identities and (before is None or before.identities != result.identities):
             self._submit(IdentitiesFound(online.group.name, result.identities))
         resource = next((one.resource for one in online.group.monitors if one.name == name), name)
@@ -590,7 +473,7 @@ class HealthTracker:
             for one in actionable_monitors(online.group.monitors, self._maintenance, online.group.name)
             if one.resource == resource
         ]
-        results = ((by, self._last_result(online, by)[0]) for by in (resource, *monitors))
+        results = ((by, self._results.find(online, by)[0]) for by in (resource, *monitors))
         failure = next(
             (
                 ReportedFailure(online.epoch, online.run, by, one)
@@ -616,7 +499,7 @@ class HealthTracker:
             self._failures[key] = failure
             self.on_result(online.group.name)  # before the recovery discards the result
             monitor = failure.by if failure.by in monitors else ""
-            has_passed = self._passed_in.get((online.group.name, failure.by)) == online.epoch
+            has_passed = self._results.has_passed_in_epoch(online, failure.by)
             self._submit(ResourceUnhealthy(*key, failure.result, monitor, has_passed))
         elif failure is None and reported is not None and reported.by == good_check:
             if track is not None and track.has_failed(resource):
@@ -631,9 +514,18 @@ class HealthTracker:
     def await_checks(self, group: str, names: Iterable[str]) -> None:
         """Have monitord run these checks at once after a start, because an outage lasts until they pass."""
         awaited = sorted(names)
-        if awaited != self._awaited.get(group, []):
-            self._awaited[group] = awaited
+        if awaited != self._lists.awaited.get(group, []):
+            self._lists.awaited[group] = awaited
             self.notify_monitord()
+
+    def list_evidence(self, group: str) -> list[CheckEvidence]:
+        """Return the state of each check on which the group's verdict depends."""
+        track = self._execution.tracks[group]
+        online = self._online.get(group)
+        if online is None:
+            online = OnlineRun(track.checked_group, self._epoch(group), NO_RUN, self._loop.time())
+        failed = {cause.monitor or cause.resource for cause in self.failed_checks(group)}
+        return list_check_evidence(self._loop.time(), online, self._results, failed, self._connection, self._ledger())
 
     def failed_checks(self, group: str) -> Iterator[Cause]:
         """Yield the checks that make a resource of the group unhealthy now."""
@@ -650,13 +542,13 @@ class HealthTracker:
     def _failed_checks_of(self, online: OnlineRun, resource: str) -> Iterator[Cause]:
         """Include the monitors that have failed with the resource's own check, which monitord reports as unknown."""
         group = online.group
-        own, _ = self._last_result(online, resource)
+        own, _ = self._results.find(online, resource)
         failing_since = float("inf")
         if own is not None and own.state == BAD:
-            failing_since = self._last_good_at(online, resource, failing_since)
+            failing_since = self._results.last_good_at(online, resource, failing_since)
             yield Cause(RESOURCE_FAILED, resource=resource, detail=own.message)
         for monitor in actionable_monitors(group.monitors, self._maintenance, group.name):
-            result, since = self._last_result(online, monitor.name)
+            result, since = self._results.find(online, monitor.name)
             if monitor.resource != resource or result is None or result.state == GOOD:
                 continue
             if result.state == BAD or (since >= failing_since and self.is_verified(group.name, monitor)):
@@ -667,12 +559,14 @@ class HealthTracker:
         definition = self._execution.tracks[group].checked_group
         if name not in check_names(definition) or any(name in one.members for one in definition.monitors):
             return self._loop.time()
-        result, since = self._last_result(self._online[group], name) if group in self._online else (None, 0.0)
-        return since if result is not None and result.state == GOOD else None
+        return self._results.passed_at(self._online[group], name) if group in self._online else None
 
     def has_failed_unwatched(self, group: str, resource: str) -> bool:
         """Return whether a resource's check has failed ever since monitord began, and so perhaps for longer."""
-        began_s = self._loop.time() - self.failing_for_s(group, resource) - self._changed_at
+        return self._has_begun_with_monitord(self.failing_for_s(group, resource))
+
+    def _has_begun_with_monitord(self, ago_s: float) -> bool:
+        began_s = self._loop.time() - ago_s - self._connection.changed_at
         return 0 <= round(began_s, 2) < _FIRST_LIST_S  # monitord rounds its durations
 
     def failing_for_s(self, group: str, resource: str) -> float:
@@ -683,14 +577,19 @@ class HealthTracker:
         failure = self._failures.get((group, resource))
         if online is None or failure is None:
             return 0.0
-        members = next((one.members for one in online.group.monitors if one.name == failure.by), ())
-        failing = [
-            name
-            for name in members or (failure.by,)
-            if (self._last_result(online, name)[0] or CheckResult("", "")).state == BAD
-        ]
-        now = self._loop.time()
-        return min((now - self._last_good_at(online, name, now) for name in failing), default=0.0)
+        return self._results.failing_for_s(online, failure.by)
+
+    def date_failure(self, group: str, failure: Cause) -> tuple[float, bool]:
+        """Return how many seconds ago a check's failure began, and whether it may have begun unseen before that."""
+        check = failure.monitor or failure.resource
+        failing_s = self.failing_for_s(group, failure.resource)
+        if failure.code == CLIENTS_BLOCKED:
+            failing_s = self._results.failing_for_s(self._online[group], check)
+        is_unseen = self._has_begun_with_monitord(failing_s)
+        run = self.bad_results.find(group, check)
+        if not is_unseen or run is None or failure.code == CLIENTS_BLOCKED:
+            return failing_s, is_unseen
+        return (failing_s, False) if run.has_passed else (min(failing_s, self._loop.time() - run.first_at), True)
 
     def _is_deferred(self, online: OnlineRun, resource: str, check: str) -> bool:
         """Return whether SMF is stopping or starting the resource or one of its dependencies, as after `svcadm
@@ -703,7 +602,7 @@ class HealthTracker:
         track = self._execution.tracks.get(online.group.name)
         if track is None:
             return False
-        failed_at = self._last_result(online, check)[1]
+        failed_at = self._results.find(online, check)[1]
         failed_for_s = self._loop.time() - failed_at
         if failed_for_s < host_speed.scale(SVCS_GRACE_S) and self._poll_if_older(failed_at, self._evaluate_deferred):
             return True
@@ -723,26 +622,6 @@ class HealthTracker:
         for online in list(self._online.values()):
             for resource in online.group.resources:
                 self._evaluate(online, resource.name, "")
-
-    def _last_result(self, online: OnlineRun, resource: str) -> tuple[Optional[CheckResult], float]:
-        """Return the last result of a check in the current run, and the time at which the check entered that state."""
-        run, result, since = self._results.get((online.group.name, resource), (0, None, 0.0))
-        fault = self._network_faults.get((online.group.name, resource))
-        if fault is not None and (run != online.run or result is None or result.state != BAD):
-            return fault.result, fault.found_at
-        return (result, since) if run == online.run else (None, 0.0)
-
-    def _warn(self, key: tuple[str, str], result: CheckResult) -> None:
-        kind = result.warning_key
-        if kind and kind != self._warned.get(key):
-            self._log(
-                "RESOURCE-WARNING",
-                "warning",
-                msg("{name}: {warning}", name=key[1], warning=result.warning),
-                group=key[0],
-                fields=check_result_fields(result.warning, resource=key[1]),
-            )
-        self._warned[key] = kind
 
     def resource_rows(self, group: Group) -> Plain:
         """Return the status rows by resource. For a group that is not online here, only disabled checks are listed."""
@@ -770,10 +649,10 @@ class HealthTracker:
 
     def _row(self, group: Group, name: str) -> Plain:
         online = self._online[group.name]
-        result, since = self._last_result(online, name)
+        result, since = self._results.find(online, name)
         if result is None:
-            result = CheckResult(WAITING, "" if self._subscribers else _describe_missing_monitord())
-            since = max(self._changed_at, online.waiting_since(name))
+            result = CheckResult(WAITING, self._connection.describe_absence())
+            since = max(self._connection.changed_at, online.waiting_since(name))
         return self.liveness.add_age(group.name, name, status_row(result, self._loop.time() - since))
 
     @property
@@ -786,29 +665,6 @@ class HealthTracker:
         rows = (
             {}
             if self._host_monitors is None
-            else self._host_monitors.rows("" if self._subscribers else _describe_missing_monitord(), self._changed_at)
+            else self._host_monitors.rows(self._connection.describe_absence(), self._connection.changed_at)
         )
         return {name: self.liveness.add_age(HOST, name, row) for name, row in rows.items()}
-
-
-async def enable_monitord(loop: asyncio.AbstractEventLoop, enable: Callable[[], None]) -> None:
-    """Enable monitord once the coordinator has started.
-
-    Retry on failure: after an upgrade SMF may not have the manifest yet.
-    """
-    pause_s = _ENABLE_DELAY_S
-    while True:
-        await asyncio.sleep(pause_s)
-        with contextlib.suppress(SundogError):
-            await in_thread(loop, enable)
-            return
-        pause_s = _ENABLE_RETRY_S
-
-
-def _describe_missing_monitord() -> str:
-    commands = platforms.current().commands
-    return msg(
-        "{monitord_missing}; run '{enable_command}'",
-        monitord_missing=MONITORD_MISSING,
-        enable_command=commands.enable(commands.short_daemon_name("monitor")),
-    )

@@ -5,6 +5,9 @@ from typing import Iterable, Mapping, NamedTuple
 from sundog.config.model import Group
 from sundog.json_types import Plain
 
+#: The run of a group whose checks do not run. No result belongs to it.
+NO_RUN = 0
+
 
 class OnlineRun(NamedTuple):
     """A group that is online here. `run` distinguishes successive online periods within one epoch."""
@@ -37,7 +40,10 @@ class RetriedRun(NamedTuple):
 
     def continue_in(self, online: OnlineRun) -> OnlineRun:
         restart_runs = {name: run for name, run in self.ended.restart_runs.items() if name in self.checks}
-        return online._replace(previous_run=self.ended.run, continued=self.checks, restart_runs=restart_runs)
+        reset_at = {name: self.ended.waiting_since(name) for name in self.checks}
+        return online._replace(
+            previous_run=self.ended.run, continued=self.checks, restart_runs=restart_runs, reset_at=reset_at
+        )
 
 
 def check_names(group: Group) -> set[str]:

@@ -17,7 +17,8 @@ from sundog.core.messages.check_result import failed_check
 from sundog.core.messages.events import ContactsListed, NetworksChecked
 from sundog.core.messages.frames import LostNetwork
 from sundog.daemon.coordinator_interface import Coordinator
-from sundog.daemon.monitors.monitord_bridge import HealthTracker, NetworkFault
+from sundog.daemon.monitors.check_results import NetworkFault
+from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.daemon.reachability.client_networks import ClientNetwork, find_client_networks, find_served_subnets
 from sundog.daemon.reachability.contacts import ContactTracker
 from sundog.daemon.tasks import in_thread, sleep_aligned

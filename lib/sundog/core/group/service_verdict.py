@@ -1,0 +1,196 @@
+"""Decides whether a group serves. Its owner calls `assess_service`, and everything else repeats the verdict.
+
+A group serves only on evidence: all its resources run, and all its health checks pass. A check that has failed counts
+as failed until it passes, however often the group is restarted or moved. Time alone never improves a verdict. It only
+ends the wait of recovery for a check that stays without a result.
+"""
+
+from typing import Iterable, Iterator, Mapping, NamedTuple, Optional, Sequence
+
+from sundog.core.cause import codes
+from sundog.core.cause.codes import NO_CAUSE, Cause
+from sundog.core.messages.check_result import GOOD, CheckResult
+
+SERVING = "serving"
+UNVERIFIED = "unverified"
+INTERRUPTED = "interrupted"
+FAILED = "failed"
+
+#: The state that each cause implies. Of several causes, the first in this table counts.
+_STATES = {
+    codes.RESOURCE_FAILED: FAILED,
+    codes.CLIENTS_BLOCKED: FAILED,
+    codes.RESOURCES_CHANGING: INTERRUPTED,
+    codes.RESOURCE_IN_TRANSITION: INTERRUPTED,
+    codes.CHECKS_NOT_RUNNING: UNVERIFIED,
+    codes.CHECK_INCONCLUSIVE: UNVERIFIED,
+    codes.PART_SUSPENDED: UNVERIFIED,
+    codes.CHECK_PENDING: UNVERIFIED,
+    codes.NONE: SERVING,
+}
+
+
+class Verdict(NamedTuple):
+    """The verdict as it is published. `since` is when its state began, in seconds since 1970."""
+
+    state: str
+    cause: Cause
+    epoch: int
+    since: float
+
+    @property
+    def is_planned(self) -> bool:
+        return self.cause.code in (codes.RESOURCES_CHANGING, codes.PART_SUSPENDED, codes.CHECK_PENDING)
+
+
+class Stoppage(NamedTuple):
+    """A resource that does not run, or the whole group if `cause` names no resource."""
+
+    cause: Cause  # RESOURCE_FAILED, RESOURCES_CHANGING or RESOURCE_IN_TRANSITION
+    is_suspended: bool = False
+
+
+class CheckEvidence(NamedTuple):
+    """The state of a resource's own health check, or of a monitor."""
+
+    resource: str
+    monitor: str = ""
+    result: Optional[CheckResult] = None  # the latest since the resource started
+    is_confirmed_bad: bool = False
+    was_last_bad: bool = False  # its last single result, which is not confirmed
+    is_starting: bool = False  # it has not passed since its start, and still has time to
+    is_retrying: bool = False  # `retry_every` tolerates its errors for now
+    is_running: bool = True  # monitord is connected and responds
+    is_suspended: bool = False  # with its resource or its group
+    is_frozen: bool = False  # only the monitor is suspended
+
+    @property
+    def name(self) -> str:
+        return self.monitor or self.resource
+
+    @property
+    def passes(self) -> bool:
+        result = self.result
+        return self.is_running and result is not None and result.state == GOOD and result.unavailable is None
+
+    @property
+    def is_ignored(self) -> bool:
+        return self.is_suspended or self.is_frozen
+
+    @property
+    def failure(self) -> Optional[Cause]:
+        if self.is_confirmed_bad:
+            return self.to_cause(codes.RESOURCE_FAILED)
+        if self.result is not None and self.result.unavailable is not None:
+            return self.to_cause(codes.CLIENTS_BLOCKED, self.result.unavailable.detail)
+        return None
+
+    def to_cause(self, code: str, detail: str = "") -> Cause:
+        if not detail and self.result is not None and self.result.state != GOOD:
+            detail = self.result.message
+        return Cause(code, resource=self.resource, monitor=self.monitor, detail=detail)
+
+
+class ServiceAssessment(NamedTuple):
+    """A verdict, and the findings that its readers and the next assessment need."""
+
+    cause: Cause = Cause(codes.CHECK_PENDING)
+    #: The checks that have failed and not passed since, by name.
+    failures: Mapping[str, Cause] = {}
+    #: The checks that have had only bad results since a start. They prolong an outage, but are no failure yet.
+    warming_up: frozenset[str] = frozenset()
+    #: Why not all resources run. A failure remains the reason until they do.
+    stoppage: Optional[Cause] = None
+    #: A suspension does not end an outage that has begun before it. These resources must run again for that, and only
+    #: these suspended checks may fail after a start.
+    stopped: frozenset[str] = frozenset()
+    excused: frozenset[str] = frozenset()
+    #: The resources that are stopped or unhealthy, or whose checks will tell soon. Recovery waits only for these.
+    #: "" stands for the group as a whole.
+    unsettled: frozenset[str] = frozenset()
+
+    @property
+    def state(self) -> str:
+        return _STATES[self.cause.code]
+
+    @property
+    def awaited_checks(self) -> frozenset[str]:
+        return self.warming_up.union(self.failures)
+
+    @property
+    def is_down(self) -> bool:
+        """Whether an outage that has begun goes on."""
+        return bool(self.stoppage or self.failures or self.warming_up)
+
+
+def assess_service(
+    before: ServiceAssessment,
+    stoppages: Sequence[Stoppage],
+    checks: Sequence[CheckEvidence],
+    has_just_started: bool = False,
+) -> ServiceAssessment:
+    """Return the assessment that follows `before`. A check that is no longer listed is no longer awaited."""
+    # A single bad result does not end the verdict SERVING, but it does delay the return to it.
+    doubted = [one for one in checks if not one.passes or (one.was_last_bad and before.state != SERVING)]
+    excused = frozenset(one.name for one in checks if one.is_ignored)
+    if before.is_down or before.unsettled:
+        excused &= before.excused
+
+    failures = {}
+    for check in doubted:
+        failure = (None if check.is_ignored else check.failure) or before.failures.get(check.name)
+        if failure is not None:
+            failures[check.name] = failure
+    warming_up = {
+        one.name
+        for one in doubted
+        if one.name in before.warming_up or (one.is_starting and one.was_last_bad and one.name not in excused)
+    }
+    stopped = [one.cause for one in stoppages if not one.is_suspended or one.cause.resource in before.stopped]
+    stoppage = _find_worst(stopped) if stopped else None
+    if stopped and before.stoppage is not None and before.stoppage.code == codes.RESOURCE_FAILED:
+        stoppage = before.stoppage
+
+    unsettled = {one.cause.resource for one in stoppages}
+    unsettled.update(
+        one.resource
+        for one in doubted
+        if (one.is_confirmed_bad or one.is_starting or one.is_retrying) and not one.is_frozen
+    )
+    if has_just_started:
+        unsettled.add("")  # a dependent's check that began before the start may still fail
+    return ServiceAssessment(
+        cause=_find_worst([*_explain_checks(doubted, failures), *_explain_stoppages(stoppages, stoppage)]),
+        failures=failures,
+        warming_up=frozenset(warming_up),
+        stoppage=stoppage,
+        stopped=frozenset(cause.resource for cause in stopped),
+        excused=excused,
+        unsettled=frozenset(unsettled),
+    )
+
+
+def _explain_checks(doubted: Iterable[CheckEvidence], failures: Mapping[str, Cause]) -> Iterator[Cause]:
+    for check in doubted:
+        if check.is_ignored:
+            yield check.to_cause(codes.PART_SUSPENDED)
+        elif check.name in failures:
+            yield failures[check.name]
+        elif not check.is_running:
+            yield Cause(codes.CHECKS_NOT_RUNNING)
+        elif check.is_starting or check.passes:
+            yield check.to_cause(codes.CHECK_PENDING)
+        else:
+            yield check.to_cause(codes.CHECK_INCONCLUSIVE)
+
+
+def _explain_stoppages(stoppages: Iterable[Stoppage], worst: Optional[Cause]) -> Iterator[Cause]:
+    for one in stoppages:
+        if one.is_suspended:
+            yield Cause(codes.PART_SUSPENDED, resource=one.cause.resource)
+        else:
+            yield worst or one.cause
+
+
+def _find_worst(causes: Iterable[Cause]) -> Cause:
+    return min(causes, key=lambda cause: list(_STATES).index(cause.code), default=NO_CAUSE)

@@ -1,0 +1,105 @@
+"""Lists the resources of a group that do not run, each with its cause. Times are on the loop's clock.
+
+A polled state may be old. A stop therefore counts as a failure only if the unit has failed, or a method confirms it.
+"""
+
+from typing import AbstractSet, Optional
+
+from sundog import platforms
+from sundog.core.cause import codes
+from sundog.core.cause.codes import Cause
+from sundog.core.group.service_verdict import Stoppage
+from sundog.daemon.groups.restart_tracking import HAS_STOPPED
+from sundog.daemon.groups.state_machine import ACTIVATING, ACTIVE, DEACTIVATING, HELD, GroupStateMachine
+from sundog.daemon.groups.state_poller import POLL_INTERVAL_S
+from sundog.messages import msg
+from sundog.scripts.variables import GROUP_RESTART, RESOURCE_RESTART, SMF_RESTART
+from sundog.system import host_speed
+from sundog.units import FAILED, STOPPED, WAITING, Unit, UnitStatus
+
+#: For this long after a method has run, the polled state of its unit may be from before it.
+_STALE_S = 2 * POLL_INTERVAL_S
+_JUST_STARTED_S = 2.0
+
+
+def describe_failure(resource: str, detail: str) -> Cause:
+    return Cause(codes.RESOURCE_FAILED, resource=resource, detail=detail)
+
+
+def describe_crash(resource: str) -> Cause:
+    manager_name = platforms.current().manager_name
+    detail = msg("it stopped unexpectedly, and {manager_name} is restarting it", manager_name=manager_name)
+    return describe_failure(resource, detail)
+
+
+class StoppageFinder:
+    """Follows the units of one group during one epoch."""
+
+    def __init__(self, has_run: bool) -> None:
+        self.has_run = has_run
+        #: The resources that the service manager has stopped, or starts, without an order.
+        self.stopped_at: dict[str, float] = {}
+        self._incomplete_at = float("-inf")
+
+    def has_just_started(self, now: float) -> bool:
+        return now < self._incomplete_at + _JUST_STARTED_S
+
+    def list_stoppages(
+        self, now: float, track: GroupStateMachine, suspended: AbstractSet[str], restart_reason: str, has_begun: bool
+    ) -> list[Stoppage]:
+        """Return the stoppages. `has_begun` is false while an ordered stop may not have reached any resource."""
+        self.has_run = self.has_run or track.phase == ACTIVE
+        stopped = self._find_stopped(now, track)
+        if track.phase == ACTIVE and not stopped:
+            return []
+        self._incomplete_at = now
+        has_begun = has_begun or bool(stopped - suspended)
+        found = []
+        for unit, name in track.names.items():
+            if track.phase == DEACTIVATING and has_begun:
+                found.append(Stoppage(Cause(codes.RESOURCES_CHANGING, resource=name)))
+            elif not track.is_being_added(name):
+                is_restarted = track.phase != DEACTIVATING and track.has_disabled(unit)
+                cause = _explain_restart(name, restart_reason, has_begun) if is_restarted else None
+                if cause is not None or name in stopped:
+                    found.append(Stoppage(cause or self._explain_stop(now, track, unit), name in suspended))
+        return found if track.phase == ACTIVE else [*found, Stoppage(Cause(codes.RESOURCES_CHANGING))]
+
+    def _find_stopped(self, now: float, track: GroupStateMachine) -> set[str]:
+        polled = {
+            track.names[unit]
+            for unit, status in track.states.items()
+            if (status.in_transition or status.state in (STOPPED, WAITING, FAILED))
+            and unit in track.names
+            and not track.is_being_added(track.names[unit])
+        }
+        self.stopped_at = {name: at for name, at in self.stopped_at.items() if name in polled or _is_recent(now, at)}
+        return polled.union(self.stopped_at, track.starts.withheld, track.starts.services_in_transition)
+
+    def _explain_stop(self, now: float, track: GroupStateMachine, unit: Unit) -> Cause:
+        name = track.names[unit]
+        status = track.states.get(unit)
+        if name in track.starts.withheld:
+            return describe_failure(name, track.starts.withheld[name])
+        if track.phase == ACTIVE and status == UnitStatus(FAILED):
+            return describe_failure(name, track.start_error() or track.describe_failure(unit, {}))
+        stays_stopped = status == UnitStatus(STOPPED) and not _is_recent(now, self.stopped_at.get(name, now))
+        if (track.phase == ACTIVE and stays_stopped) or self.is_adopted_in_part(track):
+            return describe_failure(name, HAS_STOPPED)
+        return Cause(codes.RESOURCE_IN_TRANSITION, resource=name)
+
+    def is_adopted_in_part(self, track: GroupStateMachine) -> bool:
+        """Return whether a new coordinator has found the online group incomplete."""
+        return self.has_run and track.phase in (HELD, ACTIVATING)
+
+
+def _is_recent(now: float, at: float) -> bool:
+    return now < at + host_speed.scale(_STALE_S)
+
+
+def _explain_restart(resource: str, reason: str, has_begun: bool) -> Optional[Cause]:
+    if reason == SMF_RESTART:
+        return describe_crash(resource)
+    if reason in (RESOURCE_RESTART, GROUP_RESTART):
+        return describe_failure(resource, msg("a failed resource is being restarted"))
+    return Cause(codes.RESOURCES_CHANGING, resource=resource) if has_begun else None

@@ -1,0 +1,84 @@
+"""Builds the lists of health checks that monitord gets through the control operation `watched`."""
+
+from typing import Callable, Collection, Optional
+
+from sundog.config.model import Group, Monitor, Resource
+from sundog.core.ledger import formats
+from sundog.core.ledger.ledger import Ledger
+from sundog.core.recovery.failure_records import check_settings
+from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.monitors import specs_and_status_rows
+from sundog.daemon.monitors.online_run import OnlineRun, run_fields
+from sundog.json_types import Plain
+from sundog.kinds import MONITORS
+from sundog.monitord.check_fingerprints import monitor_key
+from sundog.resource import trait
+from sundog.resource.parts.group_surroundings import describe_surroundings
+
+#: A new monitord spreads its first checks over their intervals, unless an interval is longer than this.
+_LONGEST_SPREAD_S = 60.0
+
+
+class CheckLists:
+    def __init__(self, execution: GroupExecutor, ledger: Callable[[], Ledger]) -> None:
+        self._execution = execution
+        self._ledger = ledger
+        self.awaited: dict[str, list[str]] = {}  # by group: the checks for which an outage waits
+        self.has_verified_monitors = False  # this node records which monitors have had a good result
+        self.unrecorded_format: Optional[int] = None  # the ledger format that keeps monitord from recording paths
+
+    def list_checks(self, online: OnlineRun, names: Collection[str], now: float) -> Plain:
+        group = online.group
+        specs = self.list_monitors(group.name, group.monitors, group)
+        monitors = {name: spec for name, spec in specs.items() if name in names}
+        awaited = sorted(_list_urgent(online, now).union(self.awaited.get(group.name, ())).intersection(names))
+        return {
+            "epoch": online.epoch,
+            **run_fields(online),
+            **({"awaited": awaited} if awaited else {}),
+            "resources": {
+                resource.name: {
+                    **specs_and_status_rows.resource_spec(self._execution.manager, group, resource),
+                    **self._probe_variables(group, resource),
+                    **self._surroundings(group, resource),
+                }
+                for resource in group.resources
+                if resource.name in names
+            },
+            **({"monitors": monitors} if group.monitors else {}),
+        }
+
+    def list_monitors(self, group: str, monitors: tuple[Monitor, ...], definition: Optional[Group] = None) -> Plain:
+        specs = specs_and_status_rows.monitor_specs(monitors)
+        for one in monitors if self.has_verified_monitors else ():
+            if one.name in specs:
+                specs[one.name]["question"] = monitor_key(group, one)
+        for one in monitors:
+            if definition is not None and one.name in specs:
+                specs[one.name].update(specs_and_status_rows.locate_processes(self._execution.manager, definition, one))
+        for one in monitors:
+            if MONITORS.hook(one.type, "RUNS_COMMANDS"):
+                specs[one.name]["variables"] = self._execution.variables.for_monitor(group, one)
+        return specs
+
+    def _surroundings(self, group: Group, resource: Resource) -> Plain:
+        if not trait(resource.type, "IS_SURVEYED"):
+            return {}
+        groups = {name: track.group for name, track in self._execution.tracks.items()}
+        may_record = self._ledger().format >= formats.FOURTH
+        self.unrecorded_format = None if may_record else self._ledger().format
+        return {"surroundings": describe_surroundings(groups, group, resource, may_record)._asdict()}
+
+    def _probe_variables(self, group: Group, resource: Resource) -> Plain:
+        if not trait(resource.type, "RUNS_COMMANDS") or getattr(resource.params, "probe", None) is None:
+            return {}
+        return {"variables": self._execution.variables.for_start(group, resource)}
+
+
+def _list_urgent(online: OnlineRun, now: float) -> set[str]:
+    """Return the checks whose first run is due at once, because the group is unverified until they pass."""
+    return {
+        name
+        for name, (watch, _) in check_settings(online.group).items()
+        if now < online.waiting_since(name) + watch.every_s or watch.every_s > _LONGEST_SPREAD_S
+    }

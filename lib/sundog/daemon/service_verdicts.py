@@ -1,0 +1,209 @@
+"""Evaluates core/group/service_verdict.py for the groups of this node, whenever their evidence may have changed.
+
+The core and the history (daemon/service_evidence.py) are told of each change, and the health report asks for the
+verdict. Times are on the loop's clock.
+"""
+
+from typing import Optional
+
+from sundog.core.cause import codes, sentences
+from sundog.core.cause.codes import Cause
+from sundog.core.group.service_verdict import FAILED, ServiceAssessment, Stoppage, Verdict, assess_service
+from sundog.core.ledger import maintenance
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, GroupEntry
+from sundog.core.messages.events import ServiceAssessed
+from sundog.daemon.cluster_history import HistoryRecorder
+from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.groups import stoppages
+from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.state_machine import ACTIVE, DEACTIVATING, GroupStateMachine
+from sundog.daemon.groups.state_machine_types import with_dependents
+from sundog.daemon.health_reports.exception_guard import HEALTH, HISTORY, InternalErrors
+from sundog.daemon.monitors.monitord_bridge import HealthTracker
+from sundog.daemon.service_evidence import VerdictRecorder
+from sundog.messages import msg
+
+
+class _Assignment:
+    """One epoch of a group on this node."""
+
+    def __init__(self, entry: GroupEntry, recorder: VerdictRecorder, assessment: ServiceAssessment) -> None:
+        self.epoch = entry.epoch
+        self.units = stoppages.StoppageFinder(has_run=entry.state == ONLINE)
+        self.recorder = recorder
+        self.assessment = assessment
+        self.verdict: Optional[Verdict] = None
+
+
+class ServiceVerdicts:
+    def __init__(
+        self,
+        daemon: Coordinator,
+        execution: GroupExecutor,
+        checks: HealthTracker,
+        recorder: HistoryRecorder,
+        defects: InternalErrors,
+    ) -> None:
+        self._daemon = daemon
+        self._execution = execution
+        self._checks = checks
+        self._history = recorder
+        self._defects = defects
+        self._assignments: dict[str, _Assignment] = {}
+        checks.on_result = execution.on_progress = execution.requests.on_stop_accepted = self.examine
+        checks.on_restart = self.record_restart
+        checks.on_bad_start = self.record_bad_start
+        execution.on_outcome = self.record_outcome
+        execution.on_permit = self.record_permit
+
+    def find_verdict(self, group: str) -> Optional[Verdict]:
+        """Return the present verdict, or None if the group is not assigned to this boot."""
+        self.examine(group)
+        return self._assignments[group].verdict if group in self._assignments else None
+
+    def describe_failure(self, group: str) -> str:
+        """Return the cause of the verdict FAILED as a sentence, or "" for any other verdict."""
+        verdict = self.find_verdict(group)
+        return sentences.render_cause(verdict.cause) if verdict is not None and verdict.state == FAILED else ""
+
+    # ---- new evidence
+
+    def record_permit(self, group: str, resource: str) -> None:
+        """Record that a start method begins. In an active group, its resource is down until that has succeeded."""
+        assignment = self._find_assignment(group)
+        if assignment is not None and self._is_expected_to_run(group, resource):
+            self.record_restart(group, resource)
+            assignment.units.stopped_at.setdefault(resource, self._daemon.loop.time())
+
+    def record_restart(self, group: str, resource: str) -> None:
+        """Record that the service manager restarts a resource."""
+        if self._is_expected_to_run(group, resource):
+            self.examine(group, failure=stoppages.describe_crash(resource))
+            self._daemon.loop.call_soon(self.examine, group)
+
+    def record_bad_start(self, group: str, check: str) -> None:
+        """Record the first bad result of a check that has not passed since its start."""
+        self.examine(group)
+
+    def record_outcome(self, group: str, resource: str, method: str, ok: bool, error: str) -> None:
+        """Record the end of a method. Only what follows a stop without an order shows whether it was planned."""
+        assignment = self._find_assignment(group)
+        if assignment is None or not resource:
+            return
+        track = self._execution.tracks[group]
+        if method == "start" and ok:
+            assignment.units.stopped_at.pop(resource, None)
+        elif method == "start" and assignment.recorder.is_open and track.phase != DEACTIVATING:
+            self.examine(group, failure=stoppages.describe_failure(resource, error))
+        elif method == "stop" and self._is_expected_to_run(group, resource):
+            assignment.units.stopped_at.setdefault(resource, self._daemon.loop.time())
+
+    def _is_expected_to_run(self, group: str, resource: str) -> bool:
+        track = self._execution.tracks.get(group)
+        if track is None or track.phase != ACTIVE or resource in self._list_suspended(track):
+            return False
+        return track.has_resource(resource) and not track.is_being_added(resource)
+
+    def _list_suspended(self, track: GroupStateMachine) -> set[str]:
+        """Return the resources that are suspended, and those that stop with them."""
+        records = self._daemon.node.ledger.maintenance
+        if maintenance.find_suspension(records, track.group.name) is not None:
+            return set(track.names.values())
+        parts = maintenance.suspended_parts(records, track.group.name)
+        return parts.union(*(with_dependents(track.group, name) for name in parts))
+
+    # ---- the evaluation
+
+    def examine(self, group: str, stopping_s: float = 0.0, failure: Optional[Cause] = None) -> None:
+        """Assess the group again. Called after each order, poll, method and check result.
+
+        `stopping_s` is the age of a request to stop that has just proved to be accepted. `failure` is one that a method
+        has just revealed, and that no polled state need show.
+        """
+        with self._defects.suppress(HEALTH):
+            assignment = self._find_assignment(group)
+            if assignment is None:
+                return
+            track = self._execution.tracks[group]
+            units = assignment.units
+            checks = self._checks.list_evidence(group)
+            now = self._daemon.loop.time()
+            stopped = self._list_stoppages(track, assignment, failure)
+            before = self._recall_failures(track, assignment)
+            assessment = assess_service(before, stopped, checks, units.has_just_started(now))
+            self._publish(group, assignment, assessment)
+            if units.has_run:
+                stopped_s = max([stopping_s, *(now - at for at in units.stopped_at.values())])
+                # Only its stop method tells when a resource has ended.
+                has_crashed_unseen = failure is not None and track.phase == ACTIVE and not units.stopped_at
+                is_unseen = has_crashed_unseen or units.is_adopted_in_part(track)
+                with self._defects.suppress(HISTORY):
+                    assignment.recorder.record(assessment, checks, stopped_s, is_unseen)
+
+    def _find_assignment(self, group: str) -> Optional[_Assignment]:
+        daemon = self._daemon
+        entry = daemon.node.ledger.groups.get(group, NEW_ENTRY)
+        is_here = entry.state != OFFLINE and entry.owner == daemon.name and entry.boot_id == daemon.boot.boot_id
+        if not is_here or group not in self._execution.tracks:
+            self._assignments.pop(group, None)
+            return None
+        if group not in self._assignments or self._assignments[group].epoch != entry.epoch:
+            recorder = VerdictRecorder(daemon, group, self._execution, self._checks, self._history, self.examine)
+            self._assignments[group] = _Assignment(entry, recorder, self._begin_assessment(group, entry))
+        return self._assignments[group]
+
+    def _begin_assessment(self, group: str, entry: GroupEntry) -> ServiceAssessment:
+        """Take over the failure that the ledger has from a former owner or coordinator. Its history arrives later."""
+        cause = entry.cause
+        is_failover = entry.state == STARTING and cause.code == codes.FAILOVER and self._checks.liveness.is_connected
+        failures = {cause.monitor or cause.resource: cause.with_code(codes.RESOURCE_FAILED)}
+        return ServiceAssessment(
+            failures=failures if is_failover or entry.awaits_recovery else {},
+            excused=frozenset(one.name for one in self._checks.list_evidence(group) if one.is_ignored),
+        )
+
+    def _recall_failures(self, track: GroupStateMachine, assignment: _Assignment) -> ServiceAssessment:
+        """Return the last assessment, with the checks for which an outage in the history still waits."""
+        before = assignment.assessment
+        outage = None
+        with self._defects.suppress(HISTORY):
+            outage = assignment.recorder.find_unanswered_outage()
+        if outage is None:
+            return before
+        if outage.is_planned:
+            return before._replace(warming_up=before.warming_up | outage.failed_checks)
+        resources = {one.name: one.resource for one in track.group.monitors}
+        recalled = {
+            name: Cause(
+                codes.RESOURCE_FAILED,
+                resource=resources.get(name, name),
+                monitor=name if name in resources else "",
+                detail=msg("it has not passed its health check since the outage began"),
+            )
+            for name in outage.failed_checks
+        }
+        return before._replace(failures={**recalled, **before.failures})
+
+    def _list_stoppages(
+        self, track: GroupStateMachine, assignment: _Assignment, failure: Optional[Cause]
+    ) -> list[Stoppage]:
+        group = track.group.name
+        suspended = self._list_suspended(track)
+        has_begun = track.is_stopping and (
+            self._execution.requests.is_stop_accepted(group)
+            or bool(assignment.assessment.awaited_checks or assignment.recorder.unconfirmed_failure_s())
+        )
+        reason = self._execution.variables.return_cause(group) if track.is_stopping else ""
+        found = assignment.units.list_stoppages(self._daemon.loop.time(), track, suspended, reason, has_begun)
+        return found if failure is None else [Stoppage(failure, failure.resource in suspended), *found]
+
+    def _publish(self, group: str, assignment: _Assignment, assessment: ServiceAssessment) -> None:
+        earlier = assignment.verdict
+        if earlier is not None and assessment == assignment.assessment:
+            return
+        since = earlier.since if earlier and earlier.state == assessment.state else self._history.clock.time_of_day()
+        assignment.assessment = assessment
+        assignment.verdict = Verdict(assessment.state, assessment.cause, assignment.epoch, since)
+        self._checks.await_checks(group, assessment.awaited_checks)
+        if assignment.units.has_run:
+            self._daemon.loop.call_soon(self._daemon.submit, ServiceAssessed(group, assignment.epoch, assessment))
