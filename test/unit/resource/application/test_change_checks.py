@@ -36,3 +36,11 @@ def test_a_database_needs_its_data_and_its_program(tmp_path, kind, marker, progr
     assert f"there is no {tmp_path}/" in find_problems(keys)[0]
     (tmp_path / program).touch(0o755)
     assert find_problems(keys) == []
+
+
+@pytest.mark.full
+@pytest.mark.xdist_group("application-servers")
+@pytest.mark.parametrize("kind", ["postgresql", "mysql", "apache", "nginx"])
+def test_the_files_of_a_real_server_pass(create, kind):
+    keys = ", ".join(f"{key}: {value}" for key, value in create(kind).keys.items())
+    assert find_problems(f"type: {kind}, {keys}") == []
