@@ -74,7 +74,7 @@ def list_incidents(session: Session, lines: int, planned: bool, directory: str) 
     Examples:
       sundog incident list -n 5
       sundog incident list --planned
-      sundog incident list --json | jq '.incidents[] | select(.ended | not) | .headline'
+      sundog incident list --json | jq '.incidents[] | select(.open) | .headline'
     """
     answer = _load_incidents(session, directory, lines, planned=planned)
     incidents = answer["incidents"]

@@ -23,6 +23,23 @@ MESSAGES: dict[str, JournalCode] = {
     "LAST-HEARD": JournalCode(
         813, NOTICE, "the node", "a node without a leader records when each owner last ran; only in the cluster history"
     ),
+    "QUORUM-LOST": JournalCode(
+        815,
+        ERROR,
+        "the node",
+        "a node records the missing votes and the stopped groups; only in the cluster history",
+        msg("bring back the missing nodes or quorum devices; see 'sundog quorum status' on each node"),
+    ),
+    "STILL-HEARD": JournalCode(
+        816,
+        WARNING,
+        "the node",
+        "a node hears a node that the leader has declared down; only in the cluster history",
+        msg("check the leader's networks with 'sundog link list'"),
+    ),
+    "LAST-ROUND": JournalCode(
+        817, NOTICE, "owner", "the age of the replica on which a group is taken over; only in the cluster history"
+    ),
     "NODE-LEAVES": JournalCode(
         580, NOTICE, "the node", "the node's coordinator is shutting down cleanly; only in the cluster history"
     ),

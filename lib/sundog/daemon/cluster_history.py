@@ -16,7 +16,7 @@ from sundog.core.cause.codes import Cause
 from sundog.core.lead import cluster_stop, journal_entries
 from sundog.core.ledger import formats
 from sundog.core.ledger import maintenance as ledger_maintenance
-from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOPPING, GroupEntry, Ledger
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, STOPPING, GroupEntry, Ledger
 from sundog.core.ledger.replicas import ON_CONSENT, ON_IN_STEP
 from sundog.core.messages.effects import JournalMessage as Line
 from sundog.daemon.recent_outages import SETTLE_S, RecentOutages
@@ -76,6 +76,9 @@ class HistoryRecorder:
         self.failing_for_s: Callable[[str, str], float] = lambda group, resource: 0.0
         #: Returns the names of the host monitors that fail.
         self.bad_monitors: Callable[[], Iterable[str]] = tuple
+        #: Returns when this node's replica of a group got its last round, in seconds since 1970; 0 if unknown.
+        self.last_round_at: Callable[[str], int] = lambda group: 0
+        self._lacked_quorum = True  # no leader since this daemon started, or since it lost quorum
         self._awaits_first_ledger = True  # no ledger has arrived since this daemon started
         self._leader_seen_at = float("inf")
         self._was_isolated = False  # no leader was heard for a while since the last ledger
@@ -144,6 +147,35 @@ class HistoryRecorder:
         self.record_evidence(
             {**make_entry("LAST-HEARD", "notice", text, "", self._node), "heard": heard, "wait_s": wait_s}
         )
+
+    def record_reboot(self, waited_s: float) -> None:
+        """Record how long this node has waited for a leader, while the ledger had groups on its previous boot."""
+        text = msg("{node} has no leader, and records when it last heard each owner", node=self._node)
+        entry = make_entry("LAST-HEARD", "notice", text, "", self._node)
+        self.record_evidence({**entry, "heard": {}, "rebooted_s": round(waited_s, 3)})
+
+    def record_quorum_loss(self, entry: Entry, is_certain: bool) -> None:
+        """Record a loss of quorum. It is not certain while an election may only be slow."""
+        self._must_record_leader = True
+        self._lacked_quorum = self._lacked_quorum or is_certain
+        self._write_local(entry)
+
+    def record_still_heard(self, peer: str, leader: str) -> None:
+        text = msg(
+            "the leader {leader} is cut off from {peer}, which {node} still hears",
+            leader=leader,
+            peer=peer,
+            node=self._node,
+        )
+        self._write_local(make_entry("STILL-HEARD", "warning", text, "", self._node, {"peer": peer, "leader": leader}))
+
+    def _record_last_round(self, group: str) -> None:
+        """Record the age of the replica on which this node starts a group. The ledger has only a bound."""
+        taken_at = self.last_round_at(group)
+        if taken_at:
+            time = format_timestamp(taken_at)
+            text = msg("the last round of {group} on {node} is from {time}", group=group, node=self._node, time=time)
+            self._write_local(make_entry("LAST-ROUND", "notice", text, group, self._node, {"last_round": time}))
 
     def record_output(self, group: str, excerpt: Mapping[str, Any]) -> None:
         """Record the last log lines of a failed resource. They stay out of the journal, which goes to syslog."""
@@ -244,7 +276,8 @@ class HistoryRecorder:
         silent, and `describe_loss` the fields that say when the lost owner of a group last ran.
         """
         skipped = after.version != before.version + 1
-        late = self.is_late(leads) or (self._was_isolated and skipped)
+        late = self.is_late(leads) or (skipped and (self._was_isolated or self._awaits_first_ledger))
+        is_inherited = self._awaits_first_ledger and self._lacked_quorum
         self._version = after.version
         self._generation = after.generation
         if leads:
@@ -259,6 +292,8 @@ class HistoryRecorder:
                 entry = after.groups[line.group]
                 extra_keys["epoch"] = entry.epoch
                 fields = {**fields, **_describe_lost_writes(before.groups.get(line.group, NEW_ENTRY), entry)}
+                if line.code == "GROUP-ONLINE" and is_inherited and entry.owner != self._node:
+                    extra_keys["late"] = 1  # a new leader has inherited it, and the owner may be dead by now
                 if line.cause == entry.cause and len(entry.causes) > 1:
                     fields = {**fields, "further_causes": [cause.as_json() for cause in entry.causes[1:]]}
             if not late and _is_owner_lost(before.groups.get(line.group, NEW_ENTRY), after):
@@ -279,6 +314,10 @@ class HistoryRecorder:
             )
             self._changed_at = self.clock.monotonic()
         self._awaits_first_ledger = self._was_isolated = False
+        for name, entry in after.groups.items():
+            is_starting_here = entry.owner == self._node and entry.state == STARTING
+            if is_starting_here and _describe_lost_writes(before.groups.get(name, NEW_ENTRY), entry):
+                self._record_last_round(name)
         for name in sorted(before.maintenance.keys() - after.maintenance.keys()):
             self._resumed[name] = before.maintenance[name], self.clock.reading().seconds
         self._release_withheld(after)
@@ -338,16 +377,14 @@ class HistoryRecorder:
         if self._is_leaderless:
             self._log("LEADER-BACK", "notice", msg("{leader} is the leader", leader=leader))
         if self._must_record_leader:
-            self._write_local(
-                make_entry(
-                    "LEADER-BACK",
-                    "notice",
-                    msg("{leader} is the leader", leader=leader),
-                    "",
-                    self._node,
-                    {"bad_monitors": list(self.bad_monitors())},
-                )
+            text = msg("{leader} is the leader", leader=leader)
+            entry = make_entry(
+                "LEADER-BACK", "notice", text, "", self._node, {"bad_monitors": list(self.bad_monitors())}
             )
+            if leader == self._node and (self._lacked_quorum or self._is_leaderless):
+                entry["elected"] = 1
+            self._write_local(entry)
+        self._lacked_quorum = False
         self._is_leaderless = self._reported_leaderless = self._must_record_leader = False
 
     def close(self) -> None:

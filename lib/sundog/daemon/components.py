@@ -57,6 +57,7 @@ from sundog.daemon.protection.failfast_deadline import DeadlineKeeper
 from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.daemon.protection.host_health import HostHealth
 from sundog.daemon.protection.log_transfer_before_reset import FinalLog
+from sundog.daemon.quorum.loss_reports import QuorumLossReporter
 from sundog.daemon.quorum.pinger import Pinger
 from sundog.daemon.quorum.worker_manager import QuorumDevices
 from sundog.daemon.reachability.network_watch import NetworkWatch
@@ -205,6 +206,8 @@ class Daemon(LocalNode):
             lambda: explain_no_leader(self) or explain_election(self),
             lambda: self.deadline.at,
         )
+        history_feed.check_quorum = QuorumLossReporter(self, self.history_recorder, history_feed.contacts).check_quorum
+        self.history_recorder.last_round_at = lambda group: self.replication.bridge.last_round_at(group)
         self.journal.follow(history_feed.record_journal_entry)
         self.on_held_entry = history_feed.record_journal_entry
         disk_heartbeats = DiskHeartbeatWatch(self.node, self.log)

@@ -32,6 +32,11 @@ class HistoryFeed:
         reset_at: Callable[[], Optional[float]],
     ) -> None:
         self.contacts = BootContacts()
+        recorder.outages.has_heard = lambda node: node == daemon.name or self.contacts.has_heard(node)
+        #: Called periodically with the time, and with whether this host is about to be reset.
+        self.check_quorum: Callable[[float, bool], None] = lambda now, is_resetting: None
+        self._first_wait_s: Optional[float] = 0.0  # for this coordinator's first leader; None once that is over
+        self._disputed: dict[str, tuple[float, str]] = {}  # node that was still heard -> when which leader lost it
         self._reset_at = reset_at
         self._led_at = float("inf")  # when this node last had a leader, until it has reported the loss
         self._daemon = daemon
@@ -52,6 +57,8 @@ class HistoryFeed:
         leaving = {**dict.fromkeys(before.detached, now), **daemon.node.nodes_shutting_down}
         timing = daemon.cluster.timing
         with self._defects.suppress(HISTORY):
+            self._end_first_wait(before)
+            self._find_disputed_losses(now, before)
             self._recorder.record_ledger_change(
                 before,
                 daemon.node.ledger,
@@ -60,6 +67,40 @@ class HistoryFeed:
                 lambda node: self._silent_s(node, now, before, before.wait_s(timing, node)),
                 lambda entry: self._describe_loss(entry, now, before, before.wait_s(timing, entry.owner)),
             )
+
+    def _end_first_wait(self, ledger: Ledger) -> None:
+        """Record the least time for which the groups of this node's previous boot have been down."""
+        daemon = self._daemon
+        boots = (one.boot_id for one in ledger.groups.values() if one.owner == daemon.name and one.state != OFFLINE)
+        if self._first_wait_s and ledger.format >= formats.FIFTH and set(boots) - {daemon.boot.boot_id}:
+            self._recorder.record_reboot(self._first_wait_s)
+        self._first_wait_s = None
+
+    def _find_disputed_losses(self, now: float, before: Ledger) -> None:
+        """Remember the nodes that another leader has just declared down, although this node has heard them lately."""
+        daemon = self._daemon
+        leader = daemon.node.leader
+        if leader is None or leader == daemon.name:
+            return
+        for name, member in daemon.node.ledger.members.items():
+            is_lost = not member.joined and name in before.members and before.members[name].joined
+            is_heard = self.contacts.heard_at(name, member.boot_id) > now - daemon.cluster.timing.timeout_s / 2
+            if is_lost and is_heard and name not in daemon.node.nodes_shutting_down:
+                self._disputed[name] = now, leader
+
+    def _report_disputed_losses(self) -> None:
+        """Record those of these nodes that keep sending heartbeats. An owner resets itself, and so is really lost."""
+        for name, (lost_at, leader) in list(self._disputed.items()):
+            member = self._daemon.node.ledger.members.get(name)
+            if member is None or member.joined:
+                del self._disputed[name]
+            elif self.contacts.heard_at(name, member.boot_id) > lost_at + self._daemon.cluster.timing.beat_s:
+                del self._disputed[name]
+                self._recorder.record_still_heard(name, leader)
+
+    def _is_resetting(self, now: float) -> bool:
+        reset_at = self._reset_at()
+        return reset_at is not None and reset_at - now < _LAST_FRACTION * self._daemon.cluster.timing.timeout_s
 
     def _silent_s(self, node: str, now: float, before: Ledger, wait_s: float) -> float:
         """Return how long a node that the ledger has just lost has been silent."""
@@ -93,9 +134,11 @@ class HistoryFeed:
         self.contacts.follow_leader(daemon.node.leader or "", now, wait_s)
         if daemon.node.leader:
             self._led_at = now
+            self._end_first_wait(ledger)
             return
-        reset_at = self._reset_at()
-        is_ending = reset_at is not None and reset_at - now < _LAST_FRACTION * daemon.cluster.timing.timeout_s
+        if self._first_wait_s is not None:
+            self._first_wait_s = now - self._node_timestamps.began_at
+        is_ending = self._is_resetting(now)
         if now < self._led_at + (0 if is_ending else wait_s):
             return
         self._led_at = float("inf")
@@ -113,6 +156,8 @@ class HistoryFeed:
         daemon = self._daemon
         with self._defects.suppress(HISTORY):
             self._follow_owners(now)
+            self._report_disputed_losses()
+            self.check_quorum(now, self._is_resetting(now))
             self._recorder.check_leader(
                 now,
                 daemon.node.leader or "",

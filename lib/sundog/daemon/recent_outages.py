@@ -51,6 +51,8 @@ class RecentOutages:
     def __init__(self, clock: ClusterClock, log: Callable[..., None]) -> None:
         self._clock = clock
         self._log = log
+        #: Returns whether a node is this one, or has been heard since this coordinator started.
+        self.has_heard: Callable[[str], bool] = lambda node: True
         self._started_at = clock.monotonic()
         self._of_nodes: list[Entry] = []
         self._of_groups: dict[str, list[Entry]] = {}
@@ -110,7 +112,7 @@ class RecentOutages:
             for outage in (one for one in outages if one.target):
                 end = history[outage.last]
                 age_s = self._age_s(end)
-                if age_s > _RECENT_S or (not settle_s and (age_s > now - self._started_at or end.get("late"))):
+                if age_s > _RECENT_S or end.get("late") or (not settle_s and age_s > now - self._started_at):
                     continue
                 needed.append(outage)
                 if self._is_logged(outage):
@@ -118,6 +120,9 @@ class RecentOutages:
                 if abs(age_s) < settle_s or (settle_s and not may_log):
                     due_at = max(now - age_s, self._leads_since) + settle_s
                     self._due[group] = min(self._due.get(group, now + settle_s), due_at)
+                    continue
+                if not self.has_heard(outage.target):  # that node may have logged it, and died since
+                    self._due.setdefault(group, now + SETTLE_S)
                     continue
                 self._remember_logged(group, outage.to_plain())
                 if leads:

@@ -8,16 +8,18 @@ becomes an incident only if it goes wrong.
 
 The downtime of a group, and whether it serves again, come from its outages (outage_record.py).
 
+A loss of quorum (quorum_losses.py) is one incident with the nodes and groups that the next leader finds lost.
+
 An incident's ID is the ledger version of its first entry, with the node's name if that entry is local to the node.
 Instants (`at`) are on the scale of `timestamps.Stopwatch`.
 """
 
 from heapq import merge
-from typing import Iterable, Optional
+from typing import Iterable, Optional, Sequence
 
 from sundog.core.cause import codes
 from sundog.incident import entry_fields
-from sundog.incident.entry_fields import SERVICE_DOWN, SERVICE_STOPS, SERVICE_UP, SERVICE_WAITS
+from sundog.incident.entry_fields import QUORUM_LOST, SERVICE_DOWN, SERVICE_STOPS, SERVICE_UP, SERVICE_WAITS
 from sundog.incident.failure_origins import NODE, FailureOrigin, find_origin, has_same_origin
 from sundog.incident.group_details import add_group_details
 from sundog.incident.history_merge import CONSEQUENCES, find_superseded
@@ -36,6 +38,7 @@ from sundog.incident.model import Incident as Incident
 from sundog.incident.model import NodeFinding as NodeFinding
 from sundog.incident.node_incidents import NodeIncidents, end_time
 from sundog.incident.outage_record import REPORTED_AFTER_S, Outage, OutageIndex, find_outages
+from sundog.incident.quorum_losses import ELECTION_S, QuorumLoss, TimedRecord, find_quorum_losses
 from sundog.incident.timestamps import Stopwatch
 from sundog.incident.timestamps import format_timestamp as format_timestamp
 from sundog.incident.timestamps import parse_timestamp as parse_timestamp
@@ -74,21 +77,48 @@ def build_incidents(entries: Iterable[Entry], now: float, warnings: bool = False
     `now` is in seconds since 1970. With `warnings`, each warning is returned as an incident too.
     """
     entries = entries if isinstance(entries, list) else list(entries)
-    correlator = _Correlator(find_outages(entries, now))
-    of_nodes = NodeIncidents()
     stopwatch = Stopwatch()
     superseded = find_superseded(entries)
-    for position, entry in enumerate(entries):
-        if position in superseded:
-            continue
-        at = stopwatch.read(entry)
-        correlator.add_entry(position, at, entry)
-        of_nodes.add_entry(position, at, entry)
+    records = [
+        TimedRecord(place, stopwatch.read(one), one) for place, one in enumerate(entries) if place not in superseded
+    ]
+    losses = [loss for loss in find_quorum_losses(records) if not loss.is_cold_start]
+    loss_of_report = {report.position: loss for loss in losses for report in loss.reports}
+    outages = find_outages(entries, now)
+    correlator = _Correlator(outages)
+    of_nodes = NodeIncidents()
+    effects = _find_effects_of_failed_stops(records)
+    for record in records:
+        loss = loss_of_report.get(record.position)
+        if loss is not None and record is loss.reports[0]:
+            reporter = min(report.entry["node"] for report in loss.reports)
+            correlator.open_quorum_loss(loss, reporter, of_nodes.allocate_quorum_id(record.entry, reporter))
+        elif loss is None and record.position not in effects:
+            correlator.add_entry(*record)
+            of_nodes.add_entry(*record)
+    correlator.add_presumed_outages([outage for outage in outages if outage.is_presumed])
     of_groups = [(one.place, one.snapshot()) for one in correlator.incidents if one.is_reportable()]
     others = [
         (position, one) for position, one in of_nodes.found if warnings or not (one.finding and one.finding.warning)
     ]
     return add_group_details([one for _, one in merge(of_groups, others, key=lambda pair: pair[0])], entries)
+
+
+def _find_effects_of_failed_stops(records: Sequence[TimedRecord]) -> set[int]:
+    """Return the positions at which an owner reports as failed what its own unfinished stop has stopped."""
+    found: set[int] = set()
+    during_stop: dict[str, list[int]] = {}
+    for position, _, entry in records:
+        group = entry.get("group", "")
+        if entry["code"] in ("MOVE", "STOPPING"):
+            during_stop[group] = []
+        elif entry["code"] == SERVICE_DOWN and group in during_stop and not entry_fields.names_in(entry, "checks"):
+            during_stop[group].append(position)
+        elif entry["code"] == "BLOCKED":
+            found.update(during_stop.pop(group, ()))
+        elif not entry.get("own"):
+            during_stop.pop(group, None)
+    return found
 
 
 class _GroupTracker:
@@ -117,6 +147,7 @@ class _GroupTracker:
             self.why,
             self.code,
             at_least=at_least,
+            outages=len(self.outages),
         )
 
     @property
@@ -147,6 +178,8 @@ class _IncidentTracker:
         self.away: set[str] = set()
         self.nodes: dict[str, LostNode] = {}
         self.leaderless = ""
+        self.missing_votes: tuple[str, ...] = ()
+        self.by = str(entry["node"])
         self.own = bool(entry.get("own"))
         self.entries: list[Entry] = []
         self.origins: dict[tuple[str, ...], FailureOrigin] = {}  # the latest of each kind, node, group and resource
@@ -163,7 +196,9 @@ class _IncidentTracker:
         self.add_origin(origin)
         if origin.group in self._failed_groups:
             return
-        if origin.kind == NODE:
+        if origin.kind == NODE and self.missing_votes:
+            reason = self.cause
+        elif origin.kind == NODE:
             reason, in_full = self.node_causes.get(origin.node, (reason, reason))
             if not self._failed_groups and not self.leaderless:
                 self.cause = in_full  # and not a standby that was lost a moment earlier
@@ -178,12 +213,19 @@ class _IncidentTracker:
 
     def is_reportable(self) -> bool:
         """Return whether this is a real incident, and not a group's first start that waited for the nodes to boot."""
+        if self.missing_votes:  # a brief loss of quorum may have had no effect
+            return bool(self.groups or self.nodes) or any(entry["code"] == "NO-LEADER" for entry in self.entries)
         return (
             bool(self.nodes or self.leaderless)
             or not self.ended
             or any(one.was for one in self.groups.values())
             or self.ended_at - self.began_at >= REPORTED_AFTER_S
         )
+
+    def begin_earlier(self, seconds: float) -> None:
+        if seconds > 0:
+            self.began_at -= seconds
+            self.began = format_timestamp(parse_timestamp(self.began) - seconds)
 
     def update_end(self, at: float, entry: Entry) -> None:
         """End the incident with this entry if nothing is unresolved; otherwise keep it open or reopen it."""
@@ -205,7 +247,8 @@ class _IncidentTracker:
             any(one.get("late") for one in self.entries),
             self.own,
             tuple(self.entries),
-            by=str(self.entries[0]["node"]) if self.own else "",
+            missing_votes=self.missing_votes,
+            by=self.by if self.own else "",
             lasted_s=round(lasted_s, 3) if self.ended else None,
         )
 
@@ -225,6 +268,7 @@ class _Correlator:
         self._shut_down: set[str] = set()  # groups that have stopped without the ledger's knowledge
         self._final_lines: dict[str, tuple[float, Entry]] = {}
         self._leaderless: Optional[_IncidentTracker] = None  # only in the history of an earlier release
+        self._quorum_loss: Optional[tuple[QuorumLoss, _IncidentTracker]] = None  # the latest
 
     def add_entry(self, position: int, at: float, entry: Entry) -> None:
         code = str(entry["code"])
@@ -243,6 +287,8 @@ class _Correlator:
         elif code in ("JOINED", "NODE-REMOVED"):
             self._expected_until.pop(node, None)
             self._on_node_back(node, entry)
+        elif code == entry_fields.STILL_HEARD:
+            self._on_still_heard(entry)
         elif code == "ADOPTED":
             self._forget_checks(node, at, entry)
         elif code == "NO-LEADER":
@@ -299,6 +345,54 @@ class _Correlator:
             )
             incident.entries.append(entry)
 
+    def _on_still_heard(self, entry: Entry) -> None:
+        """Blame the leader's network for the loss of a node that another node hears."""
+        fields = entry.get("fields", {})
+        node = str(fields.get("peer"))
+        incident = self._lost.get(node)
+        if incident is None or incident.asked or incident.nodes[node].cut_off_leader:
+            return
+        incident.nodes[node] = incident.nodes[node]._replace(cut_off_leader=str(fields.get("leader", "")))
+        if not incident.groups and incident.entries[0]["node"] == node:
+            incident.cause = str(entry["text"])
+        incident.entries.append(entry)
+
+    # ---- quorum
+
+    def open_quorum_loss(self, loss: QuorumLoss, reporter: str, name: str) -> None:
+        first = loss.reports[0]
+        incident = _IncidentTracker(*first, name, False, str(loss.explanation["text"]))
+        incident.begin_earlier(first.at - first.began_at)
+        incident.missing_votes = tuple(entry_fields.names_in(loss.explanation, "missing_votes"))
+        incident.by = reporter
+        incident.entries += [report.entry for report in loss.reports]
+        if loss.end is None:
+            incident.leaderless = reporter
+        else:
+            incident.update_end(loss.end.at, loss.end.entry)
+        self.incidents.append(incident)
+        self._quorum_loss = loss, incident
+
+    def add_presumed_outages(self, outages: Sequence[Outage]) -> None:
+        """Add the groups that have stopped for lack of quorum, and whose loss no leader has recorded yet."""
+        if self._quorum_loss is None:
+            return
+        loss, incident = self._quorum_loss
+        for outage in (one for one in outages if loss.end is None or one.first < loss.end.position):
+            group = incident.groups.setdefault(outage.group, _GroupTracker(outage.group, outage.source))
+            group.outages.append(outage)
+            group.change_state(DOWN, {"code": QUORUM_LOST, "node": outage.source, "time": outage.began}, "")
+            incident.group_causes[outage.group] = incident.cause
+            incident.ended = ""
+
+    def _find_quorum_incident(self, at: float, entry: Entry) -> Optional[_IncidentTracker]:
+        """Return the loss of quorum, if the entry is about a node or an owner that has not been heard since."""
+        if self._quorum_loss is None or not ("heard_s" in entry or entry["code"] == "NODE-DOWN"):
+            return None
+        loss, incident = self._quorum_loss
+        heard_at = at - entry.get("heard_s", entry_fields.silent_s(entry))
+        return incident if heard_at <= loss.ended_at or at <= loss.ended_at + ELECTION_S else None
+
     def _on_quorum_lost(self, node: str, at: float, entry: Entry) -> None:
         if not entry.get("own"):
             self._leaderless = self._leaderless or self._incident_for(node, at, entry, False, str(entry["text"]))
@@ -307,6 +401,10 @@ class _Correlator:
 
     def _on_quorum_regained(self, node: str, at: float, entry: Entry) -> None:
         self._expected_until.pop(node, None)  # its coordinator runs again
+        if self._quorum_loss is not None and entry.get("elected"):
+            loss, incident = self._quorum_loss
+            if abs(at - loss.ended_at) <= ELECTION_S:
+                incident.entries.append(entry)
         if self._leaderless is not None:
             self._leaderless.leaderless = ""
             self._add(self._leaderless, at, entry)
@@ -383,6 +481,8 @@ class _Correlator:
             began = outage.began if outage else incident.began
             incident.began_at -= parse_timestamp(incident.began) - parse_timestamp(began)
             incident.began = began
+        if incident.missing_votes and outage is not None:
+            incident.begin_earlier(parse_timestamp(incident.began) - parse_timestamp(outage.began))
         group.change_state(state, entry, reason)
         (incident.away.discard if group.is_settled else incident.away.add)(name)
         self._of_group[name] = incident
@@ -416,6 +516,9 @@ class _Correlator:
                 # A failure after an operator's action is a separate incident.
                 self._recent = [one for one in self._recent if one.own or not one.ended]
             return last
+        without_quorum = self._find_quorum_incident(at, entry)
+        if without_quorum is not None:
+            return without_quorum
         with_node = self._lost.get(node)
         for known in (with_node, self._leaderless):
             if known is not None and (known.leaderless or at - known.active_at <= CORRELATION_WINDOW_S):
@@ -443,7 +546,7 @@ class _Correlator:
             incident.own = False
             # The leader may have reported the incident before the node's own entries arrived. The ID that it used must
             # stay.
-            if entry.get("seen", _NEVER) < incident.entries[0].get("order", 0):
+            if not incident.missing_votes and entry.get("seen", _NEVER) < incident.entries[0].get("order", 0):
                 incident.id = self._allocate_id(entry)
         if not incident.asked and incident not in self._recent:
             self._recent.append(incident)

@@ -27,6 +27,11 @@ SERVICE_STOPS = "SERVICE-STOPS"
 SERVICE_WAITS = "SERVICE-WAITS"
 SERVICE_UP = "SERVICE-UP"
 LAST_HEARD = "LAST-HEARD"
+#: Also only in the history: a node misses the votes for a leader; hears a node that the leader has declared down; or
+#: starts a group on its replica.
+QUORUM_LOST = "QUORUM-LOST"
+STILL_HEARD = "STILL-HEARD"
+LAST_ROUND = "LAST-ROUND"
 #: The codes of the owner's health checks. A local restart of a resource changes nothing in the ledger.
 HEALTH_CHECK_CODES = ("RESOURCE-ILL", "RESTARTING", "RESOURCE-WELL", SERVICE_DOWN)
 

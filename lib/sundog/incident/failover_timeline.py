@@ -167,6 +167,8 @@ def with_handover(move: GroupMove, node_entries: Sequence[Entry]) -> GroupMove:
                 phase._replace(end=stopped[-1]),
                 TimelinePhase(PASSED_ON, msg("handover"), stopped[-1], phase.end),
             ]
+        elif phases and phases[-1].kind == phase.kind == PASSED_ON:
+            phases[-1] = phases[-1]._replace(end=phase.end)
         else:
             phases.append(phase)
     return move._replace(phases=tuple(phases))
@@ -215,10 +217,23 @@ def find_moves(entries: Iterable[Entry], group: str, outages: Optional[Sequence[
                 reader.note_service(at, index.find(group, position))
     # The owner may report that the group serves before the ledger has it online.
     found = [index.find(group, last) or index.find(group, before) for _, before, last in reader.moves]
-    return [
-        _with_outage(move, outage) if outage and outage != following else move
-        for (move, _, _), outage, following in zip(reader.moves, found, [*found[1:], None])
-    ]
+    moves: list[GroupMove] = []
+    for (move, _, _), previous, outage, following in zip(reader.moves, [None, *found], found, [*found[1:], None]):
+        if outage and outage == previous and not (moves[-1].target or move.source):
+            move = _join_stop_and_start(moves.pop(), move)
+        elif outage and not move.source:
+            move = move._replace(source=outage.source)
+        moves.append(_with_outage(move, outage) if outage and outage != following else move)
+    return moves
+
+
+def _join_stop_and_start(stop: GroupMove, start: GroupMove) -> GroupMove:
+    """Return one move for a group that had no node for a part of its outage, as during a replica's final round."""
+    started_at = start.phases[0].begin
+    # The time of day may have been set back in between.
+    phases = [phase.shifted(min(started_at - stop.phases[-1].end, 0.0)) for phase in stop.phases]
+    handover = TimelinePhase(PASSED_ON, msg("handover"), phases[-1].end, started_at)
+    return stop._replace(target=start.target, phases=(*phases, handover, *start.phases))
 
 
 def _with_outage(move: GroupMove, outage: Outage) -> GroupMove:
@@ -338,6 +353,8 @@ class _MoveBuilder:
 
     def on_stopping(self, at: float, node: str, entry: Entry) -> None:
         """Handle the leader's decision to stop the group, or the start of the stop on its owner."""
+        if "heard_s" in entry:
+            return  # a lost owner carries out no stop
         self._finish_served_start()
         if self._unhealthy_step is not None and not self._phases:
             self._open(NOTICED, self._unhealthy_step.text, self._unhealthy_step.begin, entry_fields.entry_reason(entry))

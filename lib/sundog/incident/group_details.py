@@ -20,12 +20,21 @@ _EXCERPT_TEXTS = ("node", "resource", "method", "logged", "result", "file")
 def add_group_details(incidents: Sequence[Incident], history: Sequence[Entry]) -> list[Incident]:
     """Return the incidents with these details, and with a further incident for each double run."""
     result = [_with_configuration_changes(_with_reasons_for_waiting(one)) for one in incidents]
+    rounds = {
+        _identify_start(entry): time
+        for entry in reversed(history)
+        if entry["code"] == entry_fields.LAST_ROUND
+        and isinstance(time := entry.get("fields", {}).get("last_round"), str)
+    }
     for index, incident in enumerate(incidents):
         for entry in incident.entries:
             loss = entry.get("fields", {}).get("lost_writes")
             if isinstance(loss, dict):
                 max_s = loss["max_s"] if type(loss.get("max_s")) in (int, float) else None
-                _append(result, index, entry["group"], "lost_writes", {"node": entry["node"], "max_s": max_s})
+                found = {"node": entry["node"], "max_s": max_s}
+                if _identify_start(entry) in rounds:
+                    found["last_round"] = rounds[_identify_start(entry)]
+                _append(result, index, entry["group"], "lost_writes", found)
     periods = _GroupPeriods(incidents)
     shown: dict[tuple[Optional[int], str], set[tuple[str, ...]]] = {}
     for group, at, excerpt in _iter_excerpts(history):
@@ -46,6 +55,10 @@ def add_group_details(incidents: Sequence[Incident], history: Sequence[Entry]) -
         earlier = (index for index, one in enumerate(result, 1) if one.began <= evidence.run.until)
         result.insert(max(earlier, default=0), _build_incident(evidence))
     return result
+
+
+def _identify_start(entry: Entry) -> tuple[Any, ...]:
+    return entry["group"], entry["node"], entry.get("generation"), entry.get("epoch")
 
 
 def _with_reasons_for_waiting(incident: Incident) -> Incident:

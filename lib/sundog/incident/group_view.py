@@ -24,6 +24,8 @@ def _restrict(incident: Incident, groups: Sequence[str]) -> Incident:
         return incident
     outcomes = tuple(outcome for outcome in incident.groups if outcome.group in groups)
     entries = tuple(entry for entry in incident.entries if entry.get("group") in groups or entry["code"] in _NODE_CODES)
+    if not entries:  # Only a loss of quorum is known so far, whose fields name other groups.
+        return incident._replace(groups=outcomes, entries=({**incident.entries[0], "fields": {}},))
     if len(entries) == len(incident.entries) and not incident.nodes:
         return incident
     # The cause may be another group's failure, or may quote a node's last log line.

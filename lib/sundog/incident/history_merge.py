@@ -21,6 +21,8 @@ Records are ordered by the ledger's version, never by a clock.
 | `seen` | the newest `order` that the writer knew of the node that the entry is about |
 | `heard_s` | the seconds since the boot from which the group is taken was last known to run |
 | `heard`, `wait_s` | the same for each owner, from a node without a leader; how long a leader waits for a lease |
+| `rebooted_s` | the seconds for which an owner that has rebooted then waited for a leader |
+| `elected` | the writer is the first leader that it has had since its start, or since it lost quorum |
 | `unseen` | `heard_s` or `silent_s` is only a lower bound |
 | `witness` | a follower has heard the lost owner; its entry outranks that of a leader which has not |
 | `down_s` | the seconds since a group that serves again was last known to be down |
@@ -58,7 +60,7 @@ _GROUP_CODES = (
 _SAME_STATE = {"STAYS": "GROUP-ONLINE", "GROUP-WELL": "GROUP-ONLINE", "TAKEOVER": "ASSIGNED"}
 #: Causes which mean that a group changes because another group does.
 CONSEQUENCES = (codes.FOLLOWS_PARTNER, codes.DISPLACED)
-_NUMBERS = ("silent_s", "order", "seen", "heard_s", "wait_s", "ledger_s", "down_s")
+_NUMBERS = ("silent_s", "order", "seen", "heard_s", "wait_s", "ledger_s", "down_s", "rebooted_s")
 _LARGEST = 1e11
 
 

@@ -35,6 +35,8 @@ def find_incident(incidents: Sequence[Incident], wanted: str) -> Optional[Incide
 def _is_source_of_id(entry: Entry, version: int, node: str) -> bool:
     if entry["code"] in _ENDINGS:
         return False
+    if entry["code"] in ("NO-LEADER", "QUORUM-LOST") and node == f"{entry['node']}-quorum":
+        return bool(entry.get("ledger") == version)
     if node:
         return bool(entry.get("own")) and entry["node"] == node and entry.get("ledger") == version
     if entry.get("own") and entry["code"] != "NO-LEADER":

@@ -36,6 +36,7 @@ class GroupOutcome(NamedTuple):
     output: Sequence[Mapping[str, Any]] = ()
     lost_writes: Sequence[Mapping[str, Any]] = ()
     double_runs: Sequence[Mapping[str, Any]] = ()
+    outages: int = 1  # `away_s` is the sum of this many
 
 
 class LostNode(NamedTuple):
@@ -45,6 +46,7 @@ class LostNode(NamedTuple):
     since: str
     back: str  # when it rejoined or was removed; "" until then
     removed: bool = False
+    cut_off_leader: str = ""  # the leader that could not hear it, if another node still could
 
 
 class NodeFinding(NamedTuple):
@@ -71,7 +73,7 @@ class DoubleRun(NamedTuple):
 class Incident(NamedTuple):
     """A failure and its consequences.
 
-    `ended` is empty while the incident is open. A lost node may rejoin after the end.
+    `ended` is empty until its groups are available again. A lost node may rejoin after the end.
     """
 
     id: str
@@ -90,3 +92,9 @@ class Incident(NamedTuple):
     by: str = ""  # the node that has opened an `own` incident
     lasted_s: Optional[float] = None  # by a monotonic clock; None while it lasts
     double_run: Optional[DoubleRun] = None  # set if the finding is that a group ran twice
+    missing_votes: tuple[str, ...] = ()  # set if the cause is a loss of quorum
+
+    @property
+    def is_open(self) -> bool:
+        """Whether the incident has not ended, or a node that it has lost is still away."""
+        return not self.ended or (not self.asked and any(not node.back for node in self.nodes))

@@ -111,14 +111,12 @@ class NodeIncidents:
         time = str(entry["time"])
         if node in self._no_quorum and not self.found[self._no_quorum[node]][1].ended:
             return  # its coordinator was restarted meanwhile
-        name = f"{entry.get('ledger', 0)}-{node}-quorum"
-        repeats = self._repeats[name] = self._repeats.get(name, -1) + 1
         self._no_quorum[node] = len(self.found)
         self._open(
             position,
             at,
             Incident(
-                f"{name}+{repeats}" if repeats else name,
+                self.allocate_quorum_id(entry, node),
                 time,
                 "",
                 time,
@@ -133,6 +131,11 @@ class NodeIncidents:
                 by=node,
             ),
         )
+
+    def allocate_quorum_id(self, entry: Entry, node: str) -> str:
+        name = f"{entry.get('ledger', 0)}-{node}-quorum"
+        repeats = self._repeats[name] = self._repeats.get(name, -1) + 1
+        return f"{name}+{repeats}" if repeats else name
 
     def _open(self, position: int, at: float, incident: Incident) -> None:
         self.found.append((position, incident))

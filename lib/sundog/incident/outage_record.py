@@ -16,6 +16,7 @@ from sundog.incident.entry_fields import SERVICE_DOWN, SERVICE_STOPS, SERVICE_UP
 from sundog.incident.history_files import History
 from sundog.incident.history_merge import CONSEQUENCES, find_superseded
 from sundog.incident.owner_losses import Beginning, OwnerLosses
+from sundog.incident.quorum_losses import TimedRecord, find_quorum_losses
 from sundog.incident.timestamps import Stopwatch, format_timestamp, parse_timestamp
 
 #: A start that waits for a node is an outage only if it waits this long, by when an alert may have reported it.
@@ -46,6 +47,7 @@ class Outage(NamedTuple):
     awaits_owner: bool = False  # it lasts until the owner reports that the group serves
     first: int = 0  # the positions of its first and last record in the history
     last: int = 0
+    is_presumed: bool = False  # only a node without quorum reports it so far
 
     @property
     def known_s(self) -> Optional[float]:
@@ -67,7 +69,8 @@ def find_outages(history: Sequence[Entry], now: float) -> list[Outage]:
     stopwatch = Stopwatch()
     losses = OwnerLosses()
     groups: dict[str, _GroupState] = {}
-    for step in _read_steps(history, stopwatch):
+    steps = list(_read_steps(history, stopwatch))
+    for step in steps:
         entry = step.entry
         losses.add_entry(step.at, entry)
         if entry.get("group"):
@@ -80,6 +83,10 @@ def find_outages(history: Sequence[Entry], now: float) -> list[Outage]:
             groups[name].advance(step)
     now_at = stopwatch.now(now, history.now if isinstance(history, History) else None)
     found = [outage for group in groups.values() for outage in group.outages(now_at, len(history))]
+    for loss in find_quorum_losses(steps)[-1:]:
+        for name, (owner, report) in loss.find_stopped_groups(now_at).items():
+            group = groups.get(name) or _GroupState(name, losses, groups)
+            found += group.presume_outage(owner, report, now_at, len(history))
     return sorted(found, key=lambda outage: outage.first)
 
 
@@ -96,11 +103,7 @@ class OutageIndex:
         return next((one for one in candidates if one.group == group and one.first <= position), None)
 
 
-class _Step(NamedTuple):
-    position: int
-    at: float
-    entry: Entry
-
+class _Step(TimedRecord):
     def timestamp(self, at: float) -> str:
         """Return the time of day of another instant, by this entry's clock."""
         return format_timestamp(round(parse_timestamp(self.entry["time"]) + at - self.at, 3))
@@ -155,6 +158,7 @@ class _GroupState:
         self._served_at = _NEVER
         self._clock = ""  # of its latest record
         self._code = ""  # of its latest change in the ledger
+        self._changed = -1  # the position of that change
         self._has_owner_reported = False  # since the group was last assigned
         self._is_shut_down = False  # it has stopped without the ledger's knowledge
 
@@ -164,6 +168,15 @@ class _GroupState:
             return self._closed
         found = self._describe(outage, now_at, end)
         return [*self._closed, found._replace(awaits_owner=outage.awaits_owner)]
+
+    def presume_outage(self, owner: str, report: TimedRecord, now_at: float, end: int) -> list[Outage]:
+        """Return the outage that a node without quorum reports, unless there is better evidence."""
+        is_counted = any(not outage.ended for outage in self.outages(now_at, end)[-1:])
+        if is_counted or self._is_shut_down or self._changed > report.position:
+            return []
+        beginning = self._losses.find_last_heard(owner) or Beginning(report.began_at, True)
+        outage = _OpenOutage(_Step(*report), beginning._replace(at=max(beginning.at, self._served_at)), owner)
+        return [self._describe(outage, now_at, end)._replace(is_planned=False, is_presumed=True)]
 
     def advance(self, step: _Step) -> None:
         entry = step.entry
@@ -191,6 +204,7 @@ class _GroupState:
         if entry.get("group") and not entry.get("own"):
             self._clock = entry_fields.clock_id(entry)
             self._code = code
+            self._changed = step.position
 
     # ---- what the owner has seen
 

@@ -85,6 +85,15 @@ def _describe_unavailable_groups(kind: str, node: str, names: list[str]) -> str:
     return msg_plural("{groups} is down", "{groups} are down", len(names), groups=groups)
 
 
+def describe_presumed_loss(names: list[str]) -> str:
+    return msg_plural(
+        "{groups} is down, unless other nodes have quorum",
+        "{groups} are down, unless other nodes have quorum",
+        len(names),
+        groups=join_names(names),
+    )
+
+
 def describe_nodes(kind: str, names: list[str]) -> str:
     nodes = join_names(names)
     if kind == "removed":

@@ -5,9 +5,8 @@ from typing import NamedTuple, Optional
 from sundog.core.cause import codes
 from sundog.incident import entry_fields
 from sundog.incident.entry_fields import LAST_HEARD, Entry
+from sundog.incident.quorum_losses import FOUND_WITHIN_S
 
-#: A new leader finds the lost owners within this time, plus its wait for their leases.
-_FOUND_WITHIN_S = 60.0
 #: After all nodes have booted, the first leader finds the lost groups within this time.
 _COLD_START_S = 600.0
 _FOREVER = float("inf")
@@ -33,12 +32,17 @@ class _Report(NamedTuple):
 class OwnerLosses:
     def __init__(self) -> None:
         self._down: dict[str, float] = {}  # node -> its last heartbeat; the latest loss comes last
+        self._rebooted_s: dict[str, float] = {}  # owner -> the least age of its new boot when it found a leader
         self._reports: list[_Report] = []
         self._clocks: dict[str, float] = {}  # clock ID -> its first change of the ledger
 
     def add_entry(self, at: float, entry: Entry) -> None:
         code = entry["code"]
         node = entry.get("node", "")
+        if "rebooted_s" in entry:
+            self._rebooted_s[node] = entry["rebooted_s"]
+        elif code in ("NODE-DOWN", "GROUP-ONLINE"):
+            self._rebooted_s.pop(node, None)
         if code in (LAST_HEARD, "NO-LEADER"):
             if not entry.get("planned") and entry.get("by", node) not in self._down:
                 self._add_report(at, entry)
@@ -62,7 +66,7 @@ class OwnerLosses:
     def _expire_reports(self, at: float, lost: str) -> None:
         """Follow a sign that there is a leader. If it is older than a report, only the reporter was cut off."""
         self._reports = [
-            one._replace(expires_at=min(one.expires_at, at + one.wait_s + _FOUND_WITHIN_S))
+            one._replace(expires_at=min(one.expires_at, at + one.wait_s + FOUND_WITHIN_S))
             for one in self._reports
             if one.written_at <= at < one.expires_at and (one.by != lost or one.node in ("", lost))
         ]
@@ -71,6 +75,10 @@ class OwnerLosses:
         """Return the node from which a group is taken over, in a journal that begins after the group's last start."""
         is_first = entry["code"] == "TAKEOVER" and not previous_code and "ledger" not in entry
         return next(reversed(self._down), "") if is_first else ""
+
+    def find_last_heard(self, node: str) -> Optional[Beginning]:
+        """Return when the nodes without a leader last heard an owner."""
+        return max((Beginning(one.heard_at) for one in self._reports if one.node == node), default=None)
 
     def find_loss(self, node: str, at: float, entry: Entry, clock: str) -> Optional[Beginning]:
         """Return when the owner last ran, or None if this entry does not take a group from a lost owner.
@@ -82,11 +90,11 @@ class OwnerLosses:
         has_rebooted = entry_fields.entry_cause(entry).code == codes.NODE_REBOOTED
         if not ("heard_s" in entry or node in self._down or has_rebooted or entry.get("was")):
             return None
-        heard = [one.heard_at for one in self._reports if one.node == node]
-        if heard:
-            return Beginning(max(heard))
+        heard = self.find_last_heard(node)
+        if heard is not None:
+            return heard
         if "heard_s" in entry:
-            noticed = Beginning(at - entry["heard_s"], True)
+            noticed = Beginning(at - max(entry["heard_s"], self._rebooted_s.get(node, 0.0)), True)
         else:
             heard_at = min(self._down.get(node, at), at - entry_fields.silent_s(entry))
             noticed = Beginning(heard_at, has_rebooted or self._is_cold_start(at, entry, clock))

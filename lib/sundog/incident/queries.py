@@ -110,7 +110,12 @@ def _incidents_of_earlier_ledger(history: history_files.History, now: float, lat
     # After a split brain, the winner's history may have its own report of the same double run.
     runs = [one.double_run for one in later if one.double_run]
     return [
-        one._replace(id=f"{one.id}.old" if one.id in taken else one.id, ended=one.ended or ended, leaderless="")
+        one._replace(
+            id=f"{one.id}.old" if one.id in taken else one.id,
+            ended=one.ended or ended,
+            leaderless="",
+            nodes=tuple(node._replace(back=node.back or ended) for node in one.nodes),
+        )
         for one in correlate.build_incidents(history.earlier, min(now, correlate.parse_timestamp(ended)))
         if not (one.double_run and any(map(one.double_run.overlaps, runs)))
     ]

@@ -29,6 +29,7 @@ from sundog.incident.outcome_sentences import (
     classify_outcome,
     describe_groups,
     describe_nodes,
+    describe_presumed_loss,
     has_stayed_online,
     join_names,
 )
@@ -118,6 +119,10 @@ def render_headline(incident: Incident) -> str:
             else msg("{node} had lost quorum", node=incident.by)
         )
     parts = [msg("{node} has no quorum", node=incident.leaderless)] if incident.leaderless else _first_failure(incident)
+    if incident.missing_votes and not incident.leaderless:
+        parts = [msg("quorum was lost")]
+    elif incident.missing_votes:
+        parts.append(describe_presumed_loss([item.group for item in incident.groups]))
     for state in () if incident.leaderless else _WORST_FIRST:
         names_by_outcome: dict[tuple[str, str], list[str]] = {}
         for item in incident.groups:
@@ -126,7 +131,10 @@ def render_headline(incident: Incident) -> str:
         parts += [describe_groups(kind, node, names) for (kind, node), names in names_by_outcome.items()]
     nodes: dict[str, list[str]] = {}
     for lost in sorted(incident.nodes, key=lambda item: bool(item.back)):
-        nodes.setdefault(_node_state(lost, incident.asked), []).append(lost.node)
+        if lost.cut_off_leader and not lost.back:
+            parts.append(msg("{leader} is cut off from {node}", leader=lost.cut_off_leader, node=lost.node))
+        else:
+            nodes.setdefault(_node_state(lost, incident.asked), []).append(lost.node)
     parts += [describe_nodes(state, names) for state, names in nodes.items()]
     with_loss = [item.group for item in incident.groups if item.lost_writes]
     if with_loss:
@@ -195,15 +203,20 @@ def render_report(
     planned = incident_json["asked"]
     lines = []
     if incident_json["leaderless"]:
+        has_old_states = (incident_json["groups"] or incident_json["nodes"]) and not incident_json.get("missing_votes")
         heading = (
             msg("{node} has no quorum, and its groups stop when its lease ends. Last known state:")
-            if incident_json["groups"] or incident_json["nodes"]
+            if has_old_states
             else msg("{node} has no quorum, and its groups stop when its lease ends")
         )
         lines.append(translate(heading.format(node=incident_json["leaderless"])))
     for group in incident_json["groups"]:
         outcome = GroupOutcome(**group)
-        phrases = (_describe_outcome_before_reason(outcome, planned), _describe_downtime(outcome))
+        phrases = [_describe_outcome_before_reason(outcome, planned), _describe_downtime(outcome)]
+        if incident_json["leaderless"] and outcome.code == entry_fields.QUORUM_LOST:
+            phrases[0] = describe_presumed_loss([outcome.group])
+        if outcome.outages > 1 and outcome.away_s and outcome.state != OFF:
+            phrases.append(msg("the sum of {count} separate outages", count=outcome.outages))
         reason = ": " + translate(outcome.why) if outcome.why and outcome.state != SERVES else ""
         lines.append(join(", ", map(translate, phrases)) + reason)
     lines += [translate(_describe_node_loss(LostNode(**item), planned)) for item in incident_json["nodes"]]
@@ -245,6 +258,11 @@ def _iter_data_risks(incident: Incident) -> Iterator[str]:
                     max_s=loss["max_s"],
                     node=node,
                 )
+            if "last_round" in loss:
+                time = format_local_time(loss["last_round"])
+                yield msg(
+                    "the last round of {group} on {node} is from {time}", group=outcome.group, node=node, time=time
+                )
     for run in runs:
         since = format_local_time(run["since"])
         until = format_local_time(run["until"])
@@ -258,6 +276,9 @@ def _iter_data_risks(incident: Incident) -> Iterator[str]:
 
 
 def _describe_node_loss(lost: LostNode, planned: bool) -> str:
+    if lost.cut_off_leader and not lost.back:
+        time = format_local_time(lost.since)
+        return msg("{leader} has not heard {node} since {time}", leader=lost.cut_off_leader, node=lost.node, time=time)
     if lost.back and not lost.removed:
         template = (
             msg("{node} was shut down at {time} and rejoined at {return_time}")
@@ -302,12 +323,13 @@ def _iter_next_steps(incident: Incident) -> Iterator[str]:
             yield msg("run 'sundog explain {group}' to see why no node can run it", group=outcome.group)
         elif outcome.state == WAITS:
             yield msg("make sure that {node} is powered off, then run 'sundog fence confirm {node}'", node=outcome.node)
-        elif outcome.state not in (SERVES, OFF, STARTING, STOPPING):
+        elif outcome.state not in (SERVES, OFF, STARTING, STOPPING) and outcome.code != entry_fields.QUORUM_LOST:
             yield from _advice_for_group(outcome, unhealthy.get(outcome.group) if outcome.state == ILL else None)
     if any(outcome.lost_writes for outcome in incident.groups):
         yield _remedy("REPLICA-TAKEOVER")
-    if any(not outcome.back for outcome in incident.nodes) and not incident.asked:
-        yield _remedy("NODE-DOWN")
+    for lost in () if incident.asked else incident.nodes:
+        if not lost.back:
+            yield _remedy("STILL-HEARD" if lost.cut_off_leader else "NODE-DOWN")
     yield from (_advice_for_failure(group, failure) for group, failure in failures if failure.code in _FAILURES)
 
 
@@ -345,6 +367,7 @@ def as_json(incident: Incident) -> dict[str, Any]:
         "id": incident.id,
         "began": incident.began,
         "ended": incident.ended or None,
+        "open": incident.is_open,
         "changed": incident.changed,
         "asked": incident.asked,
         "headline": render_headline(incident),
@@ -352,6 +375,7 @@ def as_json(incident: Incident) -> dict[str, Any]:
         "kinds": sorted(incident_kinds(incident)),
         "cause": incident.cause,
         "leaderless": incident.leaderless,
+        "missing_votes": list(incident.missing_votes),
         "groups": [outcome_as_json(one) for one in incident.groups],
         "data_risks": list(_iter_data_risks(incident)),
         "double_run": incident.double_run._asdict() if incident.double_run else None,
@@ -405,9 +429,11 @@ def _describe_downtime(outcome: GroupOutcome) -> str:
 def describe_duration(incident: Incident) -> str:
     """Describe the time from the start of the incident until every group was available again.
 
-    The loss of a node without groups has no such duration.
+    The loss of a node without groups has no such duration, but is ongoing until the node returns.
     """
-    if incident.late or (incident.ended and incident.nodes and not incident.groups):
+    if incident.nodes and not (incident.groups or incident.missing_votes):
+        return msg("ongoing") if incident.is_open else "-"
+    if incident.late:
         return "-"
     return format_duration(incident.lasted_s or 0.0) if incident.ended else msg("ongoing")
 

@@ -60,6 +60,7 @@ class LostWrites(TypedDict):
 
     node: Annotated[str, "The node of the replica."]
     max_s: Annotated[Optional[float], "The most seconds of writes that are lost; null if an operator accepted more."]
+    last_round: NotRequired[Annotated[str, "The time of the replica's last round, in UTC by the source's clock."]]
 
 
 class IncidentDoubleRun(TypedDict):
@@ -81,6 +82,7 @@ class IncidentGroup(TypedDict):
     since: Annotated[str, "The time at which this state began, in UTC."]
     away_s: Annotated[Optional[float], "The downtime so far; null if no node saw any of it."]
     at_least: NotRequired[Annotated[bool, "True if the downtime is a lower bound."]]
+    outages: NotRequired[Annotated[int, "The number of outages whose sum is the downtime."]]
     why: Annotated[str, "The reason for the state."]
     code: Annotated[str, "The journal code that reported the state."]
     cause: NotRequired[Annotated[str, "Why this group became unavailable."]]
@@ -96,6 +98,7 @@ class IncidentNode(TypedDict):
     since: Annotated[str, "The time of the loss, in UTC."]
     back: Annotated[Optional[str], "The time at which it joined again or was removed; null until then."]
     removed: Annotated[bool, "True if it was removed from the cluster."]
+    cut_off_leader: NotRequired[Annotated[str, "The leader that did not hear it while another node did; may be empty."]]
 
 
 class IncidentCheck(TypedDict):
@@ -113,6 +116,7 @@ class IncidentReport(TypedDict):
     id: Annotated[str, "Its ID."]
     began: Annotated[str, "Its start, in UTC."]
     ended: Annotated[Optional[str], "Its end, in UTC; null while it lasts."]
+    open: NotRequired[Annotated[bool, "True until it has ended and its lost nodes are back."]]
     changed: Annotated[str, "The time of its last event, in UTC."]
     asked: Annotated[bool, "True for planned work that succeeded."]
     late: Annotated[bool, "True if the history has its result but not its duration."]
@@ -121,6 +125,7 @@ class IncidentReport(TypedDict):
     kinds: Annotated[list[str], "The kinds of event, as in the `when` of an alert."]
     cause: Annotated[str, "The cause, for people."]
     leaderless: Annotated[str, "The node that has no leader; empty otherwise."]
+    missing_votes: NotRequired[Annotated[list[str], "The voters for lack of which quorum was lost."]]
     lasted: Annotated[str, "The duration, for people."]
     lasted_s: Annotated[Optional[float], "The duration in seconds; null if unknown."]
     text: Annotated[str, "The full report, for people."]

@@ -125,6 +125,10 @@ class ReplicationBridge:
     def is_reporting(self) -> bool:
         return self.reported_at is not None and self._daemon.loop.time() < self.reported_at + SILENT_AFTER_S
 
+    def last_round_at(self, group: str) -> int:
+        """Return when the last round of this node's copy was taken, in seconds since 1970, or 0 if that is unknown."""
+        return next((report.copy.created for report in self.report.replicas if report.group == group), 0)
+
     def estimate_source_clocks(self) -> dict[str, float]:
         """Return by group the earliest time that the clock which stamped this node's last round can show now."""
         now = self._daemon.loop.time()

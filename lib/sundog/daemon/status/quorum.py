@@ -1,5 +1,6 @@
 """Builds the reply for `sundog quorum status`: the voters, their states, and any change of voters in progress."""
 
+import math
 import time
 from typing import Optional, Protocol
 
@@ -92,7 +93,7 @@ def explain_no_leader(daemon: QuorumContext) -> str:
     if daemon.rollout.exclusion_reason:
         return daemon.rollout.exclusion_reason
     if daemon.node.ledger.version:
-        return _explain_missing_votes(daemon)
+        return explain_missing_votes(daemon)
     answered = {daemon.name, voters.ARBITER, *daemon.node.voting.store_ids.by_voter}
     silent = [name for name in voters.configured_names(daemon.cluster) if name not in answered]
     reason = msg("a new cluster starts when all voters have responded")
@@ -112,7 +113,7 @@ def explain_election(daemon: QuorumContext) -> str:
     return msg("no voting node is silent, but no election has won a majority; see 'sundog quorum status'")
 
 
-def _is_heard(daemon: QuorumContext, voter: str) -> bool:
+def _is_heard(daemon: QuorumContext, voter: str, within_s: float = math.inf) -> bool:
     """Return whether the voter is this node, or has recently sent it a heartbeat or answered its request."""
     now = daemon.loop.time()
     timeout_s = daemon.cluster.timing.timeout_s
@@ -120,8 +121,10 @@ def _is_heard(daemon: QuorumContext, voter: str) -> bool:
         return bool(daemon.pinger.state().get("reached"))
     device = daemon.node.voting.disks.by_name.get(voter)
     if device is not None:
-        return device.read_at is not None and now - device.read_at <= _DEVICE_SILENT_FRACTION * timeout_s
-    return voter == daemon.name or any(now - at <= timeout_s for at in daemon.node.last_heard_by_link(voter).values())
+        return device.read_at is not None and now - device.read_at <= min(within_s, _DEVICE_SILENT_FRACTION * timeout_s)
+    return voter == daemon.name or any(
+        now - at <= min(within_s, timeout_s) for at in daemon.node.last_heard_by_link(voter).values()
+    )
 
 
 def _has_valid_store(daemon: QuorumContext, voter: str) -> bool:
@@ -134,12 +137,14 @@ def _has_valid_store(daemon: QuorumContext, voter: str) -> bool:
     return not seen or (seen != ledger.distrusted.get(voter) and voters.is_valid_store(ledger.voters[voter], seen))
 
 
-def list_missing_votes(daemon: QuorumContext) -> list[str]:
-    """Return the voters whose votes a node without a leader cannot get."""
+def list_missing_votes(daemon: QuorumContext, within_s: float = math.inf) -> list[str]:
+    """Return the voters whose votes a node without a leader cannot get. `within_s` shortens the patience."""
     if daemon.node.leader is not None or daemon.rollout.exclusion_reason:
         return []
     return [
-        name for name in daemon.node.ledger.voters if not (_is_heard(daemon, name) and _has_valid_store(daemon, name))
+        name
+        for name in daemon.node.ledger.voters
+        if not (_is_heard(daemon, name, within_s) and _has_valid_store(daemon, name))
     ]
 
 
@@ -154,10 +159,10 @@ def _can_elect_leader(daemon: QuorumContext) -> bool:
     return all(len(voter_set.keys() - missing) >= voters.majority(voter_set) for voter_set in voter_sets)
 
 
-def _explain_missing_votes(daemon: QuorumContext) -> str:
+def explain_missing_votes(daemon: QuorumContext, within_s: float = math.inf) -> str:
     votes = daemon.node.ledger.voters
-    missing = list_missing_votes(daemon)
-    invalid = [name for name in missing if _is_heard(daemon, name)]
+    missing = list_missing_votes(daemon, within_s)
+    invalid = [name for name in missing if _is_heard(daemon, name, within_s)]
     nodes = [name for name in missing if name in daemon.cluster.nodes and name not in invalid]
     devices = [name for name in missing if name not in nodes and name not in invalid]
     if not missing or (not nodes and len(votes) - len(missing) >= voters.majority(votes)):

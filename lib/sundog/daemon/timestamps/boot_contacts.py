@@ -22,6 +22,13 @@ class BootContacts:
         if len(boots) > _BOOTS_KEPT:
             del boots[min(boots, key=boots.__getitem__)]
 
+    def has_heard(self, node: str) -> bool:
+        return node in self._heard
+
+    def heard_at(self, node: str, boot_id: str) -> float:
+        """Return when this node itself last got a frame from that boot."""
+        return self._heard.get(node, {}).get(boot_id, _NEVER)
+
     def follow_leader(self, leader: str, now: float, wait_s: float) -> None:
         if leader == self._leader:
             return
@@ -36,6 +43,6 @@ class BootContacts:
 
         Only the leader gets every heartbeat. A member that this node does not hear ran as long as the leader kept it.
         """
-        heard_at = self._heard.get(node, {}).get(boot_id, _NEVER)
+        heard_at = self.heard_at(node, boot_id)
         at = self._vouched_at if heard_at < self._vouched_at - wait_s else heard_at
         return None if at == _NEVER else at

@@ -1,0 +1,81 @@
+"""Records in the cluster history which votes a node without quorum misses, and which groups must have stopped.
+
+The ledger cannot change without a leader, so it says neither. incident/quorum_losses.py reads these records.
+"""
+
+from sundog.core.lead import cluster_stop
+from sundog.core.ledger import formats
+from sundog.core.ledger.ledger import ONLINE, STOPPING, GroupEntry
+from sundog.core.vote import voters
+from sundog.daemon.cluster_history import HistoryRecorder
+from sundog.daemon.status.quorum import QuorumContext, explain_missing_votes, list_missing_votes
+from sundog.daemon.status.silent_nodes import SILENT_FRACTION
+from sundog.daemon.timestamps.boot_contacts import BootContacts
+from sundog.journal.writer import make_entry
+from sundog.messages import msg
+
+
+class QuorumLossReporter:
+    """Writes a record whenever a further vote or group is lost. Times are on the loop's clock."""
+
+    def __init__(self, daemon: QuorumContext, recorder: HistoryRecorder, contacts: BootContacts) -> None:
+        self._daemon = daemon
+        self._recorder = recorder
+        self._contacts = contacts
+        self._leaderless_since = daemon.loop.time()
+        self._has_had_leader = False
+        self._reported_votes: set[str] = set()
+        self._reported_groups: set[str] = set()
+
+    def check_quorum(self, now: float, is_resetting: bool) -> None:
+        """Report a loss of quorum after one timeout, or sooner if this host is about to be reset."""
+        daemon = self._daemon
+        if daemon.node.leader:
+            self._leaderless_since = now
+            self._has_had_leader = True
+            self._reported_votes.clear()
+            self._reported_groups.clear()
+            return
+        ledger = daemon.node.ledger
+        timing = daemon.cluster.timing
+        leaderless_s = now - self._leaderless_since
+        is_early = leaderless_s < timing.timeout_s
+        if (is_early and not is_resetting) or not self._is_reporter():
+            return
+        within_s = timing.timeout_s * (SILENT_FRACTION if is_early else 1)
+        missing = list_missing_votes(daemon, within_s)
+        if voters.can_reach_quorum([ledger.voters], missing):
+            return
+        owners = {name: entry.owner for name, entry in ledger.groups.items() if self._has_stopped(entry, now)}
+        if self._reported_votes.issuperset(missing) and self._reported_groups.issuperset(owners):
+            return
+        self._reported_votes.update(missing)
+        self._reported_groups.update(owners)
+        text = msg("{node} lost quorum: {reason}", node=daemon.name, reason=explain_missing_votes(daemon, within_s))
+        entry = make_entry("QUORUM-LOST", "error", text, "", daemon.name, {"missing_votes": missing, "owners": owners})
+        entry.update(
+            silent_s=round(leaderless_s, 3), wait_s=ledger.wait_s(timing), unseen=int(not self._has_had_leader)
+        )
+        self._recorder.record_quorum_loss(entry, is_certain=not is_early)
+
+    def _is_reporter(self) -> bool:
+        """Return whether the loss is unplanned, and this node's ledger does not show that the others went on alone."""
+        ledger = self._daemon.node.ledger
+        member = ledger.members.get(self._daemon.name)
+        is_member = member is not None and member.joined
+        return is_member and ledger.format >= formats.FIFTH and not cluster_stop.is_stopped(ledger)
+
+    def _has_stopped(self, entry: GroupEntry, now: float) -> bool:
+        """Return whether the group's owner has rebooted, or is silent after the end of every lease."""
+        daemon = self._daemon
+        ledger = daemon.node.ledger
+        owner = entry.owner or ""
+        if entry.state not in (ONLINE, STOPPING):
+            return False
+        if owner == daemon.name:
+            return entry.boot_id != daemon.boot.boot_id
+        if ledger.is_detached(owner, entry.boot_id) or now < self._leaderless_since + ledger.wait_s(
+            daemon.cluster.timing
+        ):
+            return False
+        return self._contacts.heard_at(owner, entry.boot_id) < now - daemon.cluster.timing.timeout_s
