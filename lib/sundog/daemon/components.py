@@ -57,9 +57,9 @@ from sundog.daemon.protection.failfast_deadline import DeadlineKeeper
 from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.daemon.protection.host_health import HostHealth
 from sundog.daemon.protection.log_transfer_before_reset import FinalLog
-from sundog.daemon.quorum.loss_reports import QuorumLossReporter
 from sundog.daemon.quorum.pinger import Pinger
 from sundog.daemon.quorum.worker_manager import QuorumDevices
+from sundog.daemon.quorum_loss_reports import QuorumLossReporter
 from sundog.daemon.reachability.network_watch import NetworkWatch
 from sundog.daemon.remote_events.service import RemoteEventService
 from sundog.daemon.replication.component import ReplicationComponent

@@ -19,8 +19,9 @@ from typing import Iterable, Optional, Sequence
 
 from sundog.core.cause import codes
 from sundog.incident import entry_fields
+from sundog.incident.drafts import IncidentDraft, OutcomeDraft
 from sundog.incident.entry_fields import QUORUM_LOST, SERVICE_DOWN, SERVICE_STOPS, SERVICE_UP, SERVICE_WAITS
-from sundog.incident.failure_origins import NODE, FailureOrigin, find_origin, has_same_origin
+from sundog.incident.failure_origins import find_origin
 from sundog.incident.group_details import add_group_details
 from sundog.incident.history_merge import CONSEQUENCES, find_superseded
 from sundog.incident.model import BLOCKED as BLOCKED
@@ -36,8 +37,8 @@ from sundog.incident.model import Entry, LostNode
 from sundog.incident.model import GroupOutcome as GroupOutcome
 from sundog.incident.model import Incident as Incident
 from sundog.incident.model import NodeFinding as NodeFinding
-from sundog.incident.node_incidents import NodeIncidents, end_time
-from sundog.incident.outage_record import REPORTED_AFTER_S, Outage, OutageIndex, find_outages
+from sundog.incident.node_incidents import NodeIncidents
+from sundog.incident.outage_record import Outage, OutageIndex, find_outages
 from sundog.incident.quorum_losses import ELECTION_S, QuorumLoss, TimedRecord, find_quorum_losses
 from sundog.incident.timestamps import Stopwatch
 from sundog.incident.timestamps import format_timestamp as format_timestamp
@@ -121,154 +122,22 @@ def _find_effects_of_failed_stops(records: Sequence[TimedRecord]) -> set[int]:
     return found
 
 
-class _GroupTracker:
-    """Tracks one group within an incident."""
-
-    def __init__(self, name: str, was: str) -> None:
-        self.name = name
-        self.was = was
-        self.outages: list[Outage] = []
-        self.state = SERVES
-        self.node = was
-        self.since = ""
-        self.why = ""
-        self.code = ""
-
-    def snapshot(self) -> GroupOutcome:
-        away_s = sum((outage.downtime_s for outage in self.outages), 0.0)
-        at_least = any(outage.is_lower_bound for outage in self.outages)
-        return GroupOutcome(
-            self.name,
-            self.state,
-            self.was,
-            self.node,
-            self.since,
-            None if at_least and not away_s else round(away_s, 1),
-            self.why,
-            self.code,
-            at_least=at_least,
-            outages=len(self.outages),
-        )
-
-    @property
-    def is_settled(self) -> bool:
-        return self.state in (SERVES, OFF)
-
-    def change_state(self, state: str, entry: Entry, why: str) -> None:
-        self.state = state
-        self.node = str(entry["node"])
-        self.since = str(entry["time"])
-        self.why = why
-        self.code = str(entry["code"])
-        self.was = self.was or str(entry.get("was", ""))  # a group's first start may have come before
-
-
-class _IncidentTracker:
-    def __init__(self, position: int, at: float, entry: Entry, name: str, asked: bool, cause: str) -> None:
-        self.place = position
-        self.id = name
-        self.asked = asked
-        self.cause = cause
-        self.began = str(entry["time"])
-        self.began_at = at
-        self.ended = ""
-        self.ended_at = at
-        self.active_at = at
-        self.groups: dict[str, _GroupTracker] = {}
-        self.away: set[str] = set()
-        self.nodes: dict[str, LostNode] = {}
-        self.leaderless = ""
-        self.missing_votes: tuple[str, ...] = ()
-        self.by = str(entry["node"])
-        self.own = bool(entry.get("own"))
-        self.entries: list[Entry] = []
-        self.origins: dict[tuple[str, ...], FailureOrigin] = {}  # the latest of each kind, node, group and resource
-        self.group_causes: dict[str, str] = {}  # group -> its first failure, or else the reason for the planned work
-        # Each lost node's cause without and with its last log line, which may be about any group.
-        self.node_causes: dict[str, tuple[str, str]] = {}
-        self._failed_groups: set[str] = set()
-
-    def add_origin(self, origin: FailureOrigin) -> None:
-        self.origins[origin.kind, origin.node, origin.group, origin.cause.resource] = origin
-
-    def add_group_failure(self, origin: FailureOrigin, reason: str) -> None:
-        """Record a failure of a group. The first one is the group's cause."""
-        self.add_origin(origin)
-        if origin.group in self._failed_groups:
-            return
-        if origin.kind == NODE and self.missing_votes:
-            reason = self.cause
-        elif origin.kind == NODE:
-            reason, in_full = self.node_causes.get(origin.node, (reason, reason))
-            if not self._failed_groups and not self.leaderless:
-                self.cause = in_full  # and not a standby that was lost a moment earlier
-        self._failed_groups.add(origin.group)
-        self.group_causes[origin.group] = reason
-
-    def is_continued_by(self, origin: FailureOrigin) -> bool:
-        """Return whether a failure has the same origin, or is the loss of a node on which a group is recovering."""
-        if origin.kind == NODE and any(self.groups[name].node == origin.node for name in self.away):
-            return True
-        return any(has_same_origin(earlier, origin) for earlier in self.origins.values())
-
-    def is_reportable(self) -> bool:
-        """Return whether this is a real incident, and not a group's first start that waited for the nodes to boot."""
-        if self.missing_votes:  # a brief loss of quorum may have had no effect
-            return bool(self.groups or self.nodes) or any(entry["code"] == "NO-LEADER" for entry in self.entries)
-        return (
-            bool(self.nodes or self.leaderless)
-            or not self.ended
-            or any(one.was for one in self.groups.values())
-            or self.ended_at - self.began_at >= REPORTED_AFTER_S
-        )
-
-    def begin_earlier(self, seconds: float) -> None:
-        if seconds > 0:
-            self.began_at -= seconds
-            self.began = format_timestamp(parse_timestamp(self.began) - seconds)
-
-    def update_end(self, at: float, entry: Entry) -> None:
-        """End the incident with this entry if nothing is unresolved; otherwise keep it open or reopen it."""
-        self.active_at = self.ended_at = at
-        self.ended = "" if self.away or self.leaderless else str(entry["time"])
-
-    def snapshot(self) -> Incident:
-        lasted_s = max(self.ended_at - self.began_at, 0.0)
-        return Incident(
-            self.id,
-            self.began,
-            self.ended and end_time(self.began, lasted_s, self.ended),
-            str(self.entries[-1]["time"]),
-            self.asked,
-            self.cause,
-            tuple(one.snapshot()._replace(cause=self.group_causes.get(name, "")) for name, one in self.groups.items()),
-            tuple(self.nodes.values()),
-            self.leaderless,
-            any(one.get("late") for one in self.entries),
-            self.own,
-            tuple(self.entries),
-            missing_votes=self.missing_votes,
-            by=self.by if self.own else "",
-            lasted_s=round(lasted_s, 3) if self.ended else None,
-        )
-
-
 class _Correlator:
     def __init__(self, outages: list[Outage]) -> None:
         self._outages = OutageIndex(outages)
         self._counted: set[Outage] = set()
-        self.incidents: list[_IncidentTracker] = []
+        self.incidents: list[IncidentDraft] = []
         self._place = 0
         self._names: dict[str, int] = {}  # how often each ID was used
-        self._recent: list[_IncidentTracker] = []  # the unplanned incidents that a new failure may join
-        self._planned: Optional[_IncidentTracker] = None
-        self._of_group: dict[str, _IncidentTracker] = {}  # group -> its latest incident
-        self._lost: dict[str, _IncidentTracker] = {}  # node -> its incident
+        self._recent: list[IncidentDraft] = []  # the unplanned incidents that a new failure may join
+        self._planned: Optional[IncidentDraft] = None
+        self._of_group: dict[str, IncidentDraft] = {}  # group -> its latest incident
+        self._lost: dict[str, IncidentDraft] = {}  # node -> its incident
         self._expected_until: dict[str, float] = {}  # node -> until when its silence is planned
         self._shut_down: set[str] = set()  # groups that have stopped without the ledger's knowledge
         self._final_lines: dict[str, tuple[float, Entry]] = {}
-        self._leaderless: Optional[_IncidentTracker] = None  # only in the history of an earlier release
-        self._quorum_loss: Optional[tuple[QuorumLoss, _IncidentTracker]] = None  # the latest
+        self._leaderless: Optional[IncidentDraft] = None  # only in the history of an earlier release
+        self._quorum_loss: Optional[tuple[QuorumLoss, IncidentDraft]] = None  # the latest
 
     def add_entry(self, position: int, at: float, entry: Entry) -> None:
         code = str(entry["code"])
@@ -361,9 +230,10 @@ class _Correlator:
 
     def open_quorum_loss(self, loss: QuorumLoss, reporter: str, name: str) -> None:
         first = loss.reports[0]
-        incident = _IncidentTracker(*first, name, False, str(loss.explanation["text"]))
+        incident = IncidentDraft(*first, name, False, str(loss.explanation["text"]))
         incident.begin_earlier(first.at - first.began_at)
         incident.missing_votes = tuple(entry_fields.names_in(loss.explanation, "missing_votes"))
+        incident.silent_sites = tuple(entry_fields.names_in(loss.explanation, "silent_sites"))
         incident.by = reporter
         incident.entries += [report.entry for report in loss.reports]
         if loss.end is None:
@@ -379,13 +249,13 @@ class _Correlator:
             return
         loss, incident = self._quorum_loss
         for outage in (one for one in outages if loss.end is None or one.first < loss.end.position):
-            group = incident.groups.setdefault(outage.group, _GroupTracker(outage.group, outage.source))
+            group = incident.groups.setdefault(outage.group, OutcomeDraft(outage.group, outage.source))
             group.outages.append(outage)
             group.change_state(DOWN, {"code": QUORUM_LOST, "node": outage.source, "time": outage.began}, "")
             incident.group_causes[outage.group] = incident.cause
             incident.ended = ""
 
-    def _find_quorum_incident(self, at: float, entry: Entry) -> Optional[_IncidentTracker]:
+    def _find_quorum_incident(self, at: float, entry: Entry) -> Optional[IncidentDraft]:
         """Return the loss of quorum, if the entry is about a node or an owner that has not been heard since."""
         if self._quorum_loss is None or not ("heard_s" in entry or entry["code"] == "NODE-DOWN"):
             return None
@@ -474,8 +344,8 @@ class _Correlator:
             return name not in self._of_group or self._of_group[name].asked
         return cause.code in codes.PLANNED
 
-    def _change(self, incident: _IncidentTracker, name: str, state: str, at: float, entry: Entry, reason: str) -> None:
-        group = incident.groups.setdefault(name, _GroupTracker(name, str(entry.get("was", ""))))
+    def _change(self, incident: IncidentDraft, name: str, state: str, at: float, entry: Entry, reason: str) -> None:
+        group = incident.groups.setdefault(name, OutcomeDraft(name, str(entry.get("was", ""))))
         outage = self._count_outage(group)
         if not incident.entries and entry_fields.silent_s(entry):
             began = outage.began if outage else incident.began
@@ -488,7 +358,7 @@ class _Correlator:
         self._of_group[name] = incident
         self._add(incident, at, entry)
 
-    def _count_outage(self, group: _GroupTracker) -> Optional[Outage]:
+    def _count_outage(self, group: OutcomeDraft) -> Optional[Outage]:
         """Return the group's outage at the current entry. It counts for the first incident that meets it."""
         outage = self._outages.find(group.name, self._place)
         if outage is not None and outage not in self._counted:
@@ -507,7 +377,7 @@ class _Correlator:
 
     # ---- incidents
 
-    def _incident_for(self, node: str, at: float, entry: Entry, planned: bool, cause: str) -> _IncidentTracker:
+    def _incident_for(self, node: str, at: float, entry: Entry, planned: bool, cause: str) -> IncidentDraft:
         """Return the incident to which a new failure or planned work on `node` belongs, opening one if necessary."""
         if planned:
             last = self._planned
@@ -531,8 +401,8 @@ class _Correlator:
                 return known
         return self._open(at, entry, False, cause)
 
-    def _open(self, at: float, entry: Entry, asked: bool, cause: str) -> _IncidentTracker:
-        incident = _IncidentTracker(self._place, at, entry, self._allocate_id(entry), asked, cause)
+    def _open(self, at: float, entry: Entry, asked: bool, cause: str) -> IncidentDraft:
+        incident = IncidentDraft(self._place, at, entry, self._allocate_id(entry), asked, cause)
         self.incidents.append(incident)
         return incident
 
@@ -541,7 +411,7 @@ class _Correlator:
         taken = self._names[name] = self._names.get(name, -1) + 1
         return f"{name}+{taken}" if taken else name
 
-    def _add(self, incident: _IncidentTracker, at: float, entry: Entry) -> None:
+    def _add(self, incident: IncidentDraft, at: float, entry: Entry) -> None:
         if incident.own and not entry.get("own"):
             incident.own = False
             # The leader may have reported the incident before the node's own entries arrived. The ID that it used must
@@ -554,14 +424,14 @@ class _Correlator:
         incident.update_end(at, entry)
 
     @staticmethod
-    def _mark_unplanned(incident: _IncidentTracker, cause: str) -> None:
+    def _mark_unplanned(incident: IncidentDraft, cause: str) -> None:
         """Turn planned work into an unplanned incident with this cause."""
         if incident.asked:
             incident.asked = False
             incident.cause = cause
 
 
-def _adds_nothing(code: str, group: _GroupTracker, ends_outage: bool, is_planned: bool) -> bool:
+def _adds_nothing(code: str, group: OutcomeDraft, ends_outage: bool, is_planned: bool) -> bool:
     """Return whether an owner's entry about a group that is already unavailable leaves its incident as it is."""
     if code in (SERVICE_STOPS, SERVICE_UP):
         return not ends_outage

@@ -93,6 +93,7 @@ class Incident(NamedTuple):
     lasted_s: Optional[float] = None  # by a monotonic clock; None while it lasts
     double_run: Optional[DoubleRun] = None  # set if the finding is that a group ran twice
     missing_votes: tuple[str, ...] = ()  # set if the cause is a loss of quorum
+    silent_sites: tuple[str, ...] = ()  # the sites with missing votes from which no node was heard
 
     @property
     def is_open(self) -> bool:

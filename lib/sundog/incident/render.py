@@ -112,17 +112,15 @@ def render_headline(incident: Incident) -> str:
         else:
             template = msg("{subject} on {node} failed: {cause}")
         return template.format(subject=subject, node=node, cause=incident.cause)
-    if incident.by and not incident.groups:
+    if incident.by and not (incident.groups or incident.missing_votes):
         return (
             msg("{node} has no quorum", node=incident.by)
             if incident.leaderless
             else msg("{node} had lost quorum", node=incident.by)
         )
     parts = [msg("{node} has no quorum", node=incident.leaderless)] if incident.leaderless else _first_failure(incident)
-    if incident.missing_votes and not incident.leaderless:
-        parts = [msg("quorum was lost")]
-    elif incident.missing_votes:
-        parts.append(describe_presumed_loss([item.group for item in incident.groups]))
+    if incident.missing_votes:
+        parts = _describe_quorum_loss(incident)
     for state in () if incident.leaderless else _WORST_FIRST:
         names_by_outcome: dict[tuple[str, str], list[str]] = {}
         for item in incident.groups:
@@ -140,6 +138,17 @@ def render_headline(incident: Incident) -> str:
     if with_loss:
         parts.append(msg("{groups} may have lost writes", groups=join_names(with_loss)))
     return join("; ", parts)
+
+
+def _describe_quorum_loss(incident: Incident) -> list[str]:
+    votes = join_names(list(incident.missing_votes))
+    if not incident.leaderless:
+        return [msg("quorum was lost without {votes}", votes=votes)]
+    parts: list[str] = [msg("site {site} does not answer", site=site) for site in incident.silent_sites]
+    parts.append(msg("{node} has no quorum without {votes}", node=incident.leaderless, votes=votes))
+    if incident.groups:
+        parts.append(describe_presumed_loss([item.group for item in incident.groups]))
+    return parts
 
 
 def _first_failure(incident: Incident) -> list[str]:
@@ -312,6 +321,8 @@ def _iter_next_steps(incident: Incident) -> Iterator[str]:
         yield _remedy(str(incident.entries[0]["code"]), monitor=check.resource or check.monitor)
     if incident.leaderless:
         yield _remedy("NO-LEADER")
+        if incident.silent_sites:
+            yield msg("if a site is lost, see 'sundog site takeover --help'")
     failures = [
         (str(entry["group"]), failure)
         for entry in incident.entries

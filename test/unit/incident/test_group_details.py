@@ -98,7 +98,7 @@ def test_a_double_run_after_a_forced_quorum_is_a_critical_incident(tmp_path, che
     twice = [one for one in incidents if one["double_run"]]
     assert len(twice) == (main_site != "stays off")
     (failover,) = [one for one in incidents if one["groups"]]
-    assert failover["cause"].startswith("n1 is down")
+    assert failover["cause"].startswith("n1 is down" if main_site == "never stopped" else "n3 lost quorum")
     assert failover["groups"][0]["double_runs"] == [one["double_run"] for one in twice]
     for incident in twice:
         assert incident["double_run"]["nodes"] == ["n1", "n3"] and 10 < incident["lasted_s"] < 70

@@ -100,7 +100,12 @@ def test_node_that_was_only_cut_off_withdraws_its_downtime(tmp_path):
         cluster.cut_wan()
         await sleep(10)
         (incident,) = await list_incidents(remote)
-        assert incident["headline"] == "n3 has no quorum; db, web are down, unless other nodes have quorum"
+        assert incident["headline"].split("; ") == [
+            "site east does not answer",
+            "n3 has no quorum without n1, n2, w1",
+            "db, web are down, unless other nodes have quorum",
+        ]
+        assert "site takeover" in incident["todo"][-1]
         (visible,) = queries.incidents(remote.paths.var, 9, visible=["db"])["incidents"]
         assert "web" not in str(visible)
         cluster.heal()

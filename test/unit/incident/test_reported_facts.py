@@ -86,6 +86,7 @@ def test_new_leader_does_not_announce_a_start_that_it_has_missed(tmp_path, leave
         await cluster.until(lambda: cluster.is_online("web", "n1"), 120)
         await sleep(5)
         assert {one["node"] for one in cluster["n1"].entries[logged:] if one["code"] == "GROUP-BACK"} == {"n1"}
+        assert not (await list_incidents(cluster["n1"]))[-1]["late"]
 
     run(tmp_path, scene, SHAPES["two nodes and a witness"])
 

@@ -160,7 +160,7 @@ def test_a_standby_that_was_cut_off_closes_its_incident_and_lengthens_no_other(c
     closed, lost, moved = cluster.incidents(planned=True)
     assert (closed["id"], closed["headline"], closed["lasted_s"]) == (opened["id"], "n3 had lost quorum", 61.5)
     assert (lost["headline"], moved["groups"][0]["away_s"]) == ("n3 is back", 1.5)
-    assert (closed["lasted"], lost["lasted"]) == ("61 s", "-")
+    assert (closed["lasted"], lost["lasted"]) == ("62 s", "-")
 
 
 def test_groups_are_down_from_the_loss_of_quorum(cluster):

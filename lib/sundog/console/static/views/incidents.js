@@ -20,7 +20,7 @@ const formatDowntime = (seconds, outcomes) => (seconds && outcomes.some((outcome
 
 function stateLabel(item) {
   if (item.double_run) return "critical";
-  if (!item.ended) return "open";
+  if (item.open ?? !item.ended) return "open";
   return item.asked ? "planned" : "over";
 }
 

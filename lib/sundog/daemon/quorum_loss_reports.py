@@ -11,6 +11,7 @@ from sundog.daemon.cluster_history import HistoryRecorder
 from sundog.daemon.status.quorum import QuorumContext, explain_missing_votes, list_missing_votes
 from sundog.daemon.status.silent_nodes import SILENT_FRACTION
 from sundog.daemon.timestamps.boot_contacts import BootContacts
+from sundog.health.core_evidence import heard_nodes
 from sundog.journal.writer import make_entry
 from sundog.messages import msg
 
@@ -52,7 +53,14 @@ class QuorumLossReporter:
         self._reported_votes.update(missing)
         self._reported_groups.update(owners)
         text = msg("{node} lost quorum: {reason}", node=daemon.name, reason=explain_missing_votes(daemon, within_s))
-        entry = make_entry("QUORUM-LOST", "error", text, "", daemon.name, {"missing_votes": missing, "owners": owners})
+        heard = set(heard_nodes(daemon.node, now)).difference(missing) | {daemon.name}
+        sites = [
+            site
+            for site, nodes in daemon.cluster.sites.items()
+            if set(nodes) & set(missing) and heard.isdisjoint(nodes)
+        ]
+        fields = {"missing_votes": missing, "silent_sites": sites, "owners": owners}
+        entry = make_entry("QUORUM-LOST", "error", text, "", daemon.name, fields)
         entry.update(
             silent_s=round(leaderless_s, 3), wait_s=ledger.wait_s(timing), unseen=int(not self._has_had_leader)
         )
@@ -63,7 +71,8 @@ class QuorumLossReporter:
         ledger = self._daemon.node.ledger
         member = ledger.members.get(self._daemon.name)
         is_member = member is not None and member.joined
-        return is_member and ledger.format >= formats.FIFTH and not cluster_stop.is_stopped(ledger)
+        is_planned = self._daemon.is_shutting_down or cluster_stop.is_stopped(ledger)
+        return is_member and ledger.format >= formats.FIFTH and not is_planned
 
     def _has_stopped(self, entry: GroupEntry, now: float) -> bool:
         """Return whether the group's owner has rebooted, or is silent after the end of every lease."""
