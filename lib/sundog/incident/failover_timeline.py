@@ -242,7 +242,7 @@ def _with_outage(move: GroupMove, outage: Outage) -> GroupMove:
     began = timestamps.parse_timestamp(outage.began)
     lacks_beginning = move.source and move.source == outage.source and phases[0].kind == STARTED
     # The time of day may have been set meanwhile, but the downtime is from a monotonic clock.
-    if lacks_beginning and not outage.is_lower_bound and 0 < round(phases[0].begin - began, 2) <= outage.downtime_s:
+    if lacks_beginning and 0 < round(phases[0].begin - began, 2) <= outage.downtime_s:
         phases = (
             TimelinePhase(NOTICED, msg("no service on {source}", source=move.source), began, phases[0].begin),
             *phases,

@@ -5,9 +5,11 @@ from asyncio import sleep
 import pytest
 
 from sundog.incident.timestamps import parse_timestamp
+from sundog.kinds import Unavailability
+from sundog.monitord.health_state import GOOD, ProbeResult
 from unit.daemon.reachability.test_cut_off_owner import SITES
 from unit.incident.test_lost_quorum import list_incidents
-from unit.incident.test_outages import BROKEN, run
+from unit.incident.test_outages import BROKEN, expect_outage, run
 from virtual.cluster import run_cluster
 from virtual.shapes import SHAPES
 from virtual.two_sites import run_on_sites
@@ -113,5 +115,20 @@ def test_downtime_of_several_outages_is_called_a_sum(tmp_path):
             await sleep(6)
         (incident,) = await list_incidents(cluster["n2"])
         assert incident["groups"][0]["outages"] == 2 and "the sum of 2 separate outages" in incident["text"]
+
+    run(tmp_path, scene)
+
+
+def test_outage_that_restarts_nothing_is_an_incident_with_the_diagnosis(tmp_path):
+    async def scene(cluster):
+        owner = cluster["n1"]
+        finding = Unavailability("no-commit", "the server completes no commit")
+        owner.check_results["web.page"] = ProbeResult(GOOD, finding.detail, unavailable=finding)
+        await sleep(20)
+        (incident,) = await list_incidents(cluster["n2"])
+        assert incident["open"] and finding.detail in incident["cause"]
+        owner.check_results.clear()
+        await expect_outage(cluster, 20, 3)
+        assert "RESTARTING" not in owner.codes()
 
     run(tmp_path, scene)
