@@ -53,7 +53,9 @@ def _describe(group: str, explanation: GroupExplanation) -> list[str]:
     """Return the lines above the table of nodes."""
     busy = explanation.get("doing") or explanation.get("waits_for_groups") or explanation.get("waits_for")
     moving = formatting.describe_progress(explanation["group"], explanation) if busy else ""
-    lines = [line for line in (_describe_state(explanation), moving, explanation.get("waits")) if line]
+    has_no_quorum = "service" in explanation and explanation["service"]["code"] == "no-quorum"
+    waits = "" if has_no_quorum else explanation.get("waits")  # the first line has the missing votes
+    lines = [line for line in (_describe_state(explanation), moving, waits) if line]
     shown = "".join(lines) + (explanation["why"] or "")
     lines += [
         formatting.printable(stray["text"]) for stray in explanation.get("strays") or () if stray["text"] not in shown
@@ -68,6 +70,14 @@ def _describe(group: str, explanation: GroupExplanation) -> list[str]:
 def _describe_state(explanation: GroupExplanation) -> str:
     group = explanation["group"]
     state = explanation["state"]
+    service = explanation.get("service")
+    if service is not None and service["state"] == "unknown":
+        cause = formatting.describe_service_cause(service)
+        return msg("the state of {group} is unknown: {reason}", group=group, reason=cause)
+    if service is not None and state == "online" and service["state"] != "serving":
+        label = msg("being verified") if service["label"] == "verifying" else word(service["label"])
+        head = msg("{group} is {state} on {node}", group=group, state=label, node=explanation["owner"])
+        return head + ": " + formatting.describe_service_cause(service)
     text = msg("{group} is {state}", group=group, state=word(state))
     if explanation.get("owner") and state != "offline":
         text = msg("{group} is {state} on {node}", group=group, state=word(state), node=explanation["owner"])
@@ -81,7 +91,7 @@ def _describe_state(explanation: GroupExplanation) -> str:
 
 
 def _describe_recovery(group: str, explanation: GroupExplanation) -> Iterator[str]:
-    if "local_failure" in explanation:
+    if "local_failure" in explanation and "service" not in explanation:
         yield explanation["local_failure"]
     for suspension in explanation.get("suspensions", ()):
         yield msg(

@@ -182,7 +182,12 @@ def find_upgrade_blockers(status: ClusterStatus, before: ClusterStatus) -> list[
 
 
 def _is_serving(group: Optional[GroupStatus]) -> bool:
-    return group is not None and is_online(group) and cause_of(group)["code"] != cause_codes.UNHEALTHY
+    """Return whether the group runs and is not known to fail. An owner of release 0.1.0 can report no more."""
+    if group is None or not is_online(group):
+        return False
+    if "service" in group:
+        return group["serving"] is not False
+    return cause_of(group)["code"] != cause_codes.UNHEALTHY
 
 
 def _require_ready(status: ClusterStatus, order: Sequence[str]) -> None:

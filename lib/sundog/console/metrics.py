@@ -45,6 +45,10 @@ METRICS = {
     ),
     "group_online": ("group", "1 if the group is online, its owner is up, and the cluster has quorum"),
     "group_serving": ("group", "1 if the group is known to provide its service, 0 if it does not or this is unknown"),
+    "group_service_state": (
+        "group state",
+        "Always 1, with the state as a label: serving, unverified, interrupted, failed, stopped or unknown",
+    ),
     "group_ill": ("group", "1 if the group is online but unhealthy"),
     "group_wanted": ("group", "1 if the group's desired state is online"),
     "group_state": ("group state node", "Always 1, with the group's current state and node as labels"),
@@ -228,6 +232,8 @@ def _status_samples(status: Answer) -> Samples:
         yield "group_ill", name in unhealthy, name
         if "serving" in group and not is_in_doubt:
             yield "group_serving", bool(group["serving"]), name
+        if "service" in group:
+            yield "group_service_state", 1, name, group["service"]["state"]
         yield "group_wanted", group["wanted"] == "online", name
         for node in _active_nodes(group):
             yield "group_state", 1, name, group["state"], node
@@ -349,7 +355,8 @@ def _quorum_samples(reply: Answer, status: Answer) -> Samples:
 def _monitor_samples(rows: list[Answer], status: Answer) -> Samples:
     for monitor in (row for row in rows if row["node"]):
         labels = monitor["group"], monitor["monitor"], monitor["node"]
-        yield "monitor_good", {"good": 1, "bad": 0}.get(monitor["state"]), *labels
+        state = "bad" if "unavailable" in monitor else monitor["state"]
+        yield "monitor_good", {"good": 1, "bad": 0}.get(state), *labels
         yield "monitor_age_seconds", monitor.get("age_s"), *labels
         yield "monitor_duration_seconds", monitor.get("took_s"), *labels
         yield "monitor_limit_seconds", monitor.get("within_s"), *labels

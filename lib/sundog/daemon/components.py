@@ -10,7 +10,7 @@ from typing import Callable, Mapping, Optional
 
 from sundog.alertd.status_report import LatestReport
 from sundog.config.model import Cluster
-from sundog.control.replies.groups import GroupExplanation
+from sundog.control.replies.groups import GroupExplanation, ServiceStatus
 from sundog.control.replies.quorum import LinkMatrix, QuorumStatus
 from sundog.control.replies.replicas import ReplicaInfo
 from sundog.control.replies.status import ClusterStatus
@@ -77,6 +77,7 @@ from sundog.daemon.timestamps.group_state_times import GroupTimestamps
 from sundog.daemon.timestamps.node_state_times import NodeTimestamps
 from sundog.daemon.vote_store import VoteStore
 from sundog.errors import SundogError
+from sundog.health.assessment import Assessment
 from sundog.incident import cluster_clock
 from sundog.journal.audit_journal import AuditedJournal
 from sundog.json_types import Answer
@@ -292,6 +293,12 @@ class Daemon(LocalNode):
     async def record_devices(self, group: str, unit_name: str) -> None:
         """If the unit is a pool with redundancy, update the ledger's record of its current devices."""
         await self.pools.record_now(group, self.execution.find_unit(unit_name))
+
+    def assess_health(self) -> Assessment:
+        return self.board.assess()
+
+    def describe_service(self, group: str) -> ServiceStatus:
+        return self.board.services.describe(group, self.loop.time())
 
     def status(self) -> ClusterStatus:
         return build_full_status(self)

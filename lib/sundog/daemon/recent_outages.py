@@ -83,6 +83,14 @@ class RecentOutages:
         outage = self.find_latest(group)
         return None if outage is None or outage.ended else outage
 
+    def find_last_evidence(self, group: str, owner: str) -> Optional[float]:
+        """Return when the group's ledger entry last changed or its owner was last heard, in seconds since 1970."""
+        changes = (one for one in self._of_groups.get(group, ()) if one["code"].startswith("GROUP-"))
+        contacts = (one for one in self._of_nodes if owner in one.get("heard", ()))
+        times = [parse_timestamp(one["time"]) for one in changes]
+        times += [parse_timestamp(one["time"]) - one["heard"][owner] for one in contacts]
+        return max(times, default=None)
+
     def find_latest(self, group: str) -> Optional[Outage]:
         if group not in self._latest:
             self._fold(group)

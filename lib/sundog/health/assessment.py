@@ -4,7 +4,7 @@ from typing import Iterator, NamedTuple
 
 from sundog.core.lead import cluster_stop
 from sundog.core.ledger import maintenance, timeouts
-from sundog.health import group_problems, redundancy, replica_problems, unfenced_vms
+from sundog.health import group_problems, redundancy, replica_problems, service_state, unfenced_vms
 from sundog.health.evidence import Evidence
 from sundog.health.problem import Problem, join_names, sort_worst_first
 from sundog.messages import msg
@@ -38,6 +38,8 @@ def assess_health(evidence: Evidence) -> list[Problem]:
     if evidence.has_quorum:
         problems += group_problems.find_group_problems(evidence)
         problems += replica_problems.find_pauses(evidence)
+    else:
+        problems += group_problems.find_lost_groups(evidence)
     return sort_worst_first([*problems, *redundancy.find_redundancy_problems(evidence)])
 
 
@@ -54,7 +56,6 @@ def _cluster_problems(evidence: Evidence) -> Iterator[Problem]:
             planned=True,
         )
     if not evidence.has_quorum:
-        detail = evidence.waits or msg("no leader is elected")
         remedy = msg("bring back the missing nodes or quorum devices; see 'sundog quorum status' on each node")
         if len(evidence.cluster.sites) > 1:
             remedy += "; " + msg("if a site is lost, see 'sundog site takeover --help'")
@@ -62,7 +63,7 @@ def _cluster_problems(evidence: Evidence) -> Iterator[Problem]:
             "no-quorum",
             name,
             None,
-            msg("no quorum: {detail}", detail=detail),
+            service_state.describe_lost_quorum(evidence),
             remedy,
             planned=is_stopped,
         )

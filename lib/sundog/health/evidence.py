@@ -4,6 +4,7 @@ from typing import Any, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.config.hypervisors import VirtualMachine
 from sundog.config.model import Cluster
+from sundog.core.group.service_verdict import Verdict
 from sundog.core.ledger.ledger import Ledger
 from sundog.health.problem import Problem
 from sundog.units import HostServiceProblem
@@ -54,6 +55,7 @@ class NodeReport(NamedTuple):
     running_drill: str = ""  # the group
     restarts: Mapping[str, Mapping[str, int]] = {}  # group -> resource -> restarts within its restart window
     awaited_services: Mapping[str, tuple[HostServiceProblem, ...]] = {}  # by starting group
+    verdicts: Optional[Mapping[str, Verdict]] = None  # by group; None if an earlier release wrote or forwarded it
 
 
 class ClusterView(NamedTuple):

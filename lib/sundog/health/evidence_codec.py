@@ -3,8 +3,10 @@
 Readers ignore fields of later versions.
 """
 
-from typing import Any, Mapping
+from typing import Any, Mapping, Optional
 
+from sundog.core.cause import codes
+from sundog.core.group.service_verdict import Verdict
 from sundog.health.evidence import ClusterView, DrillResult, FenceTest, NodeReport
 from sundog.health.problem import Key, Problem
 from sundog.health.problem_codes import PROBLEM_TYPES
@@ -15,8 +17,17 @@ from sundog.units import HostServiceProblem
 MALFORMED = (AttributeError, IndexError, KeyError, OverflowError, TypeError, ValueError)
 
 
+def write_report(report: NodeReport) -> dict[str, Any]:
+    plain = report._asdict()
+    if report.verdicts is not None:
+        plain["verdicts"] = {
+            group: [one.state, one.cause.as_json(), one.epoch, one.since] for group, one in report.verdicts.items()
+        }
+    return plain
+
+
 def read_report(plain: Mapping[str, Any]) -> NodeReport:
-    """Reverse `NodeReport._asdict`."""
+    """Reverse `write_report`."""
     return NodeReport(
         problems=tuple(_read_problem(one) for one in plain["problems"]),
         reached=tuple(map(str, plain["reached"])),
@@ -40,7 +51,17 @@ def read_report(plain: Mapping[str, Any]) -> NodeReport:
             str(group): {str(resource): int(count) for resource, count in counts.items()}
             for group, counts in plain.get("restarts", {}).items()
         },
+        verdicts=_read_verdicts(plain.get("verdicts")),
     )
+
+
+def _read_verdicts(plain: Optional[Mapping[str, Any]]) -> Optional[dict[str, Verdict]]:
+    if plain is None:
+        return None
+    return {
+        str(group): Verdict(str(row[0]), codes.from_json(row[1]), int(row[2]), float(row[3]))
+        for group, row in plain.items()
+    }
 
 
 def read_drill_results(plain: Mapping[str, Any]) -> dict[str, DrillResult]:

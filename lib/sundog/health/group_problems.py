@@ -1,86 +1,52 @@
-"""Finds the problems of groups in the ledger: outages, broken placement rules and recorded failures."""
+"""Finds the problems of groups: outages, broken placement rules and recorded failures."""
 
 from typing import Collection, Iterator, Mapping, Optional, Sequence
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.cause.state_words import describe_group_state
-from sundog.core.group import dependencies
+from sundog.core.group.service_verdict import FAILED, INTERRUPTED, SERVING
 from sundog.core.ledger import maintenance
-from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, GroupEntry, Ledger
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, GroupEntry
 from sundog.core.placement import manual_standbys
 from sundog.core.placement.constraints import violated_constraint
 from sundog.core.placement.node_load import LoadIndex
+from sundog.health import service_state
 from sundog.health.evidence import Evidence
 from sundog.health.problem import Problem, join_names
+from sundog.health.service_state import ServiceState, is_owner_down
 from sundog.messages import msg
 
+#: An owner reports these problems only for nodes of earlier releases.
+_VERDICT_PROBLEMS = ("group-down", "group-unhealthy", "group-in-transition")
 #: An owner's report of these problems is valid only while the group is online on that node.
-_ONLINE_GROUP_PROBLEMS = (
-    "group-down",
-    "group-unhealthy",
-    "group-in-transition",
-    "check-failed",
-    "check-warning",
-    "check-unknown",
-)
-_PROBLEMS_HIDING_CHECKS = ("monitord-down", "monitord-hung", "report-missing", "node-detached")
-_PLANNED = codes.PLANNED | {codes.NONE, codes.FIRST_START, codes.CLUSTER_STARTED, codes.FAILBACK}
+_CHECK_PROBLEMS = ("check-failed", "check-warning", "check-unknown")
 
 
 def is_current(problem: Problem, evidence: Evidence) -> bool:
-    """Return whether a problem from a node's report still matches the ledger, which may be newer than the report."""
-    if problem.group is None or problem.code not in _ONLINE_GROUP_PROBLEMS:
-        return True
+    """Return whether a problem from a node's report counts. The ledger may be newer than the report."""
+    if problem.group is None or problem.code not in _CHECK_PROBLEMS:
+        return problem.code not in _VERDICT_PROBLEMS
     entry = evidence.ledger.groups.get(problem.group, NEW_ENTRY)
-    if problem.code == "group-unhealthy" and _awaits_dependency(problem.group, entry, evidence):
-        return False  # the problem from the ledger also names the other group
     return entry.state == ONLINE and entry.owner == problem.node
 
 
-def _awaits_dependency(name: str, entry: GroupEntry, evidence: Evidence) -> bool:
-    groups = evidence.cluster.groups
-    return (
-        evidence.has_quorum
-        and entry.is_unhealthy
-        and name in groups
-        and maintenance.find_suspension(evidence.ledger.maintenance, name) is None
-        and dependencies.find_awaited(groups[name], evidence.ledger, groups, bool(entry.cause.monitor)) is not None
-    )
-
-
-def is_owner_down(entry: GroupEntry, evidence: Evidence) -> bool:
-    """Return whether the ledger assigns the group to a node that is down.
-
-    The assignment stays until that node is fenced, or until a timeout that was lengthened by a multiplier ends.
-    """
-    if entry.state == OFFLINE or entry.owner is None:
-        return False
-    return not evidence.is_up(entry.owner) and not evidence.ledger.is_detached(entry.owner, entry.boot_id)
-
-
 def availability_by_group(evidence: Evidence, known_problems: Sequence[Problem]) -> dict[str, Optional[bool]]:
-    """Return for each group whether it is available, or None if the evidence is missing or old."""
-    interrupted = {
-        problem.group for problem in known_problems if problem.code in ("group-unhealthy", "group-in-transition")
+    """Return `serving` for each group. Kept for programs of earlier releases; `known_problems` is ignored."""
+    return {
+        name: service_state.is_serving(service_state.read_service(name, evidence).state)
+        for name in evidence.cluster.groups
     }
-    unchecked = {
-        problem.group
-        for problem in known_problems
-        if problem.code == "check-unknown" or (problem.code == "check-failed" and problem.planned)  # it is suspended
-    }
-    unchecked_nodes = {problem.node for problem in known_problems if problem.code in _PROBLEMS_HIDING_CHECKS}
-    is_incomplete = any(problem.code == "health-failed" for problem in known_problems)
-    states: dict[str, Optional[bool]] = {}
-    for name in evidence.cluster.groups:
-        entry = evidence.ledger.groups.get(name, NEW_ENTRY)
-        if not evidence.has_quorum:
-            states[name] = None
-        elif entry.state != ONLINE or name in interrupted or is_owner_down(entry, evidence):
-            states[name] = False
-        else:
-            states[name] = None if is_incomplete or name in unchecked or entry.owner in unchecked_nodes else True
-    return states
+
+
+def find_unreported_outages(
+    evidence: Evidence, failed_checks: Mapping[str, Collection[str]], known: Sequence[Problem]
+) -> Iterator[Problem]:
+    """Yield the problems `group-unhealthy` of these groups that are not known. Kept for programs of 0.3.0."""
+    keys = {problem.key for problem in known}
+    for problem in find_group_problems(evidence) if evidence.has_quorum else ():
+        if problem.code == "group-unhealthy" and problem.name in failed_checks and problem.key not in keys:
+            yield problem
 
 
 def find_group_problems(evidence: Evidence) -> Iterator[Problem]:
@@ -88,34 +54,54 @@ def find_group_problems(evidence: Evidence) -> Iterator[Problem]:
     load = LoadIndex(evidence.cluster).update(evidence.ledger.groups)
     for name, group in evidence.cluster.groups.items():
         entry = evidence.ledger.groups.get(name, NEW_ENTRY)
-        outage = _find_outage(name, entry, evidence)
+        service = service_state.read_with_quorum(name, evidence)
+        outage = None if service.state == SERVING else _describe_outage(name, entry, service, evidence)
         if outage is not None:
             yield outage
         yield from _placement_problems(group, entry, evidence, load)
-        yield from _recorded_problems(name, entry)
+        yield from _recorded_problems(name, entry, service)
 
 
-def find_unreported_outages(
-    evidence: Evidence, failed_checks: Mapping[str, Collection[str]], known: Sequence[Problem]
-) -> Iterator[Problem]:
-    """Yield the open outages that the reports lack. A new owner's report arrives after the ledger has it online."""
-    records = evidence.ledger.maintenance
-    for name, checks in failed_checks.items() if evidence.has_quorum else ():
-        entry = evidence.ledger.groups.get(name, NEW_ENTRY)
-        is_suspended = maintenance.find_suspension(records, name) or maintenance.suspended_parts(records, name)
-        is_known = entry.is_unhealthy or any((one.code, one.group) == ("group-unhealthy", name) for one in known)
-        if entry.state == ONLINE and not (is_suspended or is_known):
-            reason = msg("health check {check} has not passed since it failed", check=min(checks))
-            message = msg(
-                "group {group} is unhealthy on {owner}: {reason}", group=name, owner=entry.owner, reason=reason
-            )
-            yield Problem(
-                "group-unhealthy", name, entry.owner, message, msg("see 'sundog explain {group}'", group=name), name
-            )
+def find_lost_groups(evidence: Evidence) -> Iterator[Problem]:
+    """Yield the groups whose owners have rebooted. Nothing else is certain about a group without quorum."""
+    for name in evidence.cluster.groups:
+        if service_state.has_owner_rebooted(name, evidence):
+            yield _describe_reboot(name, evidence.ledger.groups[name].owner or "")
 
 
-def _find_outage(name: str, entry: GroupEntry, evidence: Evidence) -> Optional[Problem]:
-    """Return the problem of a group that should be available and is not."""
+def _describe_reboot(name: str, owner: str) -> Problem:
+    message = msg("group {name} is down on {node}, which has rebooted", name=name, node=owner)
+    return Problem("group-down", name, owner, message, msg("see 'sundog explain {group}'", group=name), name)
+
+
+def describe_online_group(name: str, owner: str, service: ServiceState) -> Optional[Problem]:
+    """Return the problem of a group that the ledger has online.
+
+    A missing report, a check without a result and a suspension are problems of their own, so they add none here.
+    """
+    explain = msg("see 'sundog explain {group}'", group=name)
+    fields = {"group": name, "node": owner, "reason": service.reason}
+    if service.code == codes.NODE_REBOOTED:
+        return _describe_reboot(name, owner)
+    if service.state == FAILED:
+        code = "group-unhealthy"
+        template = msg("group {group} is unhealthy on {node}: {reason}")
+    elif service.state == INTERRUPTED:
+        code = "group-in-transition"
+        template = msg("group {group} is interrupted on {node}: {reason}")
+    elif service.label == service_state.VERIFYING:
+        code = "group-in-transition"
+        template = msg("group {group} is not verified on {node} yet: {reason}")
+    else:
+        return None
+    # The reason from an earlier release is a whole message.
+    message = service.reason if service.code == codes.OTHER else template.format(**fields)
+    remedy = explain if service.state == FAILED else msg("if this lasts, {explain}", explain=explain)
+    return Problem(code, name, owner, message, remedy, name, service.is_planned)
+
+
+def _describe_outage(name: str, entry: GroupEntry, service: ServiceState, evidence: Evidence) -> Optional[Problem]:
+    """Return the problem of a group that is not known to serve."""
     owner = entry.owner
     explain = msg("see 'sundog explain {group}'", group=name)
     if is_owner_down(entry, evidence):
@@ -145,18 +131,9 @@ def _find_outage(name: str, entry: GroupEntry, evidence: Evidence) -> Optional[P
             name,
         )
     if entry.state == ONLINE:
-        if not entry.is_unhealthy or maintenance.find_suspension(evidence.ledger.maintenance, name) is not None:
-            return None
-        return Problem(
-            "group-unhealthy",
-            name,
-            owner,
-            msg("group {group} is unhealthy: {reason}", group=name, reason=entry.reason),
-            explain,
-            name,
-        )
+        return describe_online_group(name, owner or "", service)
     if entry.wanted != ONLINE and not entry.restarter:
-        return _find_offline_problem(name, entry)
+        return _find_offline_problem(name, entry, service)
     node = None if entry.state == OFFLINE else owner
     state = (
         msg("{state} on {node}", state=describe_group_state(entry.state), node=node)
@@ -167,9 +144,9 @@ def _find_outage(name: str, entry: GroupEntry, evidence: Evidence) -> Optional[P
         "group {group} is {state}: {reason}",
         group=name,
         state=state,
-        reason=entry.reason or msg("it has not been started yet"),
+        reason=service.reason,
     )
-    if _is_planned(entry, evidence.ledger):
+    if service.is_planned:
         return Problem(
             "group-in-transition",
             name,
@@ -194,25 +171,17 @@ def _find_outage(name: str, entry: GroupEntry, evidence: Evidence) -> Optional[P
     return Problem("group-recovering", name, None, message, msg("if this lasts, {explain}", explain=explain), name)
 
 
-def _find_offline_problem(name: str, entry: GroupEntry) -> Optional[Problem]:
+def _find_offline_problem(name: str, entry: GroupEntry, service: ServiceState) -> Optional[Problem]:
     """Return a problem if the cluster keeps the group offline. A group that an operator took offline has none."""
     message = msg(
         "group {group} is {state}: {reason}", group=name, state=describe_group_state(entry.state), reason=entry.reason
     )
     remedy = msg("run 'sundog group online {name}'", name=name)
-    if entry.cause.code in (codes.FINAL_STOP, codes.SPLIT_BRAIN):
+    if service.state == FAILED:
         return Problem("group-down", name, None, message, msg("remove the cause, then {remedy}", remedy=remedy), name)
     if entry.cause.code == codes.MANUAL_START:
         return Problem("group-needs-start", name, None, message, remedy, name, planned=entry.epoch == 0)
     return None
-
-
-def _is_planned(entry: GroupEntry, ledger: Ledger) -> bool:
-    """Return whether a group is down for planned work. A group that only follows another is treated like that group."""
-    if entry.cause.code in (codes.DEPENDENCY_OFFLINE, codes.FOLLOWS_PARTNER):
-        other = ledger.groups.get(entry.cause.group, NEW_ENTRY)
-        return other.state == ONLINE or other.cause.code in _PLANNED
-    return entry.graceful or entry.cause.code in _PLANNED
 
 
 def _placement_problems(group: Group, entry: GroupEntry, evidence: Evidence, load: LoadIndex) -> Iterator[Problem]:
@@ -242,11 +211,13 @@ def _placement_problems(group: Group, entry: GroupEntry, evidence: Evidence, loa
         )
 
 
-def _recorded_problems(name: str, entry: GroupEntry) -> Iterator[Problem]:
-    if entry.failures:
-        nodes = [failure.node for failure in entry.failures]
-        last = entry.failures[-1]
-        count = sum(failure.count for failure in entry.failures)
+def _recorded_problems(name: str, entry: GroupEntry, service: ServiceState) -> Iterator[Problem]:
+    # A failure on the node where the group serves again keeps it off no node.
+    failures = [one for one in entry.failures if service.state != SERVING or one.node != entry.owner]
+    if failures:
+        nodes = [failure.node for failure in failures]
+        last = failures[-1]
+        count = sum(failure.count for failure in failures)
         template = (
             msg("group {group} failed on {nodes} {count} times: {reason}")
             if count > len(nodes)

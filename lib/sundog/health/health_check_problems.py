@@ -4,9 +4,15 @@ from typing import Any, Iterator, Mapping, Optional, Sequence, Union
 
 from sundog import kinds
 from sundog.config.model import Cluster, Group, Monitor, Resource
+from sundog.core.cause import codes
+from sundog.core.cause.codes import Cause
+from sundog.core.group.service_verdict import CheckEvidence, ServiceAssessment, Stoppage, Verdict, assess_service
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import Ledger
+from sundog.core.messages.check_result import BAD, CheckResult
+from sundog.health.group_problems import describe_online_group
 from sundog.health.problem import Problem
+from sundog.health.service_state import read_verdict
 from sundog.messages import join, msg
 
 Row = Mapping[str, Any]
@@ -26,30 +32,35 @@ def find_group_check_problems(
     online_s: float,
     outage: str = "",
 ) -> Iterator[Problem]:
-    """Yield the problems of a group that has been online on `node` for `online_s` seconds.
-
-    `states` has the SMF states of its resources, and `rows` the check results by resource or monitor. `outage`
-    says what an unplanned outage of the group waits for.
-    """
-    frozen = maintenance.suspended_parts(ledger.maintenance, group.name)
-    is_suspended = maintenance.find_suspension(ledger.maintenance, group.name) is not None
-    not_online = {
-        name: state for name, state in states.items() if state != "online" and name not in frozen and not is_suspended
-    }
-    failures = [
-        msg("resource {name} is in the state {state}", name=name, state=state)
-        for name, state in not_online.items()
-        if state in _STOPPED_STATES
+    """Yield the problems that follow from these SMF states and results. Kept for programs of earlier releases."""
+    stoppages = [Stoppage(Cause(codes.RESOURCE_FAILED, detail=outage))] if outage else []
+    for name, state in states.items():
+        if state != "online":
+            code = codes.RESOURCE_FAILED if state in _STOPPED_STATES else codes.RESOURCE_IN_TRANSITION
+            stoppages.append(Stoppage(Cause(code, resource=name, detail=state), _is_paused(group, name, ledger)))
+    failed = [
+        CheckEvidence(name, result=CheckResult(BAD, row["said"]), is_confirmed_bad=True)
+        for name, row in rows.items()
+        if row["state"] == BAD and row.get("acts", True) and not _is_paused(group, name, ledger)
     ]
+    found = assess_service(ServiceAssessment(), stoppages, failed)
+    yield from find_result_problems(group, node, ledger, rows, online_s)
+    problem = describe_online_group(group.name, node, read_verdict(Verdict(found.state, found.cause, 0, 0.0)))
+    if problem is not None:
+        yield problem
+
+
+def find_result_problems(
+    group: Group, node: str, ledger: Ledger, rows: Mapping[str, Row], online_s: float
+) -> Iterator[Problem]:
+    """Yield the problems of single checks, for a group that has been online on `node` for `online_s` seconds."""
     checks: list[Union[Resource, Monitor]] = [*group.resources, *group.monitors]
     for check in (one for one in checks if one.name in rows):
         row = rows[check.name]
         name = f"{group.name}.{check.name}"
-        is_paused = is_suspended or check.name in frozen or getattr(check, "resource", "") in frozen
-        if row["state"] == "bad" and row.get("acts", True) and not is_paused:
-            reason = row["said"] or msg("no reason given")
-            failures.append(msg("health check {check} failed: {reason}", check=check.name, reason=reason))
-            continue
+        is_paused = _is_paused(group, check.name, ledger)
+        if (row["state"] == BAD or row.get("unavailable")) and row.get("acts", True) and not is_paused:
+            continue  # the group's verdict has this failure
         is_starting = online_s < (check.start_wait_s if isinstance(check, Monitor) else check.startup_timeout_s)
         remedy = (
             msg("run 'sundog monitor test {name}'", name=name)
@@ -60,34 +71,16 @@ def find_group_check_problems(
         if problem is not None:
             is_planned = is_paused or (is_starting and problem.code == "check-unknown")
             yield problem._replace(group=group.name, planned=is_planned)
-    if failures or outage:
-        yield Problem(
-            "group-unhealthy",
-            group.name,
-            node,
-            msg(
-                "group {group} is unhealthy on {node}: {failures}",
-                group=group.name,
-                node=node,
-                failures=join(", ", failures) or outage,
-            ),
-            msg("see 'sundog explain {group}'", group=group.name),
-            group.name,
-        )
-    elif not_online:
-        yield Problem(
-            "group-in-transition",
-            group.name,
-            node,
-            msg(
-                "the service manager is restarting {not_online} of group {group} on {node}",
-                not_online=", ".join(not_online),
-                group=group.name,
-                node=node,
-            ),
-            msg("if this lasts, see 'sundog explain {group}'", group=group.name),
-            group.name,
-        )
+
+
+def _is_paused(group: Group, name: str, ledger: Ledger) -> bool:
+    """Return whether a resource or monitor is suspended: by itself, with its resource or with the group."""
+    records = ledger.maintenance
+    if not records:
+        return False
+    names = {name, *(monitor.resource for monitor in group.monitors if monitor.name == name)}
+    is_suspended = maintenance.find_suspension(records, group.name) is not None
+    return is_suspended or not names.isdisjoint(maintenance.suspended_parts(records, group.name))
 
 
 def find_host_monitor_problems(

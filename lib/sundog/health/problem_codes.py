@@ -133,7 +133,10 @@ PROBLEM_TYPES: dict[str, ProblemType] = {
     "group-misplaced": ProblemType(WARNING, "group", 600, "a running group breaks a placement rule"),
     "group-on-drained-node": ProblemType(WARNING, "group", 0, "a group still runs on a drained node"),
     "group-in-transition": ProblemType(
-        WARNING, "group", 120, "a planned start, restart or switchover is in progress, or a restart by SMF"
+        WARNING,
+        "group",
+        120,
+        "a planned start, restart or switchover is in progress or not verified yet, or a restart by SMF",
     ),
     "replica-paused": ProblemType(WARNING, "group", 0, "an operator has paused replication"),
     "maintenance": ProblemType(

@@ -7,6 +7,9 @@ from typing import Iterable, Mapping, NamedTuple
 
 from sundog.health.problem import Key
 
+#: One outage passes through several of these problems and nodes while the group is retried.
+_OUTAGE_CODES = ("group-owner-down", "group-down", "group-stop-failed", "group-unhealthy", "group-recovering")
+
 
 class Onset(NamedTuple):
     at: float  # on this node's monotonic clock
@@ -21,8 +24,20 @@ class Onsets:
         """Record the current problems, and forget the others unless the evidence is incomplete, as during
         an election.
         """
-        present = {key: self.by_key.get(key, now) for key in keys}
+        earliest: dict[Key, Onset] = {}
+        for key, onset in self.by_key.items():
+            trouble = _identify_trouble(key)
+            earliest[trouble] = min(onset, earliest.get(trouble, onset))
+        present = {key: self.by_key.get(key) or earliest.get(_identify_trouble(key), now) for key in keys}
         self.by_key = present if is_complete else {**self.by_key, **present}
 
     def adopt(self, onsets: Mapping[Key, Onset]) -> None:
         self.by_key.update(onsets)
+
+
+def _identify_trouble(key: Key) -> Key:
+    """Return the same key for all problems that continue one another."""
+    code, name, _ = key
+    if code in _OUTAGE_CODES:
+        return "group-down", name, ""
+    return (code, name, "") if code == "failure-recorded" else key

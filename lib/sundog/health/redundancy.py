@@ -6,7 +6,7 @@ from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
 from sundog.core.placement.group_placement import expected_standbys
 from sundog.core.vote import voters
-from sundog.health import group_problems, replica_problems
+from sundog.health import replica_problems, service_state
 from sundog.health.evidence import (
     DISTRUSTED,
     NOT_ADMITTED,
@@ -196,7 +196,7 @@ def _standby_problems(evidence: Evidence, view: ClusterView) -> Iterator[Problem
     for name, reasons in view.no_standby.items():
         group = evidence.cluster.groups.get(name)
         entry = evidence.ledger.groups.get(name, NEW_ENTRY)
-        if group is None or entry.state != ONLINE or entry.strays or group_problems.is_owner_down(entry, evidence):
+        if group is None or entry.state != ONLINE or entry.strays or service_state.is_owner_down(entry, evidence):
             continue
         standbys = expected_standbys(group, entry)
         yield Problem(

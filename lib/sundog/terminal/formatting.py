@@ -21,7 +21,7 @@ from sundog.text import shorten
 
 if TYPE_CHECKING:
     from sundog.control.replies.common import MonitorStatus
-    from sundog.control.replies.groups import GroupPlacement, GroupStatus
+    from sundog.control.replies.groups import GroupPlacement, GroupStatus, ServiceStatus
     from sundog.control.replies.history import JournalEntry
     from sundog.control.replies.status import ClusterStatus, NodeStatus
 
@@ -41,17 +41,25 @@ COLOURS: Mapping[str, str] = {
     "stop-failed": "red",
     "maintenance": "red",
     "failed": "red",
+    "unhealthy": "red",
     "unclean": "red",
     "pending": "yellow",
     "shutdown": "yellow",
     "starting": "yellow",
     "stopping": "yellow",
+    "restarting": "yellow",
+    "verifying": "yellow",
+    "unverified": "yellow",
     "unknown": "yellow",
     "chosen": "green",
     "in-step": "green",
     "behind": "yellow",
 }
 
+#: Causes in the ledger that name a node on which the group has failed, or which was lost.
+_PAST_FAILURES = frozenset(
+    ("failover", "failed", "final-reset", "node-silent", "node-off", "node-barred", "node-reset", "node-rebooted")
+)
 #: Columns whose cells may be codes of states. A name in another column is never translated, even if it is "down".
 _STATE_COLUMNS = frozenset(("STATE", "VERDICT"))
 #: Inserted before each double-width character during layout, so that a text's length equals its width.
@@ -261,15 +269,47 @@ def group_rows(status: ClusterStatus, brief: bool = False) -> list[Row]:
     rows: list[Row] = []
     for name, group in status["groups"].items():
         owner = format_active_nodes(group)
-        state = group["state"] if group.get("wanted") in (None, "online") or group["state"] != "offline" else "off"
-        if is_unconfirmed(group) or is_only_remembered(status):
-            state = "unknown"
-        elif state == "online" and not status.get("leader") and _has_only_stopped_resources(group):
-            state = "down"  # without a leader, the ledger cannot record that
+        state = group["service"]["label"] if "service" in group else _label_without_service(status, group)
         lasts = (">" if group.get("earlier") else "") + format_age(group.get("since_s"))
+        if "service" in group and state not in (group["state"], "off"):
+            lasts = format_age(group["service"]["since_s"])
         resources = "?" if is_only_remembered(status) else summarise_resources(group, brief)
-        rows.append((name, state, lasts, owner or "-", resources, format_reason(group) or "-"))
+        rows.append((name, state, lasts, owner or "-", resources, _format_present_cause(group) or "-"))
     return rows
+
+
+def _format_present_cause(group: GroupStatus) -> str:
+    """Return the column WHY. For a group that serves, it says how the group came to its node."""
+    service = group.get("service")
+    if service is None or service["reason"] == group["why"]:
+        return format_reason(group)
+    if service["reason"]:
+        return describe_service_cause(service)
+    if group["cause"]["code"] in _PAST_FAILURES:
+        return _with_time(msg("recovered from a failure on {node}", node=group["cause"].get("node", "?")), group)
+    return format_reason(group)
+
+
+def describe_service_cause(service: ServiceStatus) -> str:
+    """Return the present cause of a service's state, and the last known state if the present one is unknown."""
+    reason = printable(service["reason"])
+    known = service.get("last_known")
+    if known is None:
+        return reason
+    state = word(known["label"])
+    if known["node"]:
+        state = msg("{state} on {node}", state=state, node=known["node"])
+    time = format_clock_time(known["time"]) or msg("time not recorded")
+    return msg("{reason}; last known state: {state} ({time})", reason=reason, state=state, time=time)
+
+
+def _label_without_service(status: ClusterStatus, group: GroupStatus) -> str:
+    """Return the state of a group under Pacemaker, or in the status of an earlier release."""
+    if is_unconfirmed(group) or is_only_remembered(status):
+        return "unknown"
+    if group["state"] == "online" and not status.get("leader") and _has_only_stopped_resources(group):
+        return "down"  # without a leader, the ledger cannot record that
+    return "off" if group["state"] == "offline" and group.get("wanted") == "offline" else group["state"]
 
 
 def _has_only_stopped_resources(group: GroupStatus) -> bool:
@@ -286,9 +326,17 @@ def is_unconfirmed(group: GroupStatus) -> bool:
     return group["state"] == "online" and set((group.get("resources") or {}).values()) == {"unknown"}
 
 
+def has_service_state(group: GroupPlacement, *states: str) -> bool:
+    """Return whether the coordinator reports one of these states. Pacemaker and earlier releases report none."""
+    return "service" in group and group["service"]["state"] in states
+
+
 def format_reason(group: GroupPlacement) -> str:
     """Return the reason for the group's state, and the time since which it applies."""
-    text = localise_reason(str(group.get("why") or ""), group.get("cause"))
+    return _with_time(localise_reason(str(group.get("why") or ""), group.get("cause")), group)
+
+
+def _with_time(text: str, group: GroupPlacement) -> str:
     since = format_clock_time(group.get("why_since"))
     return msg("{text} ({since})", text=text, since=since) if text and since and not group.get("why_earlier") else text
 
@@ -298,7 +346,7 @@ def summarise_resources(group: GroupStatus, brief: bool = False) -> str:
     states: dict[str, str] = group.get("resources") or {}
     if not states or group["state"] == "offline" and set(states.values()) <= {"offline", "disabled"}:
         return "-"
-    if is_unconfirmed(group):
+    if is_unconfirmed(group) or has_service_state(group, "unknown"):
         return f"?/{len(states)}"
     abnormal = abnormal_resources(group)
     count = f"{len(states) - len(abnormal)}/{len(states)}"
@@ -375,6 +423,8 @@ def describe_progress(name: str, group: GroupPlacement) -> str:
     """Describe the operation in progress, such as "web is stopping on n1 for 12 s: zone web1 shuts down",
     or return "".
     """
+    if has_service_state(group, "unknown") and not group.get("doing"):
+        return ""
     if group.get("waits_for_groups"):
         others = ", ".join(group["waits_for_groups"])
         if group["state"] == "offline":

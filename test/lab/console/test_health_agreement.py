@@ -255,7 +255,7 @@ def test_a_stopped_cluster_is_stopped_and_not_healthy(observer, site):
 def test_a_group_whose_dead_owner_waits_for_fencing_is_not_online(observer, site):
     site.lab.kill("n2")
     observer.until("critical", has=[("group-owner-down", "tcp", "n2"), ("node-down", "n2")], lacks=["no-quorum"])
-    assert serving(site, ("n1", "n3")) == {False}
+    assert serving(site, ("n1", "n3")) == {None}
     observer.until_metric("group_online", [0])
     for node in ("n1", "n3"):
         asked = site.lab.exec(node, ["sundog", "group", "online", "tcp", "--timeout", "3s"], check=False)

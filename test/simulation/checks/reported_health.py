@@ -17,11 +17,13 @@ from typing import TYPE_CHECKING, Iterator, NamedTuple, Optional
 
 from simulation.checks.placement_rules import automatic_nodes
 from simulation.hardware.health_checks import CHECK_INTERVAL_S
+from sundog.core.cause.codes import RESOURCE_FAILED, Cause
+from sundog.core.group.service_verdict import CheckEvidence, ServiceAssessment, Stoppage, Verdict, assess_service
 from sundog.core.ledger.ledger import ONLINE, Ledger
 from sundog.core.ledger.maintenance import find_drain
 from sundog.core.ledger.pool_devices import PoolDevices
 from sundog.core.vote import voters
-from sundog.health import assessment, core_evidence, health_check_problems
+from sundog.health import assessment, core_evidence
 from sundog.health.evidence import Evidence, FenceTest, NodeReport
 from sundog.health.problem import Problem, overall_health
 from sundog.health.problem_codes import OK
@@ -156,22 +158,8 @@ def _report(world: "World", machine: "Machine") -> NodeReport:
         [Problem("host-unhealthy", name, name, "its key is not on its disks", "")] if machine.is_disk_fenced else []
     )
     held = node.ledger.groups_assigned_to(name, machine.boot_id)
-    for group in held.keys() & node.cluster.groups.keys() & machine.smf.groups.keys():
-        states = {
-            resource: "online" if state == "on" else "maintenance"
-            for resource, state in machine.smf.groups[group].states.items()
-        }
-        rows = {
-            resource: {
-                "state": "bad" if machine.monitor.is_unhealthy(group, resource) else "good",
-                "said": "",
-                "for_s": 0.0,
-            }
-            for resource in states
-        }
-        problems += health_check_problems.find_group_check_problems(
-            node.cluster.groups[group], name, node.ledger, states, rows, 0.0
-        )
+    running = held.keys() & node.cluster.groups.keys() & machine.smf.groups.keys()
+    verdicts = {group: _assess_group(machine, group, node.ledger.groups[group].epoch) for group in running}
     tests = tuple(
         FenceTest(target, levels[0].type, "" if _can_fence(world, name, target) else "no answer")
         for target, levels in node.cluster.fence.items()
@@ -179,7 +167,18 @@ def _report(world: "World", machine: "Machine") -> NodeReport:
     )
     if world.pings is not None and machine.key in world.pings.unreached:
         report = report._replace(unreached=(*report.unreached, voters.ARBITER))
-    return report._replace(problems=tuple(problems), fence_tests=tests)
+    return report._replace(problems=tuple(problems), fence_tests=tests, verdicts=verdicts)
+
+
+def _assess_group(machine: "Machine", group: str, epoch: int) -> Verdict:
+    assert machine.smf is not None
+    states = machine.smf.groups[group].states
+    stoppages = [Stoppage(Cause(RESOURCE_FAILED, resource=name)) for name, state in states.items() if state != "on"]
+    failed = [
+        CheckEvidence(name, is_confirmed_bad=True) for name in states if machine.monitor.is_unhealthy(group, name)
+    ]
+    found = assess_service(ServiceAssessment(), stoppages, failed)
+    return Verdict(found.state, found.cause, epoch, 0.0)
 
 
 def _can_fence(world: "World", host: str, target: str) -> bool:

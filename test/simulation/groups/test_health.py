@@ -22,7 +22,7 @@ from sundog.core.messages.requests import (
     StartCluster,
     StopCluster,
 )
-from sundog.health import group_problems, health_check_problems, redundancy
+from sundog.health import group_problems, redundancy
 from sundog.health.problem import overall_health
 
 SETTLES_S = 8.0
@@ -195,7 +195,6 @@ def nothing(*_: object) -> tuple[()]:
         (
             [
                 (group_problems, "find_group_problems"),
-                (health_check_problems, "find_group_check_problems"),
                 (redundancy, "_standby_problems"),
             ],
             group_fails_everywhere,

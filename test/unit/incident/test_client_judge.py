@@ -4,9 +4,8 @@ import asyncio
 
 import pytest
 
-from sundog.daemon.recent_outages import RecentOutages
 from sundog.daemon.service_evidence import VerdictRecorder
-from sundog.daemon.service_verdicts import ServiceVerdicts
+from sundog.health import service_state
 from sundog.incident import availability, outage_record
 from virtual.judge.applications import FAILS, NEVER_ANSWERS
 from virtual.judge.sequence import JudgedSequence
@@ -256,8 +255,7 @@ def expect_violation(folder, script, kind):
 
 
 def test_client_notices_health_that_trusts_a_restart(tmp_path, monkeypatch):
-    monkeypatch.setattr(ServiceVerdicts, "describe_failure", lambda evidence, group: "")
-    monkeypatch.setattr(RecentOutages, "failed_checks", lambda outages: {})
+    monkeypatch.setattr(service_state, "read_verdict", lambda verdict: service_state.ServiceState("serving", "online"))
     expect_violation(tmp_path, break_through_a_restart, "health")
 
 

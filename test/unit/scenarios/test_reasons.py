@@ -52,7 +52,8 @@ def test_owner_that_has_reset_without_quorum_shows_its_group_as_down(tmp_path):
         cluster["n2"].power_off()
         cluster["n3"].power_off()
         await asyncio.sleep(30)
-        assert (await cluster["n1"].sundog("group", "list", "web")).out.splitlines()[1].split()[1] == "down"
+        row = (await cluster["n1"].sundog("group", "list", "web")).out.splitlines()[1]
+        assert row.split()[1] == "unknown" and "it is down unless other nodes have quorum" in row
         codes = {problem["code"] for problem in (await cluster["n1"].ask(op="status"))["status"]["problems"]}
         assert "group-down" in codes and "group-in-transition" not in codes
 

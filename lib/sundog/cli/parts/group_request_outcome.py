@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Optional
 from sundog.cli.parts import cause_codes
 from sundog.cli.parts.cause_codes import cause_of
 from sundog.messages import join, msg
-from sundog.terminal.formatting import is_unconfirmed
+from sundog.terminal.formatting import describe_service_cause, has_service_state, is_unconfirmed
 
 if TYPE_CHECKING:
     from sundog.control.replies.groups import GroupExplanation, GroupStatus
@@ -98,7 +98,7 @@ def find_outcome(goal: GroupGoal, now: Optional[GroupStatus]) -> Optional[GoalOu
         return GoalOutcome(False, msg("group {group} is not in the configuration any more", group=goal.group))
     if is_reached(goal, now):
         if now["state"] == "online":
-            return GoalOutcome(True, msg("{group} is online on {node}", group=goal.group, node=now["owner"]))
+            return GoalOutcome(True, _describe_started(goal.group, now))
         return GoalOutcome(True, msg("{group} is offline", group=goal.group))
     if has_lost_owner(now):
         return fencing_failure(goal, now) if goal.request == "online" else None
@@ -129,6 +129,14 @@ def find_outcome(goal: GroupGoal, now: Optional[GroupStatus]) -> Optional[GoalOu
         )
     has_new_reason = (now["why"], now.get("since")) != (goal.before["why"], goal.before.get("since"))
     return aborted_stop(goal, now) if has_new_reason else None
+
+
+def _describe_started(group: str, now: GroupStatus) -> str:
+    """Describe a group whose resources have started. A request does not wait for the health checks."""
+    text = msg("{group} is online on {node}", group=group, node=now["owner"])
+    if not has_service_state(now, "failed"):
+        return text
+    return msg("{text}, but unhealthy: {reason}", text=text, reason=describe_service_cause(now["service"]))
 
 
 def fencing_failure(goal: GroupGoal, now: GroupStatus) -> Optional[GoalOutcome]:

@@ -12,7 +12,7 @@ from sundog.terminal import formatting
 from sundog.terminal.vocabulary import word
 
 if TYPE_CHECKING:
-    from sundog.control.replies.groups import ResourceRow, ResourcesReply
+    from sundog.control.replies.groups import ResourceRow, ResourcesReply, ServiceStatus
 
 COLUMNS = ("RESOURCE", "TYPE", "STATE", "NODE", "HEALTH")
 
@@ -55,6 +55,14 @@ def format_table(answer: ResourcesReply) -> str:
     return join("\n", [formatting.table(COLUMNS, rows) if rows else msg("no resources are configured"), *unreached])
 
 
+def _is_overruled(row: ResourceRow, service: ServiceStatus) -> bool:
+    """Return whether the group's service says more than the resource's own check, which knows of no monitor."""
+    return service["state"] == "unknown" or (service["resource"] == row["resource"] and row["health"] != "bad")
+
+
 def format_health(row: ResourceRow) -> str:
     result = join(": ", filter(None, (word(row["health"] or ""), row["said"])))
+    service = row.get("service")
+    if service is not None and _is_overruled(row, service):
+        result = word(service["label"]) + ": " + formatting.describe_service_cause(service)
     return join("; ", filter(None, (result, word("suspended") if row["suspended"] else ""))) or "-"

@@ -21,6 +21,7 @@ STARTING = "Online Pending"
 STOPPING = "Offline Pending"
 
 _GROUP_STATES = {"offline": OFFLINE, "starting": STARTING, "online": ONLINE, "stopping": STOPPING, "stop-failed": ERROR}
+_SERVICE_STATES = {"failed": ERROR, "interrupted": STARTING}
 _CHECK_STATES = {"good": NORMAL, "bad": ERROR, "off": OFFLINE}
 _WORST_FIRST = (ERROR, UNKNOWN, CAUTION, SUSPEND, NORMAL, OFFLINE)
 
@@ -64,7 +65,18 @@ class ClusterStates:
             return STOPPING if self.groups_on(node) else OFFLINE
         return SUSPEND if self.is_suspended else ONLINE
 
+    def service(self, name: str) -> str:
+        """Return the state that clpstat shows. As in CLUSTERPRO, a group is Online before its first checks."""
+        group = self.status["groups"].get(name, {})
+        state = group.get("service", {}).get("state")
+        if state == "unknown":
+            return UNKNOWN
+        if state in _SERVICE_STATES and group["state"] == "online":
+            return _SERVICE_STATES[state]
+        return self.group(name)
+
     def group(self, name: str) -> str:
+        """Return how far the group has started or stopped. That decides which commands it accepts."""
         group = self.status["groups"].get(name)
         if group is None or not self._has_quorum:
             return UNKNOWN
@@ -147,7 +159,7 @@ class ClusterStates:
             return SUSPEND
         entry = self._statuses[node]["groups"].get(group, {}) if group else self._statuses[node]
         row = entry.get("monitors", {}).get(name) or entry.get("watch", {}).get(name, {"state": "off"})
-        state = _CHECK_STATES.get(row["state"], UNKNOWN)
+        state = ERROR if row.get("unavailable") else _CHECK_STATES.get(row["state"], UNKNOWN)
         return CAUTION if state == NORMAL and row.get("warning") else state
 
     def _without_report(self, node: str) -> str:

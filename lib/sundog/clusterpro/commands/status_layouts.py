@@ -49,7 +49,7 @@ class StatusLayouts:
         yield RULE
         for index, node in enumerate(self._nodes):
             groups = [
-                f"{group['name']}[{_MARKS.get(self._states.group(group['group']), 'x')}]"
+                f"{group['name']}[{_MARKS.get(self._states.service(group['group']), 'x')}]"
                 for group in self._names.groups
                 if group["group"] in self._states.groups_on(node)
             ]
@@ -113,7 +113,7 @@ class StatusLayouts:
         name = group["group"]
         owner = self._states.owner(name)
         is_elsewhere = self._is_local and owner not in (None, self._states.node)
-        state = OFFLINE if is_elsewhere else self._states.group(name)
+        state = OFFLINE if is_elsewhere else self._states.service(name)
         current = {OFFLINE: "None", UNKNOWN: UNKNOWN}.get(state) or self._names.server_name(owner or "")
         yield self._row(" " * 4, group, state, ".")
         yield self._row(" " * 6, {"name": "current", "comment": ""}, current).rstrip()

@@ -60,7 +60,36 @@ class GroupStalePools(TypedDict):
     stale_pools: NotRequired[Annotated[list[StalePool], "Pools with a stale device; absent if there are none."]]
 
 
-class GroupPlacement(GroupTimes, GroupProgress, GroupStalePools):
+class LastKnownService(TypedDict):
+    """The last known state of a service whose present state is unknown."""
+
+    state: Annotated[str, "The state then."]
+    label: Annotated[str, "Its label."]
+    node: Annotated[Optional[str], "The owner then; null if the group was offline."]
+    time: Annotated[Optional[str], "The time of the last evidence, in UTC; null if this node has no record."]
+
+
+class ServiceStatus(TypedDict):
+    """The state of the service that a group provides."""
+
+    state: Annotated[str, "`serving`, `unverified`, `interrupted`, `failed`, `stopped` or `unknown`."]
+    label: Annotated[str, "The word in the column STATE, such as `online`, `verifying` or `unhealthy`."]
+    code: Annotated[str, "The present cause, for programs; `none` while the group serves."]
+    reason: Annotated[str, "The present cause, for people; empty while the group serves."]
+    resource: Annotated[str, "The resource that the cause is about; empty if it is about the whole group."]
+    planned: Annotated[bool, "True if the state follows from an operator's request or from an ordinary start."]
+    since: Annotated[str, "The time since which the replying coordinator has seen this state, in UTC."]
+    since_s: Annotated[float, "Seconds since then."]
+    last_known: NotRequired[Annotated[LastKnownService, "Only if the state is `unknown`."]]
+
+
+class GroupService(TypedDict):
+    """The service of a group."""
+
+    service: NotRequired[Annotated[ServiceStatus, "Whether clients are served. Absent under Pacemaker."]]
+
+
+class GroupPlacement(GroupTimes, GroupProgress, GroupStalePools, GroupService):
     """The state and owner of a group."""
 
     state: Annotated[str, "The state in the ledger: `offline`, `starting`, `online`, `stopping` or `stop-failed`."]
@@ -126,7 +155,7 @@ class GroupStatus(GroupPlacement, GroupExtras):
     failures: Annotated[list[GroupFailure], "Failures that have not been cleared."]
     untrusted_probes: Annotated[list[str], "Resources whose probe reports them active where they are stopped."]
     resources: Annotated[dict[str, str], "The SMF state of each resource, or `unknown`; under Pacemaker also `failed`."]
-    serving: Annotated[Optional[bool], "Whether the group serves its users; null if unknown."]
+    serving: Annotated[Optional[bool], "Whether the group serves its users; null if unverified or unknown."]
 
 
 class CandidateNode(TypedDict):
@@ -215,7 +244,7 @@ class MethodLogsReply(Reply):
     missing: Annotated[dict[str, str], "The error for each node that did not reply."]
 
 
-class ResourceRow(TypedDict):
+class ResourceRow(GroupService):
     """A resource, as the owner of its group sees it."""
 
     group: Annotated[str, "The group."]

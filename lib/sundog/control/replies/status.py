@@ -158,6 +158,9 @@ class ClusterExtras(TypedDict):
             "`request` or the name of another field, as in `request:restart` and `maintain:fail_over`.",
         ]
     ]
+    missing_votes: NotRequired[
+        Annotated[list[str], "Without a leader: the nodes and quorum devices whose votes this node cannot get."]
+    ]
 
 
 class ClusterState(ClusterExtras):

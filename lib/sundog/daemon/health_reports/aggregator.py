@@ -22,7 +22,8 @@ from sundog.daemon.health_reports.exception_guard import HEALTH, InternalErrors
 from sundog.daemon.health_reports.groups_without_standby_cache import StandbySearch
 from sundog.daemon.health_reports.local_report import LocalReportBuilder
 from sundog.daemon.status.quorum import QuorumContext, explain_no_leader
-from sundog.health import assessment, core_evidence, evidence_codec, group_problems, unfenced_vms
+from sundog.daemon.timestamps.service_times import ServiceTimes
+from sundog.health import assessment, core_evidence, evidence_codec, service_state, unfenced_vms
 from sundog.health.assessment import Assessment
 from sundog.health.evidence import ClusterView, Evidence, NodeReport
 from sundog.health.problem import Problem, overall_health, sort_worst_first
@@ -53,7 +54,8 @@ class ReceivedReport(NamedTuple):
     daemons: Mapping[str, Optional[float]]
 
     def as_plain(self, now: float) -> Plain:
-        return {"report": self.report._asdict(), "run": self.run, "age_s": now - self.at, "daemons": self.daemons}
+        report = evidence_codec.write_report(self.report)
+        return {"report": report, "run": self.run, "age_s": now - self.at, "daemons": self.daemons}
 
     @classmethod
     def read(cls, plain: Mapping[str, Any], now: float) -> "ReceivedReport":
@@ -89,6 +91,7 @@ class HealthAggregator:
         self._had_quorum_at = 0.0
         self._quorum_lost_at = 0.0
         self._onsets = Onsets()
+        self.services = ServiceTimes(daemon.history_recorder.outages.find_last_evidence)
         self._standbys = StandbySearch(self._clock)
         self._latest: Optional[Assessment] = None
 
@@ -142,16 +145,19 @@ class HealthAggregator:
                 layout_failures=daemon.layouts.failures(),
             )
         problems: list[Problem] = []
+        services: dict[str, service_state.ServiceState] = {}
         with self._defects.suppress(HEALTH):
             problems = assessment.assess_health(evidence)
-            failed_checks = daemon.history_recorder.outages.failed_checks()
-            unreported = list(group_problems.find_unreported_outages(evidence, failed_checks, problems))
-            problems = sort_worst_first([*problems, *unreported]) if unreported else problems
+            services = {name: service_state.read_service(name, evidence) for name in evidence.cluster.groups}
         defects = self._defects.problems()
         if defects:
             problems = sort_worst_first([*problems, *defects])
+        if not services or any(item.code == "health-failed" for item in defects):
+            services = dict.fromkeys(evidence.cluster.groups, service_state.NOT_ASSESSED)
         is_complete = node.leader is not None and not any(item.code == "health-failed" for item in problems)
-        self._onsets.follow((item.key for item in problems), Onset(now, int(runtime.current().time())), is_complete)
+        moment = Onset(now, int(runtime.current().time()))
+        self._onsets.follow((item.key for item in problems), moment, is_complete)
+        self.services.update(services, node.ledger, moment, {name: self._reports[name].at for name in reports})
         self._latest = Assessment(evidence, problems)
         return self._latest
 

@@ -43,7 +43,7 @@ class SentMessage(NamedTuple):
 
 
 class HealthExchange:
-    """Sends and receives health reports. `changed` is called when the problems or the drills change."""
+    """Sends and receives health reports. `changed` is called when the problems, drills or verdicts change."""
 
     def __init__(
         self,
@@ -72,7 +72,7 @@ class HealthExchange:
         self._alarm.set(max(at, self._not_before))
 
     async def run(self) -> None:
-        previous: object = ([], {})
+        previous: object = ([], {}, {})
         while True:
             began = runtime.current().thread_time()
             evidence, problems = self._aggregator.assess()
@@ -83,8 +83,9 @@ class HealthExchange:
                 for node, report in evidence.reports.items()
                 if report.running_drill or report.drill_results
             }
-            if (problems, drills) != previous:
-                previous = (problems, drills)
+            verdicts = {node: report.verdicts for node, report in evidence.reports.items() if report.verdicts}
+            if (problems, drills, verdicts) != previous:
+                previous = (problems, drills, verdicts)
                 self._changed()
             with self._defects.suppress(HEALTH):
                 await self._begin_exchanges()

@@ -2,6 +2,7 @@
 
 import asyncio
 from contextlib import suppress
+from dataclasses import replace
 from typing import Callable, Iterator, Mapping, Optional, Protocol
 
 from sundog import platforms
@@ -9,6 +10,9 @@ from sundog.alertd import status_report
 from sundog.alertd.status_report import LatestReport
 from sundog.config.hypervisors import VirtualMachine
 from sundog.control.replies.replicas import ReplicaInfo
+from sundog.core.cause import codes
+from sundog.core.group.service_verdict import FAILED, UNVERIFIED, Verdict
+from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import ONLINE
 from sundog.core.vote import voters
 from sundog.daemon.config.rollout import ConfigRollout
@@ -27,7 +31,7 @@ from sundog.daemon.scsi_reservations import ScsiReservations
 from sundog.daemon.tasks import in_thread
 from sundog.daemon.timestamps.group_state_times import GroupTimestamps
 from sundog.errors import SundogError
-from sundog.health import core_evidence, health_check_problems, replica_problems
+from sundog.health import core_evidence, group_problems, health_check_problems, replica_problems, service_state
 from sundog.health.evidence import FenceTest, NodeReport
 from sundog.health.problem import Problem, sort_worst_first
 from sundog.health.redundancy import find_ping_target_problems
@@ -61,7 +65,7 @@ class LocalReportContext(Coordinator, Protocol):
     rollout: ConfigRollout
     shutdown_wait_reason: str
 
-    def describe_outage(self, group: str) -> str: ...
+    def find_verdict(self, group: str) -> Optional[Verdict]: ...
 
     def replica_statuses(self) -> Mapping[str, ReplicaInfo]: ...
 
@@ -93,7 +97,9 @@ class LocalReportBuilder:
         daemon = self._daemon
         report = core_evidence.core_report(daemon.node, daemon.loop.time())
         resources: dict[str, dict[str, str]] = {}
+        verdicts = self._list_verdicts()
         problems = [
+            *self._describe_for_earlier_releases(verdicts),
             *self._group_problems(resources),
             *self._standby_warnings(),
             *self._host_problems(),
@@ -107,6 +113,7 @@ class LocalReportBuilder:
         report = report._replace(
             problems=self._limit_problems(problems),
             resources=resources,
+            verdicts=verdicts,
             awaited_services={
                 name: tuple(awaited)
                 for name, track in daemon.execution.tracks.items()
@@ -158,10 +165,36 @@ class LocalReportBuilder:
             ]
         return tuple(problem._replace(message=clean(problem.message, _MAX_MESSAGE_CHARS)) for problem in kept)
 
+    def _list_verdicts(self) -> dict[str, Verdict]:
+        """Return the verdict on each group that is online here."""
+        daemon = self._daemon
+        verdicts = {}
+        for name, entry in daemon.node.ledger.groups.items():
+            if (entry.state, entry.owner) != (ONLINE, self._name):
+                continue
+            if entry.boot_id != daemon.boot.boot_id:
+                verdicts[name] = Verdict(FAILED, codes.Cause(codes.NODE_REBOOTED, self._name), entry.epoch, 0.0)
+                continue
+            verdict = daemon.find_verdict(name)
+            if verdict is None:  # the coordinator has yet to adopt the group
+                verdict = Verdict(UNVERIFIED, codes.Cause(codes.CHECK_PENDING), entry.epoch, 0.0)
+            elif verdict.cause.detail:
+                detail = clean(verdict.cause.detail, _MAX_MESSAGE_CHARS)
+                verdict = verdict._replace(cause=replace(verdict.cause, detail=detail))
+            verdicts[name] = verdict
+        return verdicts
+
+    def _describe_for_earlier_releases(self, verdicts: Mapping[str, Verdict]) -> Iterator[Problem]:
+        """Yield the verdicts as problems, while a node may neither read nor forward verdicts."""
+        if self._daemon.node.ledger.format >= formats.FIFTH:
+            return
+        for name, verdict in verdicts.items():
+            problem = group_problems.describe_online_group(name, self._name, service_state.read_verdict(verdict))
+            if problem is not None:
+                yield problem
+
     def _group_problems(self, resources: dict[str, dict[str, str]]) -> Iterator[Problem]:
-        """Yield the problems of the groups that are online here, and add their resources that are not online to
-        `resources`.
-        """
+        """Yield the problems of the checks of online groups, and add resources that are not online to `resources`."""
         daemon = self._daemon
         ledger = self._daemon.node.ledger
         now = self._daemon.loop.time()
@@ -176,53 +209,10 @@ class LocalReportBuilder:
             not_online = {resource: state for resource, state in states.items() if state != "online"}
             if not_online:
                 resources[name] = not_online
-            if entry.boot_id != daemon.boot.boot_id:
-                message = msg("group {name} is down on {node}, which has rebooted", name=name, node=self._name)
-                yield Problem(
-                    "group-down", name, self._name, message, msg("see 'sundog explain {name}'", name=name), name
-                )
-                continue
-            outage = daemon.describe_outage(name)
-            if track.phase != ACTIVE:
-                yield self._interruption_problem(name, bool(outage))
-                continue
-            rows = (
-                {**daemon.health_tracker.resource_rows(group), **daemon.health_tracker.monitor_rows(group)}
-                if is_checked
-                else {}
-            )
-            online_s = daemon.group_timestamps.status_fields(now, name)["since_s"] or 0.0
-            yield from health_check_problems.find_group_check_problems(
-                group, self._name, ledger, states, rows, online_s, outage
-            )
-
-    def _interruption_problem(self, group: str, has_failed: bool) -> Problem:
-        """Return the problem of a group whose owner restarts a resource or pauses it for a change.
-
-        The ledger shows it as online.
-        """
-        name = self._name
-        remedy = msg("if this lasts, see 'sundog explain {group}'", group=group)
-        if has_failed:
-            return Problem(
-                "group-unhealthy",
-                group,
-                name,
-                msg(
-                    "group {group} is unhealthy on {node}: a failed resource is being restarted", group=group, node=name
-                ),
-                remedy,
-                group,
-            )
-        return Problem(
-            "group-in-transition",
-            group,
-            name,
-            msg("resources of group {group} stop or start on {node}", group=group, node=name),
-            remedy,
-            group,
-            planned=True,
-        )
+            if is_checked and track.phase == ACTIVE:
+                rows = {**daemon.health_tracker.resource_rows(group), **daemon.health_tracker.monitor_rows(group)}
+                online_s = daemon.group_timestamps.status_fields(now, name)["since_s"] or 0.0
+                yield from health_check_problems.find_result_problems(group, self._name, ledger, rows, online_s)
 
     def _is_checking(self) -> bool:
         """Return whether monitord works.

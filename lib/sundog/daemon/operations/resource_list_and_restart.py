@@ -53,7 +53,8 @@ async def list_resources(call: ClientCall, group: str) -> Answer:
         group_status = (
             reported.get(owner, {}).get(configured.name, {}) if owner and owner in others else local[configured.name]
         )
-        rows += _resource_rows(daemon, configured, owner, group_status)
+        service = local[configured.name]["service"]
+        rows += [{**row, "service": service} for row in _resource_rows(daemon, configured, owner, group_status)]
     return {"ok": True, "resources": rows, "unreached": unreached}
 
 

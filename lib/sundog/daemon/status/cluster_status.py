@@ -1,6 +1,5 @@
 """Builds the replies for `sundog status` and `sundog explain`."""
 
-import time
 from typing import Callable, Mapping, Optional, Protocol, cast
 
 from sundog import platforms, runtime
@@ -13,12 +12,14 @@ from sundog.control.replies.groups import (
     GroupExtras,
     GroupStalePools,
     GroupStatus,
+    ServiceStatus,
     StalePool,
     StrayStatus,
 )
 from sundog.control.replies.replicas import ReplicaInfo
 from sundog.control.replies.status import ClusterState, NodeLiveness, NodeStatus
 from sundog.core.cause.codes import Cause
+from sundog.core.group.service_verdict import FAILED
 from sundog.core.lead import link_health
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, GroupEntry
 from sundog.core.ledger.state_change_causes import render_unhealthy
@@ -37,11 +38,12 @@ from sundog.daemon.protection.host_health import HostHealth
 from sundog.daemon.status import disk_heartbeats, maintenance
 from sundog.daemon.status.drills import build_drill_status
 from sundog.daemon.status.progress import describe_progress
-from sundog.daemon.status.quorum import QuorumContext, explain_no_leader
+from sundog.daemon.status.quorum import QuorumContext, explain_no_leader, list_missing_votes
 from sundog.daemon.timestamps.group_state_times import GroupTimestamps
 from sundog.daemon.timestamps.node_state_times import NodeTimestamps, was_proven_off
+from sundog.daemon.timestamps.service_times import format_utc
 from sundog.errors import NotPermitted, SundogError
-from sundog.health import group_problems
+from sundog.health import service_state
 from sundog.health.assessment import Assessment
 from sundog.health.evidence import Evidence, NodeReport
 from sundog.messages import msg
@@ -60,6 +62,10 @@ class StatusContext(QuorumContext, Protocol):
     layouts: LayoutReports
     node_timestamps: NodeTimestamps
     shutdown_wait_reason: str
+
+    def assess_health(self) -> Assessment: ...
+
+    def describe_service(self, group: str) -> ServiceStatus: ...
 
     def replica_statuses(self) -> Mapping[str, ReplicaInfo]: ...
 
@@ -82,7 +88,6 @@ def build_status(
     ledger = node.ledger
     lease_until = node.lease_until
     load = LoadIndex(daemon.rollout.cluster).update(ledger.groups)
-    serving = group_problems.availability_by_group(assessment.evidence, assessment.problems)
     return {
         "cluster": daemon.cluster.name,
         "node": daemon.name,
@@ -90,6 +95,7 @@ def build_status(
         "version": ledger.version,
         "config_version": ledger.config_version,
         "waits": explain_no_leader(daemon),
+        "missing_votes": list_missing_votes(daemon),
         "maintenance": maintenance.maintenance_rows(ledger) + maintenance.multiplier_rows(ledger),
         "timeouts": maintenance.active_timeouts(ledger, daemon.cluster.timing),
         "lease_s": None
@@ -107,9 +113,7 @@ def build_status(
             for name, spec in daemon.cluster.nodes.items()
         },
         "groups": {
-            name: _group_status(
-                daemon, group, load, assessment.evidence, untrusted_probes(group), serving[name], replicas.get(name)
-            )
+            name: _group_status(daemon, group, load, assessment.evidence, untrusted_probes(group), replicas.get(name))
             for name, group in daemon.rollout.cluster.groups.items()
         },
         "arbiter": daemon.pinger.state()
@@ -199,11 +203,11 @@ def _group_status(
     load: LoadIndex,
     evidence: Evidence,
     untrusted_probes: list[str],
-    serving: Optional[bool],
     replica: Optional[ReplicaInfo],
 ) -> GroupStatus:
     name = group.name
     entry = load.entries[name]
+    service = daemon.describe_service(name)
     extras: GroupExtras = {}
     if limits_s := start_stop_timeouts.restart_s(group):
         extras["limits_s"] = limits_s
@@ -242,7 +246,8 @@ def _group_status(
         ],
         "untrusted_probes": untrusted_probes,
         "resources": _resource_states(daemon, group, entry, evidence),
-        "serving": serving,
+        "serving": service_state.is_serving(service["state"]),
+        "service": service,
     }
 
 
@@ -265,7 +270,7 @@ def _resource_states(daemon: StatusContext, group: Group, entry: GroupEntry, evi
     if entry.owner is None or entry.owner == daemon.name:
         reported = daemon.execution.states(group.name)
         implied = "online" if entry.state == ONLINE else "disabled"
-    elif entry.state == ONLINE and evidence.has_quorum and not group_problems.is_owner_down(entry, evidence):
+    elif entry.state == ONLINE and evidence.has_quorum and not service_state.is_owner_down(entry, evidence):
         reported = evidence.reports.get(entry.owner, NodeReport()).resources.get(group.name, {})
         implied = "online"
     else:
@@ -292,8 +297,9 @@ def _stale_pools(entry: GroupEntry) -> GroupStalePools:
     return {"stale_pools": pools} if pools else {}
 
 
-def format_utc(seconds: int) -> str:
-    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(seconds))
+def _require_group(daemon: StatusContext, group: str) -> None:
+    if group not in daemon.rollout.cluster.groups:
+        raise UnknownGroup(msg("there is no group {group}", group=group), msg("see 'sundog group list'"))
 
 
 async def explain_group(daemon: StatusContext, group: str, reports: Mapping[str, NodeReport] = {}) -> GroupExplanation:
@@ -301,8 +307,7 @@ async def explain_group(daemon: StatusContext, group: str, reports: Mapping[str,
 
     Only the leader knows which nodes are alive and ready. Without a leader, this node's copy of the ledger is used.
     """
-    if group not in daemon.rollout.cluster.groups:
-        raise UnknownGroup(msg("there is no group {group}", group=group), msg("see 'sundog group list'"))
+    _require_group(daemon, group)
     seen_by = daemon.node.leader
     verdicts = daemon.node.explain(daemon.loop.time(), group).verdicts
     if seen_by not in (None, daemon.name):
@@ -310,6 +315,8 @@ async def explain_group(daemon: StatusContext, group: str, reports: Mapping[str,
             verdicts = (await daemon.request(QueryPlacement(group)))["verdicts"]
         except NotPermitted:
             seen_by = None
+    _require_group(daemon, group)  # it may have been removed during the request
+    daemon.assess_health()
     entry = daemon.node.ledger.groups.get(group, GroupEntry())
     candidates = with_current_owner((Candidate(*pair) for pair in verdicts.items()), entry)
     replica = daemon.replica_statuses().get(group)
@@ -317,10 +324,9 @@ async def explain_group(daemon: StatusContext, group: str, reports: Mapping[str,
     for node, report in sorted(reports.items()):
         for resource, count in sorted(report.restarts.get(group, {}).items()):
             extras.setdefault("restarts", []).append({"node": node, "resource": resource, "count": count})
-    if entry.state == ONLINE and not entry.is_unhealthy:
-        for problem in reports.get(entry.owner or "", NodeReport()).problems:
-            if (problem.code, problem.group) == ("group-unhealthy", group):
-                extras["local_failure"] = problem.message
+    service = daemon.describe_service(group)
+    if entry.state == ONLINE and not entry.is_unhealthy and service["state"] == FAILED:
+        extras["local_failure"] = service["reason"]
     if suspensions := maintenance.list_suspensions(daemon.node.ledger, group):
         extras["suspensions"] = suspensions
     return {
@@ -328,6 +334,7 @@ async def explain_group(daemon: StatusContext, group: str, reports: Mapping[str,
         "owner": entry.owner,
         "state": entry.state,
         "why": entry.reason,
+        "service": service,
         "seen_by": seen_by,
         "cause": _cause_as_json(entry.cause),
         **daemon.group_timestamps.status_fields(daemon.loop.time(), group),

@@ -89,8 +89,9 @@ async def wait_until_healthy(cluster):
     """Wait until web runs on n1 and all nodes report ok. Return the monitord of each node."""
     await cluster.until(lambda: cluster.owner() == "n1", 60)
     monitords = {machine.name: Monitord(machine) for machine in cluster.machines}
-    await wait_for_health(cluster, "ok")
+    await wait_for_health(cluster, "degraded", [("group-in-transition", "web", "n1")])
     await monitords["n1"].finds("good")
+    await wait_for_health(cluster, "ok")
     return monitords
 
 

@@ -10,7 +10,11 @@ import { renderReply, card, commandLine, empty, filterBy, paged, row, search, fi
 import { byTone } from "../base/health.js";
 import { checkPlot } from "./check-plot.js";
 
-const labelOf = (item) => item.frozen ? "frozen" : item.warning && item.state === "good" ? "warning" : item.state;
+function labelOf(item) {
+  if (item.frozen) return "frozen";
+  if (item.unavailable) return "unhealthy";
+  return item.warning && item.state === "good" ? "warning" : item.state;
+}
 
 function history(cluster, item) {
   const hours = Number(filter("hours")) || 6;

@@ -1,0 +1,189 @@
+"""Reads the state of a group's service. Health, the commands, the metrics and the console all repeat this result.
+
+The owner decides whether a running group serves (core/group/service_verdict.py). The ledger says why a group does not
+run. This module only chooses between the two, and answers "unknown" if neither is current.
+"""
+
+from typing import NamedTuple, Optional
+
+from sundog.core.cause import codes
+from sundog.core.cause.sentences import render_cause
+from sundog.core.group.service_verdict import FAILED, INTERRUPTED, SERVING, UNVERIFIED, Verdict
+from sundog.core.lead import config_change_probation
+from sundog.core.ledger import maintenance
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, GroupEntry, Ledger
+from sundog.health.evidence import Evidence, NodeReport
+from sundog.messages import join, msg
+
+#: The states that no owner reports.
+STOPPED = "stopped"
+UNKNOWN = "unknown"
+
+#: The causes that are neither in the ledger nor in a verdict.
+NO_QUORUM = "no-quorum"
+OWNER_DOWN = "owner-down"
+NO_REPORT = "no-report"
+PROBATION = "probation"
+
+#: The label of an unverified group whose checks are expected to pass soon.
+VERIFYING = "verifying"
+
+_PLANNED_IN_LEDGER = codes.PLANNED | {codes.NONE, codes.FIRST_START, codes.CLUSTER_STARTED, codes.FAILBACK}
+_STARTS_AFTER_FAILURE = (codes.FAILOVER, codes.FAILED, codes.FINAL_RESET, codes.RETRIED)
+_LABELS = {SERVING: "online", UNVERIFIED: "unverified", INTERRUPTED: "restarting", FAILED: "unhealthy"}
+_LABELS_BY_CAUSE = {codes.CHECK_PENDING: VERIFYING, codes.NODE_REBOOTED: "down"}
+#: Releases 0.2.0 and 0.3.0 report their verdicts only as these problems.
+_STATES_BY_PROBLEM = {
+    "group-down": FAILED,
+    "group-unhealthy": FAILED,
+    "group-in-transition": INTERRUPTED,
+    "check-unknown": UNVERIFIED,
+    "check-failed": UNVERIFIED,
+    "monitord-down": UNVERIFIED,
+    "monitord-hung": UNVERIFIED,
+    "report-missing": UNVERIFIED,
+}
+
+
+class ServiceState(NamedTuple):
+    """The state of a group's service. `label` is its word in tables; `code` and `reason` give the present cause."""
+
+    state: str
+    label: str
+    code: str = codes.NONE
+    reason: str = ""
+    is_planned: bool = False
+    resource: str = ""  # the resource that the owner's verdict names
+
+
+NOT_ASSESSED = ServiceState(UNKNOWN, UNKNOWN, NO_REPORT, msg("an internal error keeps its health from being assessed"))
+_SERVING = ServiceState(SERVING, _LABELS[SERVING])
+
+
+def read_service(group: str, evidence: Evidence) -> ServiceState:
+    """Return the state of the group's service, as the node that has this evidence can know it."""
+    if not evidence.has_quorum:
+        reason = describe_lost_quorum(evidence)
+        if has_owner_rebooted(group, evidence):
+            reason += "; " + msg("it is down unless other nodes have quorum")
+        return _unknown(NO_QUORUM, reason)
+    if evidence.leader is None:
+        return _unknown(codes.NO_LEADER, msg("the cluster is electing a leader"))
+    return read_with_quorum(group, evidence)
+
+
+def read_with_quorum(group: str, evidence: Evidence) -> ServiceState:
+    """Return the state if the ledger is taken as current. Problems use it, so that an election does not end them."""
+    entry = evidence.ledger.groups.get(group, NEW_ENTRY)
+    if is_owner_down(entry, evidence):
+        waits = entry.reason if entry.cause.code == codes.WAITS_FOR_FENCE else msg("the failover is waiting")
+        return _unknown(OWNER_DOWN, join("; ", (msg("its owner {owner} is down", owner=entry.owner), waits)))
+    if entry.state != ONLINE:
+        return read_ledger_entry(entry, evidence.ledger)
+    service = _read_owners_report(group, entry, evidence)
+    # Heartbeats bring the owner's verdict to the ledger even if its reports do not arrive. The leader adds why the
+    # group stays on its node.
+    if entry.is_unhealthy and maintenance.find_suspension(evidence.ledger.maintenance, group) is None:
+        if service.state != FAILED:
+            return read_ledger_entry(entry, evidence.ledger)
+        return service._replace(reason=join("; ", (service.reason, *map(render_cause, entry.causes[1:]))))
+    if entry.probation and service.state in (SERVING, UNVERIFIED):
+        reason = join("; ", filter(None, (config_change_probation.REASON, service.reason)))
+        return ServiceState(UNVERIFIED, VERIFYING, PROBATION, reason, is_planned=True, resource=service.resource)
+    return service
+
+
+def is_serving(state: str) -> Optional[bool]:
+    """Return the field `serving` of the status for this state."""
+    return None if state in (UNVERIFIED, UNKNOWN) else state == SERVING
+
+
+def describe_lost_quorum(evidence: Evidence) -> str:
+    return msg("no quorum: {detail}", detail=evidence.waits or msg("no leader is elected"))
+
+
+def is_owner_down(entry: GroupEntry, evidence: Evidence) -> bool:
+    """Return whether the ledger assigns the group to a node that is down.
+
+    The assignment stays until that node is fenced, or until a timeout that was lengthened by a multiplier ends.
+    """
+    if entry.state == OFFLINE or entry.owner is None:
+        return False
+    return not evidence.is_up(entry.owner) and not evidence.ledger.is_detached(entry.owner, entry.boot_id)
+
+
+def has_owner_rebooted(group: str, evidence: Evidence) -> bool:
+    """Return whether the owner reports that it has lost the group. Without quorum the ledger cannot record that."""
+    entry = evidence.ledger.groups.get(group, NEW_ENTRY)
+    return entry.state == ONLINE and _read_owners_report(group, entry, evidence).code == codes.NODE_REBOOTED
+
+
+def read_verdict(verdict: Verdict) -> ServiceState:
+    """Return the state that an owner's verdict stands for."""
+    if verdict.state == SERVING:
+        return _SERVING
+    code = verdict.cause.code
+    reason = render_cause(verdict.cause)
+    if verdict.state not in _LABELS:  # it is of a later version
+        return _unknown(code, reason)
+    label = _LABELS_BY_CAUSE.get(code, _LABELS[verdict.state])
+    return ServiceState(verdict.state, label, code, reason, verdict.is_planned, verdict.cause.resource)
+
+
+def read_ledger_entry(entry: GroupEntry, ledger: Ledger) -> ServiceState:
+    """Return the state that follows from the ledger alone, which never proves that a group serves."""
+    code = entry.cause.code
+    reason = entry.reason or msg("it has not been started yet")
+    if entry.is_unhealthy:
+        return ServiceState(FAILED, _LABELS[FAILED], code, reason)
+    if entry.state in (ONLINE, STOP_FAILED):
+        return ServiceState(UNVERIFIED if entry.state == ONLINE else FAILED, entry.state, code, reason)
+    label = "off" if entry.state == OFFLINE and entry.wanted != ONLINE else entry.state
+    if entry.wanted != ONLINE and not entry.restarter:
+        has_failed = code in (codes.FINAL_STOP, codes.SPLIT_BRAIN)
+        return ServiceState(FAILED if has_failed else STOPPED, label, code, reason, not has_failed)
+    is_planned = _is_planned(entry, ledger)
+    return ServiceState(INTERRUPTED if is_planned else FAILED, label, code, reason, is_planned)
+
+
+def _is_planned(entry: GroupEntry, ledger: Ledger) -> bool:
+    """Return whether a group is down for planned work. A group that only follows another is treated like that group."""
+    if entry.cause.code in (codes.DEPENDENCY_OFFLINE, codes.FOLLOWS_PARTNER):
+        other = ledger.groups.get(entry.cause.group, NEW_ENTRY)
+        return other.state == ONLINE or other.cause.code in _PLANNED_IN_LEDGER
+    return entry.graceful or entry.cause.code in _PLANNED_IN_LEDGER
+
+
+def _read_owners_report(group: str, entry: GroupEntry, evidence: Evidence) -> ServiceState:
+    owner = entry.owner or ""
+    if owner in evidence.ledger.detached:
+        return _unknown(NO_REPORT, msg("{node} runs it without a coordinator", node=owner))
+    report = evidence.reports.get(owner)
+    if report is None or owner in evidence.older:
+        return _unknown(NO_REPORT, msg("there is no current health report from {node}", node=owner))
+    if any(problem.code == "health-failed" for problem in report.problems):
+        return NOT_ASSESSED
+    if report.verdicts is None:
+        return _read_earlier_report(group, report)
+    verdict = report.verdicts.get(group)
+    if verdict is not None and verdict.epoch == entry.epoch:
+        return read_verdict(verdict)
+    # The ledger has the start before the owner's next report arrives.
+    if entry.cause.code in _STARTS_AFTER_FAILURE:
+        return ServiceState(FAILED, _LABELS[FAILED], entry.cause.code, entry.reason)
+    reason = msg("{node} has not reported its health checks yet", node=owner)
+    return ServiceState(UNVERIFIED, VERIFYING, codes.CHECK_PENDING, reason, is_planned=True)
+
+
+def _read_earlier_report(group: str, report: NodeReport) -> ServiceState:
+    """Return the verdict in a report that an earlier release has written or forwarded."""
+    for code, state in _STATES_BY_PROBLEM.items():
+        for problem in (one for one in report.problems if one.code == code):
+            is_about_group = problem.group == group or (problem.group is None and not code.startswith("check-"))
+            if is_about_group and (problem.planned or code != "check-failed"):
+                return ServiceState(state, _LABELS[state], codes.OTHER, problem.message, problem.planned)
+    return _SERVING
+
+
+def _unknown(code: str, reason: str) -> ServiceState:
+    return ServiceState(UNKNOWN, UNKNOWN, code, reason)

@@ -1,0 +1,63 @@
+"""The state of a service whose owner's report is late, missing or of another release."""
+
+import json
+
+import pytest
+
+from sundog.config.model import Cluster, Group
+from sundog.core.cause import codes
+from sundog.core.cause.codes import Cause
+from sundog.core.group.service_verdict import Verdict
+from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
+from sundog.health import evidence_codec, group_problems
+from sundog.health.evidence import Evidence, NodeReport
+from sundog.health.problem import Problem
+from sundog.health.service_state import read_service
+
+CLUSTER = Cluster("shop", "key", {}, {}, {"web": Group("web", ("n1",), ())})
+EPOCH = 7
+
+
+def report_verdict(state, code=codes.NONE, epoch=EPOCH):
+    return NodeReport(verdicts={"web": Verdict(state, Cause(code), epoch, 0.0)})
+
+
+def report_problem(code, group="web"):
+    return NodeReport((Problem(code, "web", "n1", "a message", "a remedy", group),))
+
+
+def build_evidence(report, cause=codes.MOVED):
+    entry = GroupEntry("online", "n1", EPOCH).with_causes(Cause(cause, "n1"))
+    ledger = Ledger(groups={"web": entry}, members={"n1": Member("boot", 1, "hostid")})
+    reports = {}
+    if report is not None:
+        reports["n1"] = evidence_codec.read_report(json.loads(json.dumps(evidence_codec.write_report(report))))
+    return Evidence(CLUSTER, ledger, "n2", True, None, reports)
+
+
+@pytest.mark.parametrize(
+    ("report", "cause", "state"),
+    [
+        (report_verdict("serving"), codes.MOVED, "serving"),
+        (report_verdict("serving"), codes.UNHEALTHY, "failed"),
+        (report_verdict("serving", epoch=EPOCH - 1), codes.MOVED, "unverified"),
+        (NodeReport(verdicts={}), codes.MOVED, "unverified"),
+        (NodeReport(verdicts={}), codes.FAILOVER, "failed"),
+        (None, codes.MOVED, "unknown"),
+        (report_verdict("of a later version"), codes.MOVED, "unknown"),
+        (NodeReport(), codes.MOVED, "serving"),
+        (report_problem("group-unhealthy"), codes.MOVED, "failed"),
+        (report_problem("group-unhealthy", "db"), codes.MOVED, "serving"),
+        (report_problem("check-unknown"), codes.MOVED, "unverified"),
+        (report_problem("check-unknown", None), codes.MOVED, "serving"),
+        (report_problem("monitord-down", None), codes.MOVED, "unverified"),
+    ],
+)
+def test_the_state_of_an_online_group(report, cause, state):
+    assert read_service("web", build_evidence(report, cause)).state == state
+
+
+def test_an_election_makes_the_state_unknown_but_ends_no_problem():
+    evidence = build_evidence(report_verdict("failed", codes.RESOURCE_FAILED))._replace(leader=None)
+    assert read_service("web", evidence).state == "unknown"
+    assert [problem.code for problem in group_problems.find_group_problems(evidence)] == ["group-unhealthy"]
