@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any, Iterator
 
 import click
 
-from sundog.cli.parts import completion
+from sundog.cli.parts import cause_codes, completion
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.control.client import Refused
 from sundog.incident.log_excerpts import format_excerpt
@@ -77,7 +77,10 @@ def _describe_state(explanation: GroupExplanation) -> str:
     if service is not None and state == "online" and service["state"] != "serving":
         label = msg("being verified") if service["label"] == "verifying" else word(service["label"])
         head = msg("{group} is {state} on {node}", group=group, state=label, node=explanation["owner"])
-        return head + ": " + formatting.describe_service_cause(service)
+        head += ": " + formatting.describe_service_cause(service)
+        if not explanation["why"] or explanation["cause"]["code"] in (cause_codes.UNHEALTHY, service["code"]):
+            return head
+        return head + "\n" + msg("last event: {reason}", reason=formatting.format_reason(explanation))
     text = msg("{group} is {state}", group=group, state=word(state))
     if explanation.get("owner") and state != "offline":
         text = msg("{group} is {state} on {node}", group=group, state=word(state), node=explanation["owner"])

@@ -21,7 +21,7 @@ from sundog.text import shorten
 
 if TYPE_CHECKING:
     from sundog.control.replies.common import MonitorStatus
-    from sundog.control.replies.groups import GroupPlacement, GroupStatus, ServiceStatus
+    from sundog.control.replies.groups import GroupPlacement, GroupStatus, LastKnownService, ServiceStatus
     from sundog.control.replies.history import JournalEntry
     from sundog.control.replies.status import ClusterStatus, NodeStatus
 
@@ -283,6 +283,8 @@ def _format_present_cause(group: GroupStatus) -> str:
     service = group.get("service")
     if service is None or service["reason"] == group["why"]:
         return format_reason(group)
+    if "last_known" in service:  # a terminal cuts the end off, and the list of problems has the cause too
+        return _describe_last_known(service["last_known"]) + "; " + printable(service["reason"])
     if service["reason"]:
         return describe_service_cause(service)
     if group["cause"]["code"] in _PAST_FAILURES:
@@ -293,14 +295,15 @@ def _format_present_cause(group: GroupStatus) -> str:
 def describe_service_cause(service: ServiceStatus) -> str:
     """Return the present cause of a service's state, and the last known state if the present one is unknown."""
     reason = printable(service["reason"])
-    known = service.get("last_known")
-    if known is None:
-        return reason
+    return reason + "; " + _describe_last_known(service["last_known"]) if "last_known" in service else reason
+
+
+def _describe_last_known(known: LastKnownService) -> str:
     state = word(known["label"])
     if known["node"]:
         state = msg("{state} on {node}", state=state, node=known["node"])
     time = format_clock_time(known["time"]) or msg("time not recorded")
-    return msg("{reason}; last known state: {state} ({time})", reason=reason, state=state, time=time)
+    return msg("last known state: {state} ({time})", state=state, time=time)
 
 
 def _label_without_service(status: ClusterStatus, group: GroupStatus) -> str:
