@@ -137,9 +137,9 @@ def test_files_under_a_mount_point_are_reported_and_empty_directories_are_tolera
         done = moving.result()
     assert done.returncode != 0 and "notes" in done.stderr
     site.serves("files", here, 30)
-    status_line = next(line for line in site.sh(here, "sundog status").splitlines() if line.startswith("files "))
-    assert "is not empty on this host: it contains " in status_line and " ... " in status_line
-    assert "long-notes; inspect it and move it away: ls -la /files" in status_line
+    explanation = site.sh(here, "sundog explain files").split("\n\n")[0]
+    assert "is not empty on this host: it contains " in explanation and " ... " in explanation
+    assert "long-notes; inspect it and move it away: ls -la /files" in explanation
     site.sh(other, "rm /files/*notes; sundog group clear files")
     site.fit("files", other)
     assert move(site, "files", other).returncode == 0

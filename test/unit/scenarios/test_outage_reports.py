@@ -1,6 +1,7 @@
 """The phases, tables and sentences that describe an outage agree with its downtime."""
 
 import json
+import re
 
 import pytest
 
@@ -79,7 +80,7 @@ def test_explain_shows_the_failed_check_and_the_output_between_two_restarts(tmp_
     site.until("the server is restarted", lambda: site.method_runs("n1", "server").count("start") == 2, 60)
     threads.sleep(5)
     text = site.sh("n3", "sundog explain tcp")
-    assert "group tcp is unhealthy on n1: health check flag" in text and "| no licence" in text
+    assert re.match("tcp is unhealthy on n1: .*flag.*status 1", text) and "| no licence" in text
     site["n1"].check_results.clear()
     threads.sleep(5)
     text = site.sh("n3", "sundog explain tcp")
