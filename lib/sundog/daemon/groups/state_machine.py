@@ -411,6 +411,8 @@ class GroupStateMachine(PartialGroup):
             absent = set().union(*(with_dependents(self.group, self.names[unit]) for unit in failed))
             if all(self.states[unit].state == RUNNING for unit, one in self.names.items() if one not in absent):
                 return [*self._finish_start(True), *self.report_failed_unit()]
+        elif failed and self._enabled_seen and (own := self._list_unaffected_restart(failed)):
+            awaited &= own  # the next poll reports the other failure
         elif failed and self._enabled_seen:
             reason = self.describe_failure(failed[0], self._outcomes.start_failures())
             if problem := (self.service_problems or {}).get(failed[0]):
@@ -432,6 +434,15 @@ class GroupStateMachine(PartialGroup):
                 ),
             )
         return []
+
+    def _list_unaffected_restart(self, failed: list[Unit]) -> set[Unit]:
+        """Return the units whose restart was ordered, with their dependents, if none of them needs a failed unit."""
+        if not self.restarting_resources or self._also_restarted or self.group.unit in failed:
+            return set()
+        own = with_dependents(self.group, self._restarted_resource)
+        if any(own & with_dependents(self.group, self.names[unit]) for unit in failed):
+            return set()
+        return {unit for unit, name in self.names.items() if name in own}
 
     def _can_serve_without(self, failed: list[Unit]) -> bool:
         names = {self.names.get(unit, "") for unit in failed}

@@ -1,5 +1,6 @@
 """Resource restarts in an online group, and aborted stops: both stop, start again, and report one result."""
 
+from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -83,6 +84,18 @@ def test_resource_that_does_not_start_again_fails_the_restart_once(track: GroupS
     broken = states("online", "maintenance", "offline")
     assert track.handle_poll(2, broken) == [Restarted("web", 3, "ip", False, "ip: address in use")]
     assert track.handle_poll(3, broken) == []
+
+
+def test_restart_succeeds_although_an_unrelated_resource_fails_again() -> None:
+    track = GroupStateMachine(replace(WEB, resources=tuple(replace(one, needs=()) for one in WEB.resources)))
+    track.adopt(UP)
+    track.restart(3, "data")
+    track.handle_poll(1, states("disabled", "online", "offline"))
+    assert track.handle_poll(2, states("offline*", "maintenance", "offline")) == []
+    broken = states("online", "maintenance", "offline")
+    assert track.handle_poll(3, broken) == [Restarted("web", 3, "data", True)]
+    (failure,) = track.handle_poll(4, broken)
+    assert isinstance(failure, GroupFailed) and failure.resource == "ip"
 
 
 def test_failed_stop_fails_the_restart_after_all_resources_run_again(track: GroupStateMachine) -> None:
