@@ -76,11 +76,15 @@ async def stay_inconclusive_after_a_restart(cluster):
     await cluster.until(lambda: not cluster.entry("n1").is_unhealthy, 60)
 
 
-async def apply_a_change_that_does_not_help(cluster):
-    owner = await make_unhealthy(cluster)
+async def apply_a_change(owner, option):
     file = Path(owner.paths.var, "new.yaml")
     file.write_text(Path(owner.paths.etc, "cluster.yaml").read_text().replace("app 0", "app 1"))
-    await owner.sundog("apply", "--yes", "--no-rollback", str(file))
+    return await owner.sundog("apply", "--yes", option, str(file))
+
+
+async def apply_a_change_that_does_not_help(cluster):
+    owner = await make_unhealthy(cluster)
+    await apply_a_change(owner, "--no-rollback")
     assert owner.run.node.ledger.config_version == 2
 
 
@@ -162,5 +166,18 @@ def test_blocked_clients_are_downtime_without_recovery(tmp_path):
         (outage,) = await list_outages(cluster)
         assert outage["ended"] and not outage["planned"] and outage["away_s"] == pytest.approx(21, abs=1)
         assert count(cluster, "RESTARTING") == 0 and cluster.entry("n1").epoch == 1
+
+    run_cluster(tmp_path, SOURCE, scene)
+
+
+def test_change_that_blocks_clients_is_rolled_back(tmp_path):
+    async def scene(cluster):
+        owner = await start(cluster)
+        blocked = ProbeResult(GOOD, unavailable=Unavailability("read-only", "it refuses writes"))
+        owner.check_results["web.app"] = lambda: (
+            blocked if owner.run.node.ledger.config_version == 2 else ProbeResult(GOOD)
+        )
+        ran = await apply_a_change(owner, "--rollback")
+        assert ran.status != 0 and owner.run.node.ledger.config_version == 3
 
     run_cluster(tmp_path, SOURCE, scene)

@@ -80,9 +80,14 @@ def evaluate_group(
 
 
 def _effective_checks(status: OwnerStatus) -> Iterator[tuple[str, OwnerStatus]]:
-    """Yield the name and status row of each health check, and of each monitor that can trigger recovery."""
-    yield from status.get("watch", {}).items()
-    yield from ((name, row) for name, row in status.get("monitors", {}).items() if row.get("acts", True))
+    """Yield the name and status row of each health check, and of each monitor that can trigger recovery.
+
+    A check that finds that clients cannot work counts as bad.
+    """
+    for name, row in {**status.get("watch", {}), **status.get("monitors", {})}.items():
+        if row.get("acts", True):
+            blocked = row.get("unavailable")
+            yield name, {**row, "state": BAD, "said": blocked["detail"]} if blocked else row
 
 
 def _evaluate_check(group: Group, name: str, row: OwnerStatus, online_s: float, has_started: bool) -> GroupHealth:
