@@ -8,8 +8,9 @@ from typing import Any, Callable, Collection, Optional, Sequence
 
 from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
-from sundog.core.group.service_verdict import SERVING, CheckEvidence, ServiceAssessment
+from sundog.core.group.service_verdict import SERVING, CheckEvidence
 from sundog.core.ledger.ledger import STARTING
+from sundog.core.messages.service_assessment import ServiceAssessment
 from sundog.core.recovery.failure_records import recheck_period_s
 from sundog.daemon.cluster_history import HistoryRecorder
 from sundog.daemon.coordinator_interface import Coordinator

@@ -8,10 +8,11 @@ from typing import Optional
 
 from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
-from sundog.core.group.service_verdict import FAILED, ServiceAssessment, Stoppage, Verdict, assess_service
+from sundog.core.group.service_verdict import FAILED, Stoppage, Verdict, assess_service
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, GroupEntry
 from sundog.core.messages.events import ServiceAssessed
+from sundog.core.messages.service_assessment import ServiceAssessment
 from sundog.daemon.cluster_history import HistoryRecorder
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups import stoppages

@@ -6,10 +6,11 @@ from sundog import kinds
 from sundog.config.model import Cluster, Group, Monitor, Resource
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
-from sundog.core.group.service_verdict import CheckEvidence, ServiceAssessment, Stoppage, Verdict, assess_service
+from sundog.core.group.service_verdict import CheckEvidence, Stoppage, Verdict, assess_service
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.check_result import BAD, CheckResult
+from sundog.core.messages.service_assessment import ServiceAssessment
 from sundog.health.group_problems import describe_online_group
 from sundog.health.problem import Problem
 from sundog.health.service_state import read_verdict

@@ -2,11 +2,12 @@
 
 from typing import Any, Callable, Mapping, Optional
 
-from sundog.core.group.service_verdict import ServiceAssessment, assess_service
+from sundog.core.group.service_verdict import assess_service
 from sundog.core.ledger import incarnation
 from sundog.core.messages import effects, events
 from sundog.core.messages.check_result import failed_check
 from sundog.core.messages.frames import Body
+from sundog.core.messages.service_assessment import ServiceAssessment
 from sundog.core.node import Node
 from sundog.core.vote import paxos
 from sundog.kinds import FENCES, MOVE

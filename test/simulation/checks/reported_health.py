@@ -18,10 +18,11 @@ from typing import TYPE_CHECKING, Iterator, NamedTuple, Optional
 from simulation.checks.placement_rules import automatic_nodes
 from simulation.hardware.health_checks import CHECK_INTERVAL_S
 from sundog.core.cause.codes import RESOURCE_FAILED, Cause
-from sundog.core.group.service_verdict import CheckEvidence, ServiceAssessment, Stoppage, Verdict, assess_service
+from sundog.core.group.service_verdict import CheckEvidence, Stoppage, Verdict, assess_service
 from sundog.core.ledger.ledger import ONLINE, Ledger
 from sundog.core.ledger.maintenance import find_drain
 from sundog.core.ledger.pool_devices import PoolDevices
+from sundog.core.messages.service_assessment import ServiceAssessment
 from sundog.core.vote import voters
 from sundog.health import assessment, core_evidence
 from sundog.health.evidence import Evidence, FenceTest, NodeReport

@@ -9,9 +9,10 @@ from typing import TYPE_CHECKING, Optional, Union
 
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
-from sundog.core.group.service_verdict import CheckEvidence, ServiceAssessment, Stoppage, assess_service
+from sundog.core.group.service_verdict import CheckEvidence, Stoppage, assess_service
 from sundog.core.messages.check_result import BAD, GOOD, CheckResult, failed_check
 from sundog.core.messages.events import ResourceHealthy, ResourceUnhealthy, ServiceAssessed
+from sundog.core.messages.service_assessment import ServiceAssessment
 from sundog.core.recovery.failure_records import verification_period_s
 from sundog.kinds import RESTART
 

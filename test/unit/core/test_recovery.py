@@ -7,13 +7,14 @@ import pytest
 from sundog.config.fields import Command, PoolName
 from sundog.config.model import Group, Monitor, Recovery, Resource, Steps
 from sundog.core.cause.codes import RESOURCE_FAILED, Cause
-from sundog.core.group.service_verdict import ServiceAssessment, assess_service
+from sundog.core.group.service_verdict import assess_service
 from sundog.core.ledger.ledger import GroupEntry
 from sundog.core.messages import effects, events
 from sundog.core.messages.check_result import failed_check
 from sundog.core.messages.effects import Activate, Deactivate, Effect, JournalMessage, Restart
 from sundog.core.messages.events import GroupFailed, PreflightChecked, ResourceHealthy, ResourceUnhealthy, Restarted
 from sundog.core.messages.request_codec import parse_command
+from sundog.core.messages.service_assessment import ServiceAssessment
 from sundog.core.recovery import failure_records
 from sundog.core.recovery.local import WAIT, LocalRecovery, RecoveryDecision
 from sundog.kinds import MOVE, RESET, RESTART

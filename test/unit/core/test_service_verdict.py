@@ -4,8 +4,9 @@ import pytest
 
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
-from sundog.core.group.service_verdict import CheckEvidence, ServiceAssessment, Stoppage, assess_service
+from sundog.core.group.service_verdict import CheckEvidence, Stoppage, assess_service
 from sundog.core.messages.check_result import GOOD, UNKNOWN, CheckResult, failed_check
+from sundog.core.messages.service_assessment import ServiceAssessment
 from sundog.kinds import Unavailability
 
 PASSES = CheckEvidence("db", "sql", CheckResult(GOOD, ""))

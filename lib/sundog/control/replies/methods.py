@@ -111,7 +111,7 @@ class GroupCheckSpecs(TypedDict):
 
     epoch: Annotated[int, "The number of the group's current assignment."]
     run: Annotated[int, "Grows each time that the group comes online here, and when SMF restarts one of its resources."]
-    awaited: NotRequired[Annotated[list[str], "The checks that must pass to end an outage, and so run at once."]]
+    awaited: NotRequired[Annotated[list[str], "The checks that run at once, to verify a start or end an outage."]]
     first_run: NotRequired[Annotated[int, "After a restart by SMF: the value of `run` before it."]]
     again: NotRequired[
         Annotated[dict[str, int], "After a restart by SMF: the `run` of each resource or monitor concerned."]

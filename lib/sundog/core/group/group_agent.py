@@ -19,7 +19,7 @@ from sundog.core.cause import codes, legacy, sentences
 from sundog.core.cause.codes import NO_CAUSE, Cause
 from sundog.core.cause.truncation import truncate_details
 from sundog.core.group import dependencies, permits, pool_device_records
-from sundog.core.group.service_verdict import SERVING, ServiceAssessment
+from sundog.core.group.service_verdict import SERVING
 from sundog.core.ledger import failure_causes, formats, lease
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger
 from sundog.core.ledger.maintenance import find_suspension, suspended_parts
@@ -46,6 +46,7 @@ from sundog.core.messages.events import (
     ServiceAssessed,
 )
 from sundog.core.messages.frames import GroupReport, ReportedState
+from sundog.core.messages.service_assessment import ServiceAssessment
 from sundog.core.placement import state_transitions
 from sundog.core.recovery import retries
 from sundog.core.recovery.local import WAIT, LocalRecovery

@@ -10,6 +10,7 @@ from typing import Iterable, Iterator, Mapping, NamedTuple, Optional, Sequence
 from sundog.core.cause import codes
 from sundog.core.cause.codes import NO_CAUSE, Cause
 from sundog.core.messages.check_result import GOOD, CheckResult
+from sundog.core.messages.service_assessment import ServiceAssessment
 
 SERVING = "serving"
 UNVERIFIED = "unverified"
@@ -91,38 +92,6 @@ class CheckEvidence(NamedTuple):
         return Cause(code, resource=self.resource, monitor=self.monitor, detail=detail)
 
 
-class ServiceAssessment(NamedTuple):
-    """A verdict, and the findings that its readers and the next assessment need."""
-
-    cause: Cause = Cause(codes.CHECK_PENDING)
-    #: The checks that have failed and not passed since, by name.
-    failures: Mapping[str, Cause] = {}
-    #: The checks that have had only bad results since a start. They prolong an outage, but are no failure yet.
-    warming_up: frozenset[str] = frozenset()
-    #: Why not all resources run. A failure remains the reason until they do.
-    stoppage: Optional[Cause] = None
-    #: A suspension does not end an outage that has begun before it. These resources must run again for that, and only
-    #: these suspended checks may fail after a start.
-    stopped: frozenset[str] = frozenset()
-    excused: frozenset[str] = frozenset()
-    #: The resources that are stopped or unhealthy, or whose checks will tell soon. Recovery waits only for these.
-    #: "" stands for the group as a whole.
-    unsettled: frozenset[str] = frozenset()
-
-    @property
-    def state(self) -> str:
-        return _STATES[self.cause.code]
-
-    @property
-    def awaited_checks(self) -> frozenset[str]:
-        return self.warming_up.union(self.failures)
-
-    @property
-    def is_down(self) -> bool:
-        """Whether an outage that has begun goes on."""
-        return bool(self.stoppage or self.failures or self.warming_up)
-
-
 def assess_service(
     before: ServiceAssessment,
     stoppages: Sequence[Stoppage],
@@ -159,12 +128,14 @@ def assess_service(
     )
     if has_just_started:
         unsettled.add("")  # a dependent's check that began before the start may still fail
+    cause = _find_worst([*_explain_checks(doubted, failures), *_explain_stoppages(stoppages, stoppage)])
     return ServiceAssessment(
-        cause=_find_worst([*_explain_checks(doubted, failures), *_explain_stoppages(stoppages, stoppage)]),
+        state=_STATES[cause.code],
+        cause=cause,
         failures=failures,
         warming_up=frozenset(warming_up),
         stoppage=stoppage,
-        stopped=frozenset(cause.resource for cause in stopped),
+        stopped=frozenset(one.resource for one in stopped),
         excused=excused,
         unsettled=frozenset(unsettled),
     )

@@ -41,7 +41,7 @@ def recover_group(view: LeaderView, draft: PlanDraft, group: Group, nodes: group
         return
     if report.finding.code in (codes.NONE, codes.ADOPTED):  # the first release reports ADOPTED for any group
         if group.name in view.retries:
-            view.retries[group.name].disruptive.record_healthy(view.now, entry.epoch)
+            view.retries[group.name].disruptive.record_online(view.now, entry.epoch)
         verdict = _read_verdict(report, draft.ledger.format)
         if verdict == SERVING and entry.awaits_recovery:
             draft.put(group.name, entry.with_causes(Cause(codes.RECOVERED)))

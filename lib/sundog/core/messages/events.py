@@ -4,7 +4,6 @@ from dataclasses import field
 from typing import Mapping, NamedTuple, Optional, Union
 
 from sundog.config.model import Cluster
-from sundog.core.group.service_verdict import ServiceAssessment
 from sundog.core.ledger.failure_causes import Recheck
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.pool_devices import PoolDevices
@@ -12,6 +11,7 @@ from sundog.core.messages.check_result import CheckResult
 from sundog.core.messages.frames import Block, Body, LostNetwork, StrayReport
 from sundog.core.messages.replicas import ReplicaStatus
 from sundog.core.messages.requests import LeaderRequest
+from sundog.core.messages.service_assessment import ServiceAssessment
 from sundog.records import dataclass
 
 

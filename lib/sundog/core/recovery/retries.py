@@ -302,14 +302,14 @@ class DisruptiveRounds:
         self._count = 0
         self._untried: list[str] = []
         self._paused_at: Optional[float] = None
-        self._healthy_at = (0, _NEVER)  # the latest epoch in which the group was healthy, and since when
+        self._online_at = (0, _NEVER)  # the latest epoch in which the group was online, and since when
 
-    def record_healthy(self, now: float, epoch: int) -> None:
-        if self._healthy_at[0] != epoch:
-            self._healthy_at = epoch, now
+    def record_online(self, now: float, epoch: int) -> None:
+        if self._online_at[0] != epoch:
+            self._online_at = epoch, now
         self._untried = []
         self._paused_at = None
-        if now >= self._healthy_at[1] + _STABLE_S:
+        if now >= self._online_at[1] + _STABLE_S:
             self._count = 0
 
     def choose_start(

@@ -1,0 +1,34 @@
+"""The result of core/group/service_verdict.py, as the coordinator passes it to the core and the history."""
+
+from typing import Mapping, NamedTuple, Optional
+
+from sundog.core.cause.codes import NO_CAUSE, Cause
+
+
+class ServiceAssessment(NamedTuple):
+    """A verdict, and the findings that its readers and the next assessment need."""
+
+    state: str = ""  # empty before the first assessment
+    cause: Cause = NO_CAUSE
+    #: The checks that have failed and not passed since, by name.
+    failures: Mapping[str, Cause] = {}
+    #: The checks that have had only bad results since a start. They prolong an outage, but are no failure yet.
+    warming_up: frozenset[str] = frozenset()
+    #: Why not all resources run. A failure remains the reason until they do.
+    stoppage: Optional[Cause] = None
+    #: The resources that must run again. A suspension does not end an outage that has begun before it.
+    stopped: frozenset[str] = frozenset()
+    #: The checks that were suspended before the outage began, and so cannot prolong it.
+    excused: frozenset[str] = frozenset()
+    #: The resources that are stopped or unhealthy, or whose checks will tell soon. Recovery waits only for these.
+    #: "" stands for the group as a whole.
+    unsettled: frozenset[str] = frozenset()
+
+    @property
+    def awaited_checks(self) -> frozenset[str]:
+        return self.warming_up.union(self.failures)
+
+    @property
+    def is_down(self) -> bool:
+        """Whether an outage that has begun goes on."""
+        return bool(self.stoppage or self.failures or self.warming_up)
