@@ -3,6 +3,8 @@
 The ledger cannot change without a leader, so it says neither. incident/quorum_losses.py reads these records.
 """
 
+from typing import Protocol
+
 from sundog.core.lead import cluster_stop
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import ONLINE, STOPPING, GroupEntry
@@ -16,10 +18,14 @@ from sundog.journal.writer import make_entry
 from sundog.messages import msg
 
 
+class QuorumLossContext(QuorumContext, Protocol):
+    is_shutting_down: bool
+
+
 class QuorumLossReporter:
     """Writes a record whenever a further vote or group is lost. Times are on the loop's clock."""
 
-    def __init__(self, daemon: QuorumContext, recorder: HistoryRecorder, contacts: BootContacts) -> None:
+    def __init__(self, daemon: QuorumLossContext, recorder: HistoryRecorder, contacts: BootContacts) -> None:
         self._daemon = daemon
         self._recorder = recorder
         self._contacts = contacts

@@ -23,6 +23,11 @@ class Availability(NamedTuple):
     next_try_at: float = float("-inf")  # an earlier result belongs to the previous try
 
 
+def confirm_timeout(before: Availability, result: ProbeResult) -> Availability:
+    """Return the evidence after a monitor's secondary check has timed out too."""
+    return before._replace(confirmed=before.confirmed or Unavailability("failing", result.text))
+
+
 def next_availability(
     before: Availability, result: ProbeResult, now: float, tries: int, pause_s: float
 ) -> Availability:

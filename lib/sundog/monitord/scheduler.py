@@ -16,7 +16,7 @@ from sundog.kinds import MONITORS, RESTART
 from sundog.messages import join, msg
 from sundog.monitor import PATIENT
 from sundog.monitord import result_history
-from sundog.monitord.availability import Availability, next_availability
+from sundog.monitord.availability import Availability, confirm_timeout, next_availability
 from sundog.monitord.check_order import CheckOrder, CheckSpec, parse_spec
 from sundog.monitord.health_state import (
     BAD,
@@ -549,11 +549,15 @@ class CheckScheduler:
             return
         if not item.has_been_good and (item.is_new_monitor or self._is_starting(item, order, now, result)):
             return
-        if result.state == BAD and item.spec.is_monitor and MONITORS.hook(item.spec.type, "COMPARED"):
+        is_unanswered = order.kind == SECONDARY and result.timed_out and not result.starved
+        is_failing = result.state == BAD or is_unanswered
+        if is_failing and item.spec.is_monitor and MONITORS.hook(item.spec.type, "COMPARED"):
             return  # only the other nodes can show that the fault is not in the monitor's target
         tries = 1 if was_unhealthy else item.spec.tries  # an outage that continues needs no confirmation
         pause_s = min(CONFIRM_DELAY_S, item.spec.every_s)
         item.availability = next_availability(item.availability, result, now, tries, pause_s)
+        if is_unanswered:
+            item.availability = confirm_timeout(item.availability, result)
         if result.unavailable is None or item.health.next_check == CONFIRM:
             return
         at = item.availability.next_try_at

@@ -6,7 +6,7 @@ import pytest
 
 from sundog.incident.timestamps import parse_timestamp
 from sundog.kinds import Unavailability
-from sundog.monitord.health_state import GOOD, ProbeResult
+from sundog.monitord.health_state import GOOD, UNKNOWN, ProbeResult
 from unit.daemon.reachability.test_cut_off_owner import SITES
 from unit.incident.test_lost_quorum import list_incidents
 from unit.incident.test_outages import BROKEN, expect_outage, run
@@ -119,14 +119,21 @@ def test_downtime_of_several_outages_is_called_a_sum(tmp_path):
     run(tmp_path, scene)
 
 
-def test_outage_that_restarts_nothing_is_an_incident_with_the_diagnosis(tmp_path):
+@pytest.mark.parametrize(
+    "result",
+    [
+        ProbeResult(GOOD, "no commit", unavailable=Unavailability("no-commit", "no commit")),
+        ProbeResult(UNKNOWN, "no answer after the login", timed_out=True),
+    ],
+    ids=["finding", "timeouts"],
+)
+def test_outage_that_restarts_nothing_is_an_incident_with_the_diagnosis(tmp_path, result):
     async def scene(cluster):
         owner = cluster["n1"]
-        finding = Unavailability("no-commit", "the server completes no commit")
-        owner.check_results["web.page"] = ProbeResult(GOOD, finding.detail, unavailable=finding)
+        owner.check_results["web.page"] = result
         await sleep(20)
         (incident,) = await list_incidents(cluster["n2"])
-        assert incident["open"] and finding.detail in incident["cause"]
+        assert incident["open"] and result.text in incident["cause"]
         owner.check_results.clear()
         await expect_outage(cluster, 20, 3)
         assert "RESTARTING" not in owner.codes()
