@@ -9,7 +9,7 @@ from typing import Any, Callable, Optional
 
 from sundog.incident import entry_fields, history_merge
 from sundog.incident.cluster_clock import ClusterClock
-from sundog.incident.entry_fields import LAST_HEARD, SERVICE_DOWN, SERVICE_WAITS, Entry
+from sundog.incident.entry_fields import LAST_HEARD, Entry
 from sundog.incident.outage_record import Outage, find_outages
 from sundog.incident.timestamps import parse_timestamp
 from sundog.messages import msg
@@ -58,7 +58,6 @@ class RecentOutages:
         self._of_groups: dict[str, list[Entry]] = {}
         self._latest: dict[str, Optional[Outage]] = {}  # a group is missing if it has new records
         self._due: dict[str, float] = {}  # group -> when it is next examined for outages to log
-        self._failed: set[str] = set()  # groups whose failure may not be over
         self._logged: dict[str, deque[tuple[float, float, bool]]] = {}
         self._leads_since = self._started_at
 
@@ -70,8 +69,6 @@ class RecentOutages:
             self._of_groups.setdefault(group, []).append(record)
             self._latest.pop(group, None)
             self._due[group] = float("-inf")
-            if record["code"] in (SERVICE_DOWN, SERVICE_WAITS):
-                self._failed.add(group)
         elif record["code"] in _NODE_CODES:
             self._of_nodes.append(record)
             if record["code"] == LAST_HEARD:  # it may date an outage that has been logged
@@ -97,10 +94,8 @@ class RecentOutages:
         return self._latest[group]
 
     def failed_checks(self) -> dict[str, frozenset[str]]:
-        """Return by group the checks that must pass to end an unplanned outage. Of many groups, some come later."""
-        postponed = set(sorted(self._failed - self._latest.keys())[_GROUPS_PER_CALL:])
-        outages = {group: outage for group in sorted(self._failed - postponed) if (outage := self.find_open(group))}
-        self._failed = postponed.union(outages)
+        """Return by group the checks that must pass to end an unplanned outage. Kept for programs of 0.3.0."""
+        outages = {group: outage for group in self._of_groups if (outage := self.find_open(group))}
         return {group: one.failed_checks for group, one in outages.items() if one.failed_checks and not one.is_planned}
 
     def log_ended(self, leads: bool, settle_s: float) -> None:

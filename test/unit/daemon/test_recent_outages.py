@@ -36,13 +36,6 @@ def test_a_long_stored_history_is_cut_to_the_latest_outages():
         assert recent.find_open(outage.group).began == outage.began
 
 
-def test_failed_checks_of_many_groups_are_folded_in_several_calls():
-    recent = recent_outages.RecentOutages(ClusterClock(), print)
-    for number in range(25):
-        recent.add(make_record(number, "SERVICE-DOWN", f"group{number}"))
-    assert [len(recent.failed_checks()) for _ in range(4)] == [10, 20, 25, 25]
-
-
 def test_records_are_trimmed_without_a_leader(tmp_path):
     async def scene(cluster):
         await cluster.until(lambda: cluster.is_online("web", "n1"))
