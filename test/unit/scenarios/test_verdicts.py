@@ -76,9 +76,9 @@ async def stay_inconclusive_after_a_restart(cluster):
     await cluster.until(lambda: not cluster.entry("n1").is_unhealthy, 60)
 
 
-async def apply_a_change(owner, option):
+async def apply_a_change(owner, option, old="app 0", new="app 1"):
     file = Path(owner.paths.var, "new.yaml")
-    file.write_text(Path(owner.paths.etc, "cluster.yaml").read_text().replace("app 0", "app 1"))
+    file.write_text(Path(owner.paths.etc, "cluster.yaml").read_text().replace(old, new))
     return await owner.sundog("apply", "--yes", option, str(file))
 
 
@@ -96,12 +96,12 @@ async def suspend_the_failed_resource(cluster):
 @pytest.mark.parametrize(
     ("script", "ledger_format"),
     [
-        (restart_the_coordinator, formats.FOURTH),
+        pytest.param(restart_the_coordinator, formats.FOURTH, marks=pytest.mark.full),
         (restart_the_coordinator, formats.FIFTH),
         (repair_a_dependency_that_hides_a_failure, formats.FIFTH),
         (stay_inconclusive_after_a_restart, formats.FIFTH),
         (apply_a_change_that_does_not_help, formats.FIFTH),
-        (suspend_the_failed_resource, formats.FIFTH),
+        pytest.param(suspend_the_failed_resource, formats.FIFTH, marks=pytest.mark.full),
     ],
 )
 def test_group_is_well_only_when_its_checks_pass(tmp_path, monkeypatch, script, ledger_format):
@@ -118,6 +118,7 @@ def test_group_is_well_only_when_its_checks_pass(tmp_path, monkeypatch, script, 
     run_cluster(tmp_path, NO_STANDBY, scene)
 
 
+@pytest.mark.full
 def test_dependent_fails_over_although_its_required_group_stays_without_a_result(tmp_path):
     async def scene(cluster):
         await stay_inconclusive_after_a_restart(cluster)
@@ -170,6 +171,7 @@ def test_blocked_clients_are_downtime_without_recovery(tmp_path):
     run_cluster(tmp_path, SOURCE, scene)
 
 
+@pytest.mark.full
 def test_change_that_blocks_clients_is_rolled_back(tmp_path):
     async def scene(cluster):
         owner = await start(cluster)
@@ -181,3 +183,14 @@ def test_change_that_blocks_clients_is_rolled_back(tmp_path):
         assert ran.status != 0 and owner.run.node.ledger.config_version == 3
 
     run_cluster(tmp_path, SOURCE, scene)
+
+
+def test_removal_of_a_resource_is_no_downtime(tmp_path):
+    helper = "      log: {type: exec, start: /opt/log, stop: /opt/stop}\n"
+
+    async def scene(cluster):
+        owner = await start(cluster)
+        assert (await apply_a_change(owner, "--rollback", helper, "")).status == 0
+        assert not owner.resource("web", "log").is_active and await list_outages(cluster) == []
+
+    run_cluster(tmp_path, SOURCE + helper, scene)

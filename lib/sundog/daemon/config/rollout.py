@@ -352,7 +352,7 @@ class ConfigRollout:
                 msg("run 'sundog group offline {running}', and bring it online afterwards", running=running[0]),
             )
         paused = {name: stops for name in extended if (stops := resources_to_stop(self.cluster, new, name, self.name))}
-        await self._pauses.stop(order.version, paused)
+        await self._pauses.stop(order.version, paused, new)
         if self._catch_up_task is not None:
             self._catch_up_task.cancel()  # the instances of the new configuration are set up instead
         self._units.hold_groups([*replaced, *paused])

@@ -7,6 +7,7 @@ The resources are stopped through their old units. `GroupExecutor.reconfigure` s
 import asyncio
 from typing import Collection, Mapping, Optional, Sequence
 
+from sundog.config.model import Cluster
 from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.state_machine import ACTIVE, HELD, IDLE, PAUSED
 from sundog.errors import ConfigProblem
@@ -32,14 +33,14 @@ class ResourcePauser:
         self._execution = execution
         self._failure: Optional[tuple[int, StopFailed]] = None  # with the configuration's version
 
-    async def stop(self, version: int, resources: Mapping[str, Sequence[str]]) -> None:
+    async def stop(self, version: int, resources: Mapping[str, Sequence[str]], new: Optional[Cluster] = None) -> None:
         """Wait until each group has stopped these resources or has left this node. Raises StopFailed.
 
         A failed stop is not repeated for the same version, because each attempt interrupts the dependents.
         """
         if self._failure is not None and self._failure[0] == version and self._failure[1].group in resources:
             raise self._failure[1]
-        reasons = await asyncio.gather(*(self._stop(group, names) for group, names in resources.items()))
+        reasons = await asyncio.gather(*(self._stop(group, names, new) for group, names in resources.items()))
         for group, reason in zip(resources, reasons):
             if reason:
                 for other in resources:
@@ -47,12 +48,14 @@ class ResourcePauser:
                 self._failure = version, StopFailed(group, reason)
                 raise self._failure[1]
 
-    async def _stop(self, group: str, names: Sequence[str]) -> str:
+    async def _stop(self, group: str, names: Sequence[str], new: Optional[Cluster]) -> str:
         """Stop these resources of one group. Return the reason if that fails, otherwise ""."""
         track = self._execution.tracks[group]
+        kept = {one.name for one in (track.group if new is None else new.groups[group]).resources}
+        removed = set(names) - kept if all(map(track.has_resource, kept)) else set()  # otherwise they may be renamed
         await self._wait_until_settled(group)
         while track.phase in (ACTIVE, PAUSED) and not track.has_paused(names):
-            self._execution.pause(group, names)
+            self._execution.pause(group, names, removed)
             await self._wait_until_settled(group)
             if track.pause_failure:
                 return track.pause_failure

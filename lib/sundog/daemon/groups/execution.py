@@ -6,7 +6,7 @@ The methods report their own outcomes, and polling reveals everything else (daem
 
 import asyncio
 from concurrent.futures import Executor
-from typing import Any, Callable, Coroutine, Iterable, Mapping, Optional, Sequence
+from typing import Any, Callable, Collection, Coroutine, Iterable, Mapping, Optional, Sequence
 
 from sundog import platforms
 from sundog.config.model import Cluster, Group
@@ -221,13 +221,13 @@ class GroupExecutor:
         self.variables.record_restart(group, codes.ONLINE_REQUESTED)
         self._handle_findings(self.tracks[group], self.tracks[group].start_withheld(epoch, resource))
 
-    def pause(self, group: str, resources: Sequence[str]) -> None:
+    def pause(self, group: str, resources: Sequence[str], removed: Collection[str] = ()) -> None:
         """Stop these resources of a running group. They start again with `resume` or `reconfigure`."""
         track = self.tracks[group]
         # The previous change may have ended with a method's outcome, which no poll has followed yet.
         self._handle_findings(track, track.finish_additions())
         self.variables.record_restart(group, RECONFIGURED)
-        self.requests.stop(group, track.pause(resources))
+        self.requests.stop(group, track.pause(resources, removed))
         self.on_progress(group)
         self._begin_stop_checks(track)
 

@@ -75,6 +75,7 @@ class GroupStateMachine(PartialGroup):
         self._outcomes.reset_errors(left)
         self._stopping = LayeredStop(self, self._outcomes, self._scope)
         self._reported: set[str] = set()
+        self.removed: Collection[str] = ()  # these resources stop for good, which is no downtime
         self._enabled_seen = False
         self._external_starts = ExternalStarts(self)
         self._reset_timers()
@@ -228,10 +229,10 @@ class GroupStateMachine(PartialGroup):
         self.starts.withheld.pop(resource, None)
         return self._start_whole_group("")
 
-    def pause(self, resources: Collection[str]) -> tuple[Unit, ...]:
+    def pause(self, resources: Collection[str], removed: Collection[str] = ()) -> tuple[Unit, ...]:
         """Stop `resources` until `resume`, and return the units to stop first.
 
-        `resources` includes all dependents.
+        `resources` includes all dependents. The new configuration lacks those in `removed`.
         """
         self._restarted_resource = _CHANGE
         self._graceful = False
@@ -239,6 +240,7 @@ class GroupStateMachine(PartialGroup):
         self._release(resources, resources)
         first = self._begin_stop(RESTARTING, tuple(unit for unit, name in self.names.items() if name in resources))
         self._pausing = True
+        self.removed = removed
         return first
 
     def has_paused(self, resources: Collection[str]) -> bool:

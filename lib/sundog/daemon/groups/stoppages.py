@@ -58,7 +58,7 @@ class StoppageFinder:
         for unit, name in track.names.items():
             if track.phase == DEACTIVATING and has_begun:
                 found.append(Stoppage(Cause(codes.RESOURCES_CHANGING, resource=name)))
-            elif not track.is_being_added(name):
+            elif not track.is_being_added(name) and name not in track.removed:
                 is_restarted = track.phase != DEACTIVATING and track.has_disabled(unit)
                 cause = _explain_restart(name, restart_reason, has_begun) if is_restarted else None
                 if cause is not None or name in stopped:
