@@ -1,4 +1,4 @@
-"""PostgreSQL on a shared pool, without its floating address and with a tablespace on its owner's own disk."""
+"""PostgreSQL on a shared pool, without its second address and with a tablespace on its owner's own disk."""
 
 import shutil
 import subprocess
@@ -28,7 +28,7 @@ def site(tmp_path):
         ("n1", "n2"),
         quorum="quorum: {holders: {disk: {type: disk, device: /dev/rdsk/c0t1d0s0}}}",
         disks={"c0t1d0s0": {"size": "16M"}, "c0t2d0s0": {"size": "256M"}},
-        server="postgresql, data: /shop/pg, watch: {every: 5s}",
+        server="postgresql, data: /shop/pg, needs: [data, ip], watch: {every: 5s}",
         more=RESOURCES,
         timeout_s=15,
     )
@@ -42,7 +42,7 @@ def site(tmp_path):
         try:
             servers.create_postgresql(files / "pg")
             with open(files / "pg/postgresql.conf", "a") as config:
-                config.write(f"listen_addresses = 'localhost,{ADDRESS}'\n")
+                config.write(f"listen_addresses = 'localhost,10.{NET}.0.100,{ADDRESS}'\n")
             subprocess.run(["cp", "-a", files / "pg", lab.path("n1", "/opt/pg")], check=True)
         finally:
             shutil.rmtree(files)
