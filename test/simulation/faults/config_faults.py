@@ -125,7 +125,7 @@ class ConfigFaults(FaultMixin):
         """Change `timing.timeout` on one node only and restart its coordinator, then undo that later."""
 
         def change(machine: "Machine") -> None:
-            machine.timeout_s = self.world.cluster.timing.timeout_s * self.random.choice((0.5, 1.5, 3.0))
+            machine.edit_timeout(self.world.cluster.timing.timeout_s * self.random.choice((0.5, 1.5, 3.0)))
             self._restart(machine)
             self.later(self.random_duration() * 4, lambda: self.restore_timeout(machine))
 

@@ -42,6 +42,7 @@ class Machine(SimulatedHost):
         self.stalled = False
         self.fetching: Optional[effects.FetchConfig] = None  # the last order
         self.fuse: Optional[tuple[int, Callable[["Machine"], None]]] = None
+        self._is_file_edited = False
         self._stale_step = False  # the pending effects were decided before a pause
         self._effects: deque[Effect] = deque()
         self._stores = 0  # number of pending `Store` effects
@@ -101,6 +102,11 @@ class Machine(SimulatedHost):
             super().suspend()
             self._stale_step = bool(self._effects)
 
+    def edit_timeout(self, timeout_s: float) -> None:
+        """Change the timeout in this host's file alone, which gives the file a digest that the ledger does not name."""
+        self.timeout_s = timeout_s
+        self._is_file_edited = True
+
     # ---- the coordinator
 
     def start_daemon(self) -> None:
@@ -113,6 +119,8 @@ class Machine(SimulatedHost):
         self.run = self.world.runs
         cluster = self.world.known_cluster(self)
         if self.timeout_s is not None:
+            if self._is_file_edited and self.timeout_s != cluster.timing.timeout_s:
+                cluster = replace(cluster, source=f"{cluster.source}, timeout {self.timeout_s}")
             cluster = replace(cluster, timing=Timing(self.timeout_s))
         self.holders.update(cluster.holders)
         self.node = Node(

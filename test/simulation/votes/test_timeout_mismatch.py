@@ -1,5 +1,6 @@
 """Nodes with different values of `timing.timeout` no longer hear each other, and still no group has two owners."""
 
+from dataclasses import replace
 from unittest import mock
 
 import pytest
@@ -145,3 +146,13 @@ def test_host_paused_past_its_lease_keeps_the_deadline_of_its_longer_timeout(rat
     world.suspend("n1").run(LONG_S + 1).thaw("n1").run(LONG_S)
     assert world.resets == 1
     assert world.online("web") in ("n2", "n3")
+
+
+def test_timeout_edited_on_the_leader_during_a_change_does_not_spread() -> None:
+    world = World(1).nodes("n1", "n2", "n3").group("web", on="n2").settle().run(5)
+    world.power_off("n3").run(5).apply(replace(world.cluster), "n1")
+    world.run(1).machines["n1"].edit_timeout(LONG_S)
+    world.kill_daemon("n1", back_in_s=0.2).run(3)
+    assert world.leader() == "n1"
+    world.boot("n3").run(20)
+    assert world.online("web") == "n2" and not world.resets
