@@ -7,7 +7,8 @@ L is `timing.timeout`. Stable hosts are defined in checks/liveness.py.
 * R2: No group fails over for resource failures more often within `recovery.window` than its `moves` allow. A failover
   does not count if the host had a fault or has booted since, if the configuration has changed, or if a forced
   quorum has lost its record. Unless the limit is strict, a retry may also leave each host once in an outage, and
-  again after 40 s, because no simulated group has an application that a move would interrupt.
+  again after 40 s or for a host that has booted since, because no simulated group has an application that a move would
+  interrupt.
 * R3: One run of a coordinator and SMF together restart no resource more often within its window than its `restarts`
   allow. The count starts again after a fault of the host or of a required group. Unless the limit is strict,
   the coordinator may also retry, at least 5 s after the last restart.
@@ -86,6 +87,8 @@ class RecoveryChecker:
         } and self.world.now < self.cleared_at.get(name, float("-inf")) + _CLEAR_DELAY_S:
             self._moves.pop(name, None)
             self.begin_outage(name)
+        if (new.epoch != old.epoch or new.state == OFFLINE) and self._has_lost_host(old):
+            self.begin_outage(name)
         explained = {
             failure.node
             for failure in new.failures
@@ -102,6 +105,13 @@ class RecoveryChecker:
             and self._is_still_serving(name, old)
         ):
             self._check_failover(name, new)
+
+    def _has_lost_host(self, entry: GroupEntry) -> bool:
+        """Return whether the owner is down or has rebooted, other than by a reset for this group."""
+        machine = self.world.machines.get(entry.owner or "")
+        if machine is None or entry.state in (OFFLINE, STOP_FAILED) or entry.stops_by_reset:
+            return False
+        return machine.boot_id != entry.boot_id or not self.world.is_up(machine.key)
 
     def forget_lost_failovers(self, first: Ledger) -> None:
         """Forget the failovers that no survivor of a forced quorum knew of. `first` is the ledger that it began."""
@@ -138,13 +148,16 @@ class RecoveryChecker:
             return
         left = self._retried_from.setdefault(name, {})
         round_since = world.now - _SHORTEST_WINDOW * _ROUND_PAUSE_S
-        is_repeated = left.get(owner, since) > max(since, round_since, world.machines[owner].booted_at)
+        booted_at = max(world.machines[host].booted_at for host in (owner, entry.target or owner))
+        is_repeated = left.get(owner, since) > max(since, round_since, booted_at)
         left[owner] = world.now
         if is_repeated or all(_is_strict(limits, limits.moves) for limits in steps):
             self.world.invariants.fail("R2", f"{name} fails over {len(moves)} times within the window ({entry.reason})")
 
     def begin_outage(self, group: str) -> None:
-        """Record that a resource of the group has stopped, or has failed after it was healthy on its host."""
+        """Record that the group has lost its host, or that a resource has stopped, could not be restarted, or has
+        failed after it was healthy on its host.
+        """
         self._retried_from.pop(group, None)
 
     def check_reset(self, machine: "Machine") -> None:

@@ -249,3 +249,47 @@ def test_group_without_another_node_is_restarted_soon_after_its_fault() -> None:
     world.failing.add(("n1", "web", "start"))
     make_unhealthy(world, until_restart=True).run(until=lambda: "RESTART-FAILED" in world.codes).run(5).failing.clear()
     world.run(until=lambda: not world.resource_faults.active, within_s=15)
+
+
+def group_apart_from_leader() -> World:
+    """Return a cluster in which only n2 and n3 can run the group, so that its leader outlives their faults."""
+    return World(1).nodes("n1", "n2", "n3").group("web", on="n2", nodes=("n2", "n3")).settle().run(5)
+
+
+def test_group_returns_each_time_that_its_only_healthy_host_has_rebooted() -> None:
+    world = make_unhealthy(group_apart_from_leader(), host="n2")
+    for _ in range(4):
+        world.run(until=lambda: world.online("web") == "n3", within_s=60).run(3)
+        world.power_off("n3").run(until=lambda: world.online("web") == "n2", within_s=60).boot("n3")
+
+
+def test_pauses_of_a_past_outage_do_not_keep_a_group_from_a_rebooted_host() -> None:
+    world = make_unhealthy(make_unhealthy(group_apart_from_leader(), host="n2"), host="n3")
+    world.run(until=lambda: world.entry("web").epoch == 5 and world.online("web") == "n2", within_s=600)
+    world.resource_faults.end(world.resource_faults.active[0])
+    world.run(70).power_off("n2").run(until=lambda: world.online("web") == "n3", within_s=60).boot("n2")
+    world.run(until=lambda: world.online("web") == "n2", within_s=60)
+
+
+def test_failed_restart_of_an_adopted_resource_begins_one_more_round() -> None:
+    """The new coordinator cannot know that the resource has never worked on its host."""
+    world = World(1).nodes("n1", "n2", "n3", "n4", "n5").group("web", on="n1").settle().run(5)
+    make_unhealthy(world, resource="data").run(until=lambda: world.online("web") == "n5", within_s=30).run(5)
+    world.blocked_stops.add(("n5", "web"))
+    world.kill_daemon("n5").run(until=lambda: "RESTART-FAILED" in world.codes, within_s=5).blocked_stops.clear()
+    assert world.run(30).entry("web").epoch == 9
+
+
+def test_round_continues_after_its_target_has_died_before_the_start() -> None:
+    world = World(1).nodes("n1", "n2", "n3", "n4", "n5").group("web", on="n1", nodes=("n1", "n2", "n3", "n4")).settle()
+    make_unhealthy(world.run(5).power_off("n4")).run(until=lambda: world.entry("web").owner == "n3", within_s=30)
+    world.power_off("n3").run(until=lambda: world.online("web") == "n2", within_s=10)
+    world.boot("n4").run(until=lambda: world.online("web") == "n4", within_s=20)
+
+
+def test_new_leader_tries_a_host_that_has_rebooted_since_its_failed_start() -> None:
+    world = World(1).nodes("n1", "n2", "n3").group("web", on="n2", nodes=("n1", "n2")).settle().run(5)
+    world.failing.add(("n1", "web", "start"))
+    make_unhealthy(world, host="n2").run(until=lambda: world.entry("web").epoch == 5, within_s=90).run(5)
+    world.power_off("n1").run(1.5).failing.clear()
+    world.boot("n1").run(until=lambda: world.online("web") == "n1", within_s=20)

@@ -335,6 +335,8 @@ class SimulatedSmf:
                 self._send_event(events.GroupFailed(instance.name, "it", failed))
         elif restarts:
             reason = given_up or failed
+            if reason:
+                self.machine.world.recovery_checker.begin_outage(instance.name)
             self._report(instance, events.Restarted(instance.name, instance.epoch, restarts, not reason, reason))
         elif given_up and self._is_supervised(instance):
             self._report(instance, events.Deactivated(instance.name, instance.epoch, False, given_up, aborted=True))

@@ -41,13 +41,14 @@ def recover_group(view: LeaderView, draft: PlanDraft, group: Group, nodes: group
         return
     if report.finding.code in (codes.NONE, codes.ADOPTED):  # the first release reports ADOPTED for any group
         if group.name in view.retries:
-            view.retries[group.name].disruptive.record_online(view.now, entry.epoch)
+            view.retries[group.name].record_online(view.now, entry)
         verdict = _read_verdict(report, draft.ledger.format)
         if verdict == SERVING and entry.awaits_recovery:
             draft.put(group.name, entry.with_causes(Cause(codes.RECOVERED)))
         elif verdict and entry.is_unhealthy:  # no check will tell soon, so its dependents stop waiting
             draft.put(group.name, entry.with_causes(entry.cause.with_code(codes.UNVERIFIED)))
     elif report.action != RecoveryAction.WAIT and not nodes.awaited:
+        view.retries[group.name].record_unhealthy(entry, draft.ledger.members)
         draft.put(group.name, _decide_recovery(view, draft, group, nodes, report))
 
 

@@ -20,10 +20,10 @@ All state is in memory, and times are seconds on one node's clock. A new leader 
 pause.
 """
 
-from typing import Collection, Iterable, Optional, Sequence
+from typing import Collection, Iterable, Mapping, Optional, Sequence
 
 from sundog.config.model import Group, Resource, Steps
-from sundog.core.ledger.ledger import GroupEntry
+from sundog.core.ledger.ledger import GroupEntry, Member
 
 FIRST_PAUSE_S = 5.0
 #: This leaves a third of a minute for the start, and for the groups that wait for it.
@@ -309,8 +309,11 @@ class DisruptiveRounds:
             self._online_at = epoch, now
         self._untried = []
         self._paused_at = None
-        if now >= self._online_at[1] + _STABLE_S:
+        if self.is_stable(now):
             self._count = 0
+
+    def is_stable(self, now: float) -> bool:
+        return now >= self._online_at[1] + _STABLE_S
 
     def choose_start(
         self, now: float, able: Sequence[str], displaces: bool, has_working_partner: bool
@@ -344,6 +347,7 @@ class GroupRetries:
         self._pauses = _Pauses()
         self._first_epoch = 0  # of the current round
         self._tried: set[str] = set()
+        self._good_boots: dict[str, str] = {}  # by node: the boot in which the group last ran without a failure
         self._offline_at = (0, _NEVER)  # the latest epoch after which no node could run the group, and since when
         self._served_epoch = 0
         self._impaired_at = (0, _NEVER)  # the latest epoch in which the group needed another node, and since when
@@ -352,6 +356,20 @@ class GroupRetries:
     def failover_pause(self, host_fault: bool) -> DoublingPause:
         """Return the pause between failovers within `recovery.moves`. It never delays `choose_move`."""
         return self._host_fault_pause if host_fault else self._own_fault_pause
+
+    def record_online(self, now: float, entry: GroupEntry) -> None:
+        """Record a report without a failure. A short stay does not count, because the group may crash its host."""
+        self.disruptive.record_online(now, entry.epoch)
+        if self.disruptive.is_stable(now):
+            self._good_boots[entry.owner or ""] = entry.boot_id
+
+    def record_unhealthy(self, entry: GroupEntry, members: Mapping[str, Member]) -> None:
+        """Record a failure on the owner. A node that has rebooted since the group ran well there is untried."""
+        self._good_boots.pop(entry.owner or "", None)
+        for node, boot_id in list(self._good_boots.items()):
+            if node not in members or members[node].boot_id != boot_id:
+                del self._good_boots[node]
+                self._tried.discard(node)
 
     def begin_outage(self, epoch: int) -> None:
         """Begin anew, because the failed resource has worked in this epoch."""
