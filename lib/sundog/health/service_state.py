@@ -79,7 +79,7 @@ def read_with_quorum(group: str, evidence: Evidence) -> ServiceState:
         waits = entry.reason if entry.cause.code == codes.WAITS_FOR_FENCE else msg("the failover is waiting")
         return _unknown(OWNER_DOWN, join("; ", (msg("its owner {owner} is down", owner=entry.owner), waits)))
     if entry.state != ONLINE:
-        return read_ledger_entry(entry, evidence.ledger)
+        return _read_transition(group, entry, evidence)
     service = _read_owners_report(group, entry, evidence)
     # Heartbeats bring the owner's verdict to the ledger even if its reports do not arrive. The leader adds why the
     # group stays on its node.
@@ -144,6 +144,15 @@ def read_ledger_entry(entry: GroupEntry, ledger: Ledger) -> ServiceState:
         return ServiceState(FAILED if has_failed else STOPPED, label, code, reason, not has_failed)
     is_planned = _is_planned(entry, ledger)
     return ServiceState(INTERRUPTED if is_planned else FAILED, label, code, reason, is_planned)
+
+
+def _read_transition(group: str, entry: GroupEntry, evidence: Evidence) -> ServiceState:
+    """Return the state of a group that is not online. A planned stop or start does not hide the owner's failure."""
+    service = read_ledger_entry(entry, evidence.ledger)
+    if service.state != INTERRUPTED:
+        return service
+    reported = _read_owners_report(group, entry, evidence)
+    return reported._replace(label=service.label) if reported.state == FAILED else service
 
 
 def _is_planned(entry: GroupEntry, ledger: Ledger) -> bool:

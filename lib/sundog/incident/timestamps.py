@@ -35,6 +35,9 @@ class Stopwatch:
 
     A node that boots with an old ledger writes entries that come before the changes which it has missed. The bridge
     therefore ignores a node's own entries on a clock that no change of the ledger has used.
+
+    A leader that has just booted begins a new clock, and its time of day may be wrong. If another node has recorded the
+    same version of the ledger on the old clock, those two entries are a better bridge.
     """
 
     def __init__(self) -> None:
@@ -42,13 +45,17 @@ class Stopwatch:
         self._last_at: Optional[float] = None
         self._last_wall = 0.0
         self._shared_clocks: set[str] = set()
+        self._last_change: Optional[Entry] = None
 
     def read(self, entry: Entry) -> float:
         wall = parse_timestamp(str(entry["time"]))
         at = self._by_wall_clock(wall)
         if "clock" in entry:
             clock, shown = entry["clock"]
-            at = shown + self._offsets.setdefault(clock, at - shown)
+            self._offsets.setdefault(clock, at - shown)
+            if "ledger" in entry and not (entry.get("own") or entry.get("late") or entry.get("skipped")):
+                self._align_clocks(entry)
+            at = shown + self._offsets[clock]
             if not entry.get("own"):
                 self._shared_clocks.add(clock)
             elif self._shared_clocks and clock not in self._shared_clocks:
@@ -56,6 +63,16 @@ class Stopwatch:
         self._last_at = at
         self._last_wall = wall
         return at
+
+    def _align_clocks(self, change: Entry) -> None:
+        """Give two entries about one version of the ledger the same instant, by moving the newer of their clocks."""
+        other = self._last_change or change
+        self._last_change = change
+        is_same_version = all(change.get(key) == other.get(key) for key in ("generation", "ledger"))
+        if is_same_version and change["clock"][0] != other["clock"][0]:
+            readings = dict([change["clock"], other["clock"]])
+            old, new = (clock for clock in self._offsets if clock in readings)
+            self._offsets[new] = self._offsets[old] + readings[old] - readings[new]
 
     def now(self, wall: float, reading: Optional[ClusterClockReading]) -> float:
         """Return the current time on the same scale."""

@@ -598,12 +598,16 @@ class CheckScheduler:
     # ---- reports to the coordinator
 
     def _report_evidence(self, item: ScheduledCheck, order: CheckOrder, now: float, probe_result: ProbeResult) -> None:
-        """Report each bad result of a group's check, and the first other result after it."""
+        """Report each result of a group's check that shows an outage, and the first other result after it."""
         is_unverified = item.is_new_monitor and not item.has_been_good
         if not item.group or is_unverified or probe_result.starved or item.good_at > order.at:
             return
-        is_bad = probe_result.state == BAD
+        has_fallen_silent = probe_result.timed_out and item.has_been_good and item.spec.confirms_timeouts
+        is_bad = probe_result.state == BAD or probe_result.unavailable is not None or has_fallen_silent
+        if order.kind == SECONDARY and not is_bad:
+            return  # it may have looked only at the processes
         if is_bad or item.was_bad:
+            served_at = min(item.good_at, item.availability.available_at)
             self.evidence.append(
                 {
                     "op": "check-evidence",
@@ -611,8 +615,8 @@ class CheckScheduler:
                     "epoch": self.groups[item.group].epoch,
                     "resource": item.resource,
                     "bad": is_bad,
-                    "has_passed": item.has_been_good,
-                    "failing_s": round(now - max(item.good_at, item.since), 3),
+                    "has_passed": item.has_been_good and served_at >= item.since,
+                    "failing_s": round(now - max(served_at, item.since), 3),
                 }
             )
         item.was_bad = is_bad

@@ -39,7 +39,13 @@ class StoppageFinder:
         self.has_run = has_run
         #: The resources that the service manager has stopped, or starts, without an order.
         self.stopped_at: dict[str, float] = {}
+        self._started_at: dict[str, float] = {}
         self._incomplete_at = float("-inf")
+
+    def record_start(self, now: float, resource: str) -> None:
+        """Record that a start method has succeeded. A poll that was in progress may not show that yet."""
+        self.stopped_at.pop(resource, None)
+        self._started_at[resource] = now
 
     def has_just_started(self, now: float) -> bool:
         return now < self._incomplete_at + _JUST_STARTED_S
@@ -72,9 +78,14 @@ class StoppageFinder:
             if (status.in_transition or status.state in (STOPPED, WAITING, FAILED))
             and unit in track.names
             and not track.is_being_added(track.names[unit])
+            and not (track.phase == ACTIVE and self._is_from_before_start(now, track.names[unit], status))
         }
         self.stopped_at = {name: at for name, at in self.stopped_at.items() if name in polled or _is_recent(now, at)}
         return polled.union(self.stopped_at, track.starts.withheld, track.starts.services_in_transition)
+
+    def _is_from_before_start(self, now: float, resource: str, status: UnitStatus) -> bool:
+        is_starting = status.in_transition or status.state is WAITING
+        return is_starting and resource in self._started_at and _is_recent(now, self._started_at[resource])
 
     def _explain_stop(self, now: float, track: GroupStateMachine, unit: Unit) -> Cause:
         name = track.names[unit]
