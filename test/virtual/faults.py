@@ -33,6 +33,8 @@ _QUERIES = ("status", "explain {group}", "quorum status", "link list", "resource
 class Faults:
     """Every fault takes a machine that is on when it begins."""
 
+    changes = ("app", "server", "timeout", "cache")  # that `apply` makes
+
     def __init__(self, cluster, random):
         self.cluster = cluster
         self.random = random
@@ -83,7 +85,7 @@ class Faults:
             "timeout": re.sub(r"timeout: \d", f"timeout: {3 + number % 4}", old),
             "cache": old.replace(_EXTRA_RESOURCE, "") if _EXTRA_RESOURCE in old else old + _EXTRA_RESOURCE,
         }
-        name = self.random.choice(list(changes))
+        name = self.random.choice(self.changes)
         path = self.cluster.tmp_path / f"{name}-{number}.yaml"
         path.write_text(changes[name])
         ran = await self.run_command(machine, f"apply {path} --yes --json")

@@ -256,7 +256,7 @@ def expect_violation(folder, script, kind):
 
 def test_client_notices_health_that_trusts_a_restart(tmp_path, monkeypatch):
     monkeypatch.setattr(service_state, "read_verdict", lambda verdict: service_state.ServiceState("serving", "online"))
-    expect_violation(tmp_path, break_through_a_restart, "health")
+    expect_violation(tmp_path, break_through_a_restart, "serving")
 
 
 def test_client_notices_a_restart_that_is_not_recorded(tmp_path, monkeypatch):

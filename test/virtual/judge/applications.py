@@ -3,7 +3,8 @@
 from functools import partial
 
 from sundog.errors import SundogError
-from sundog.monitord.health_state import BAD, GOOD, ProbeResult
+from sundog.kinds import Unavailability
+from sundog.monitord.health_state import BAD, GOOD, SECONDARY, UNKNOWN, ProbeResult
 from virtual import threads
 
 #: The resources that a request to each group needs. The last one is the application.
@@ -13,6 +14,10 @@ REQUESTING_CHECKS = {"web": "page", "db": "server"}
 #: The defects of a start command.
 FAILS = "fails"
 NEVER_ANSWERS = "never answers"
+#: The secondary check of a monitor has this multiple of its timeout.
+_SECONDARY_PATIENCE = 6
+_WAIT_STEP_S = 0.1
+BLOCKED = ProbeResult(GOOD, "no commit", unavailable=Unavailability("no-commit", "it completes no commit"))
 
 
 class Application:
@@ -23,6 +28,9 @@ class Application:
         self.group = group
         self.is_hung = False  # until it next starts
         self.breakages = 0  # the number of current faults that a start does not cure
+        self.blockages = 0  # the same, but the check can tell that a restart would not help
+        self.is_silent = False  # while it is hung or broken, requests time out instead of failing
+        self.backends = []  # the applications of its `after` group, one of which must answer
         self.warm_up_s = 0.0  # from the end of its start to its first answer
         self._ready_at = 0.0
         machine.resource(group, NEEDS[group][-1]).during_start = partial(self._begin_start, defects)
@@ -47,9 +55,31 @@ class Application:
 
     @property
     def is_answering(self):
-        is_sound = not (self.is_hung or self.breakages) and self.machine.scheduler.now >= self._ready_at
-        return is_sound and not self.machine.is_paused and self.is_started
+        return not self.blockages and self._is_working
 
-    def run_check(self, name):
-        is_good = self.is_answering if name == REQUESTING_CHECKS[self.group] else self._has_started(name)
-        return ProbeResult(GOOD) if is_good else ProbeResult(BAD, "no answer")
+    @property
+    def _is_working(self):
+        if not self.is_started or (self.backends and not any(one.is_answering for one in self.backends)):
+            return False
+        is_sound = not (self.is_hung or self.breakages) and self.machine.scheduler.now >= self._ready_at
+        return is_sound and not self.machine.is_paused
+
+    @property
+    def holds_requests(self):
+        return self.is_silent and (self.is_hung or self.breakages) and self.is_started
+
+    def run_check(self, order):
+        """Return the result of a check. Blocks for as long as a real one would."""
+        if order.resource != REQUESTING_CHECKS[self.group]:
+            return ProbeResult(GOOD) if self._has_started(order.resource) else ProbeResult(BAD, "it is not running")
+        is_secondary = order.kind == SECONDARY
+        if is_secondary and not order.spec.is_monitor:  # it looks only at the processes
+            return ProbeResult(BAD, "it is stopped") if self.is_hung or not self.is_started else ProbeResult(GOOD)
+        deadline = self.machine.scheduler.now + order.spec.within_s * (_SECONDARY_PATIENCE if is_secondary else 1)
+        while self.holds_requests:
+            if self.machine.scheduler.now >= deadline:
+                return ProbeResult(BAD if is_secondary else UNKNOWN, "timed out", timed_out=True)
+            threads.sleep(_WAIT_STEP_S)
+        if not self._is_working:
+            return ProbeResult(BAD, "no answer")
+        return BLOCKED if self.blockages else ProbeResult(GOOD)

@@ -3,11 +3,23 @@
 import math
 from dataclasses import dataclass
 from functools import partial
+from typing import NamedTuple, Optional
 
-from sundog.monitord.health_state import BAD, CONFIRM
-from virtual.judge.applications import NEEDS, Application
+from sundog.errors import SundogError
+from sundog.monitord.health_state import BAD, CONFIRM, GOOD, SECONDARY
+from virtual.judge.applications import BLOCKED, NEEDS, REQUESTING_CHECKS, Application
 
 POLL_S = 0.02
+#: A node sends its news within a second, and the leader forwards it to the other nodes.
+REPORT_DELAY_S = 1.2
+
+
+class Sighting(NamedTuple):
+    """The moment at which a node got evidence of an outage."""
+
+    at: float
+    node: str
+    check: str = ""
 
 
 @dataclass
@@ -17,18 +29,24 @@ class TrueOutage:
     group: str
     began_at: float
     node: str  # the node that answered last
-    is_host_lost: bool  # that node was switched off, reset or paused
+    lost_at: float = math.inf  # when that node was switched off, reset or paused, before it could report the outage
     ended_at: float = math.inf
     next_node: str = ""
     is_ended_by_start: bool = False  # otherwise only the next check can tell that it is over
-    started_at: float = math.inf  # when all resources last finished starting
     revealed_at: float = math.inf  # when a check confirmed it, or the group was no longer started
-    confirmed_at: float = math.inf  # when a check failed for the second time
-    confirmed_on: str = ""
+    first_start: Optional[Sighting] = None  # the application began to start
+    #: A check failed for the second time, a start failed, or the owner had been off for the timeout.
+    confirmation: Optional[Sighting] = None
+    failed_check: Optional[Sighting] = None  # the first confirmation by a check
 
     @property
     def seconds(self):
         return self.ended_at - self.began_at
+
+    @property
+    def shared_from(self):
+        """The beginning, unless the owner has taken its evidence of an earlier part with it."""
+        return self.lost_at if self.lost_at < self.ended_at else self.began_at
 
     def __str__(self):
         return f"{self.seconds:.2f} s from {self.began_at:.2f}"
@@ -69,7 +87,9 @@ class Periods:
 class Client:
     def __init__(self, cluster):
         self.cluster = cluster
+        self.timeout_s = cluster.config.timing.timeout_s
         self.defects = {}
+        self._results = {}  # by node, group and check: the last one, and when it first occurred
         self.applications = {
             group: {machine.name: Application(machine, group, self.defects) for machine in cluster.machines}
             for group in NEEDS
@@ -82,20 +102,61 @@ class Client:
         self.absent = {machine.name: Periods() for machine in cluster.machines}
         self.unchecked = {machine.name: Periods() for machine in cluster.machines}
         self.cut_off = {machine.name: Periods() for machine in cluster.machines}
+        self.stopped = {group: Periods() for group in NEEDS}  # when no node had started all its resources
+        self.silent = {group: Periods() for group in NEEDS}  # when its requests timed out
         self.shutdowns = Periods()  # when all nodes that were still running were being shut down
         for machine in cluster.machines:
             machine.run_check = partial(self._run_check, machine)
+            for group, names in NEEDS.items():
+                resource = machine.resource(group, names[-1])
+                resource.start = partial(self._start, machine, group, resource.start)
+                for required in cluster.config.groups[group].rules.after:
+                    self.applications[group][machine.name].backends = list(self.applications[required].values())
+
+    def find_outage(self, group, at):
+        """Return the outage in which the group certainly was at that time, or None."""
+        outages = (one for one in self.outages if one.group == group)
+        return next((one for one in outages if one.began_at <= at < one.ended_at - POLL_S), None)
+
+    def is_disturbed(self, begin, end):
+        """Return whether any coordinator was absent or cut off between these times."""
+        return any(one.seconds_within(begin, end) for one in (*self.absent.values(), *self.cut_off.values()))
 
     def _run_check(self, machine, order):
-        result = self.applications[order.group][machine.name].run_check(order.resource)
-        outage = self.current.get(order.group)
-        if result.state == BAD:
-            machine.note(f"the {order.kind} of {order.group}.{order.resource} fails")
-        if outage and result.state == BAD and order.kind == CONFIRM and not outage.confirmed_on:
-            outage.confirmed_at = self.cluster.scheduler.now
-            outage.confirmed_on = machine.name
-            outage.revealed_at = min(outage.revealed_at, outage.confirmed_at)
+        result = self.applications[order.group][machine.name].run_check(order)
+        key = machine.name, order.group, order.resource
+        now = self.cluster.scheduler.now
+        previous, since = self._results.get(key, (None, now))
+        if result != previous:
+            self._results[key] = result, now
+            if result.text:
+                machine.note(f"{result.text}: the {order.kind} of {order.group}.{order.resource} fails")
+        if result.state == GOOD and order.group in self.current:
+            self._request(order.group, now)  # the service may not last until the next poll
+        stays_blocked = result == previous == BLOCKED and now > since + order.spec.every_s
+        if (result.state == BAD and order.kind in (CONFIRM, SECONDARY)) or stays_blocked:
+            self._confirm(order.group, machine.name, order.resource)
         return result
+
+    def _start(self, machine, group, start, variables):
+        self._results.pop((machine.name, group, REQUESTING_CHECKS[group]), None)
+        outage = self.current.get(group)
+        if outage and not outage.first_start:
+            outage.first_start = Sighting(self.cluster.scheduler.now, machine.name)
+        try:
+            start(variables)
+        except SundogError:
+            self._confirm(group, machine.name)
+            raise
+
+    def _confirm(self, group, node, check=""):
+        outage = self.current.get(group)
+        if outage and check and not outage.failed_check:
+            outage.failed_check = Sighting(self.cluster.scheduler.now, node, check)
+        if outage and not outage.confirmation:
+            outage.confirmation = Sighting(self.cluster.scheduler.now, node, check)
+            outage.revealed_at = min(outage.revealed_at, outage.confirmation.at)
+            self.cluster.note("client", f"the outage of {group} is confirmed")
 
     def poll(self):
         """Poll now, and from then on."""
@@ -125,8 +186,8 @@ class Client:
         outage = self.current.get(group)
         was_started = self._started.get(group, ())
         self._started[group] = [name for name, one in applications.items() if one.is_started]
-        if outage and set(self._started[group]).difference(was_started):
-            outage.started_at = now
+        if not self._started[group]:
+            self.stopped[group].mark(now)
         if host:
             self.hosts[group] = host
             if outage:
@@ -136,9 +197,20 @@ class Client:
                 del self.current[group]
                 self.cluster.note("client", f"{group} answers on {host} after {outage.seconds:.2f} s")
         elif not outage:
-            last = self.cluster[self.hosts[group]]
-            self.current[group] = TrueOutage(group, now, last.name, last.is_paused or not last.is_on)
+            self.current[group] = TrueOutage(group, now, self.hosts[group])
             self.outages.append(self.current[group])
             self.cluster.note("client", f"{group} does not answer")
-        elif self._started[group] != [outage.node]:
+        else:
+            self._follow(outage, now)
+
+    def _follow(self, outage, now):
+        owner = self.cluster[outage.node]
+        started = self._started[outage.group]
+        if (owner.is_paused or not owner.is_on) and now < outage.revealed_at + REPORT_DELAY_S:
+            outage.lost_at = min(outage.lost_at, now - POLL_S)
+        if started != [outage.node]:
             outage.revealed_at = min(outage.revealed_at, now)
+        if not started and now > outage.lost_at + self.timeout_s:
+            self._confirm(outage.group, "")
+        if any(one.holds_requests for one in self.applications[outage.group].values()):
+            self.silent[outage.group].mark(now)

@@ -1,14 +1,15 @@
-"""The second and third rule: the recorded outages are the client's, and all outputs give the client's downtime.
+"""The rules for the past: the recorded outages are the client's, and all outputs give the client's downtime.
 
 docs/developer/virtual-time.md gives the reason for each tolerance.
 """
 
 import math
 
+from virtual.judge import exemptions
 from virtual.judge.applications import NEEDS
 from virtual.judge.faults import SUSPENSION_S
+from virtual.judge.shapes import CHECK_INTERVAL_S
 
-CHECK_INTERVAL_S = 2.0
 #: The client's polling, one command of the service manager, and the rounding of a figure.
 _PRECISION_S = 0.15
 _LOGGED_WITHIN_S = 3.0
@@ -16,9 +17,11 @@ _LOGGED_WITHIN_S = 3.0
 _SUMMED_OUTPUTS = ("incidents", "alerts", "availability", "metrics")
 
 
-def find_violations(client, faults, outputs):
+def find_violations(client, faults, outputs, counts):
     """Yield a line for each violation. It begins with the kind of the violation."""
     first = outputs[0]
+    if faults.has_set_clock:
+        counts[exemptions.SET_CLOCK] += 1
     for one in outputs:
         yield from (f"invented: {one.node} still has the open incident '{text}'" for text in one.open_incidents)
         yield from (f"invented: {one.node} does not say that {group} serves" for group in one.unserved_groups)
@@ -31,7 +34,7 @@ def find_violations(client, faults, outputs):
         if any(one.seconds is None for one in figures["incidents"]):
             yield f"missing: an incident gives no downtime for {group}"
             continue
-        yield from GroupComparison(client, faults, group).compare(figures)
+        yield from GroupComparison(client, faults, group, counts).compare(figures)
 
 
 def _list_values(figures):
@@ -61,7 +64,8 @@ def _is_same(figures, others):
 class GroupComparison:
     """Compares the figures of one group with the outages that the client saw."""
 
-    def __init__(self, client, faults, group):
+    def __init__(self, client, faults, group, counts):
+        self._counts = counts
         self._client = client
         self._faults = faults
         self._group = group
@@ -73,6 +77,8 @@ class GroupComparison:
             kind = self._judge(outages, recorded)
             if kind:
                 yield f"{kind}: {self._group}: record {_describe(recorded)}, client {_describe(outages)}"
+            elif abs(_total_s(recorded) - _total_s(outages)) > len(outages) * CHECK_INTERVAL_S + _PRECISION_S:
+                self._counts[self._name_exemption(outages, recorded)] += 1
         agreements = {name: _is_same(figures[name], record) for name in _SUMMED_OUTPUTS}
         agreements["journal"] = self._is_journal_complete(figures["journal"], record)
         agreements["timeline"] = all(any(_is_same([move], [one]) for one in record) for move in figures["timeline"])
@@ -86,12 +92,13 @@ class GroupComparison:
     def _is_journal_complete(self, journal, record):
         """Return whether each outage has one entry. One that ends with the group offline on request needs none."""
         unlogged = list(record)
-        obstacles = [*self._client.absent.values(), *self._client.cut_off.values()]
         for entry in reversed(journal):
             alike = [one for one in unlogged if _is_same([entry], [one])]
             if alike:
                 unlogged.remove(min(alike, key=lambda one: abs(one.ended_at - entry.ended_at)))
-            elif not any(one.seconds_within(entry.ended_at, entry.ended_at + _LOGGED_WITHIN_S) for one in obstacles):
+            elif self._client.is_disturbed(entry.ended_at, entry.ended_at + _LOGGED_WITHIN_S):
+                self._counts[exemptions.CORRECTED_ENTRY] += 1
+            else:
                 return False  # its writer had the records of all nodes, so no later entry may replace it
         return all(
             any(self._find_offline_s(one)[1] for one in outages) for outages, rest in self._match(unlogged) if rest
@@ -115,7 +122,7 @@ class GroupComparison:
             return "invented"
         if not figures:
             return "missing" if any(self._count_s(one) > _PRECISION_S for one in revealed) else ""
-        unseen = {one.began_at: self._find_unseen_s(one) for one in outages}
+        unseen = {one.began_at: self._find_unseen_s(one) + self._find_unverified_s(one) for one in outages}
         least_s = sum(max(self._count_s(one) - CHECK_INTERVAL_S, 0.0) for one in revealed)
         most_s = sum(one.seconds - self._find_offline_s(one)[0] + _PRECISION_S for one in outages)
         if _has_lower_bound(figures):
@@ -130,27 +137,44 @@ class GroupComparison:
 
     def _count_s(self, outage):
         """Return how much of the outage is certainly downtime, as the manual defines it."""
-        counts_from = outage.began_at
+        counts_from = outage.shared_from
         for words, _, began_at, ended_at in self._faults.commands:
             is_suspension = words[1] in ("suspend", "freeze") and words[2].partition(".")[0] == self._group
             if is_suspension and began_at < max(outage.revealed_at, counts_from) + _PRECISION_S:
                 counts_from = max(counts_from, ended_at + SUSPENSION_S + CHECK_INTERVAL_S)
-        return outage.ended_at - counts_from - max(self._find_offline_s(outage)[1], self._find_warm_up_s(outage))
+        return outage.ended_at - counts_from - self._find_offline_s(outage)[1]
 
-    def _find_warm_up_s(self, outage):
-        """Return the time from the last start to the first answer, if no check ran in it and none had to pass."""
-        unchecked_until = self._client.unchecked[outage.next_node].extend_forward(outage.started_at, 0.0)
-        if outage.confirmed_on or unchecked_until < outage.ended_at:
-            return 0.0
-        return max(outage.ended_at - outage.started_at, 0.0)
+    def _name_exemption(self, outages, figures):
+        """Return the reason for which figures were accepted that are far from the client's."""
+        if _total_s(figures) > _total_s(outages):
+            return exemptions.UNPROVEN_SERVICE
+        if any(self._find_offline_s(one)[1] for one in outages):
+            return exemptions.REQUESTED_STOP
+        if _has_lower_bound(figures):
+            return exemptions.UNSEEN_DOWNTIME
+        is_revealed = all(
+            one.revealed_at < math.inf and one.shared_from < one.began_at + _PRECISION_S for one in outages
+        )
+        return exemptions.SUSPENSION if is_revealed else exemptions.UNCONFIRMED_OUTAGE
+
+    def _find_unverified_s(self, outage):
+        """Return the length of the outage's last part, in which the new owner ran no checks, or they timed out."""
+        end = outage.ended_at
+        lengths = (
+            end - periods.extend_back(end, CHECK_INTERVAL_S) + _PRECISION_S
+            for periods in (self._client.unchecked[outage.next_node], self._client.silent[self._group])
+            if periods.seconds_within(end - CHECK_INTERVAL_S, end + CHECK_INTERVAL_S)
+        )
+        return max(lengths, default=0.0)
 
     def _find_offline_s(self, outage):
         """Return how much of the outage the group was certainly offline on request, and how much it may have been."""
         certain_s = possible_s = 0.0
         commands = self._faults.commands
+        groups = [self._group, *self._client.cluster.config.groups[self._group].rules.after]
         for words, status, began_at, ended_at in commands:
             is_during = began_at < outage.ended_at and outage.began_at < ended_at + _PRECISION_S
-            if words == ["group", "offline", self._group] and is_during:
+            if words[1] == "offline" and words[2] in groups and is_during:
                 possible_s = max(possible_s, outage.ended_at - max(began_at, outage.began_at))
                 others = [begin for other, _, begin, end in commands if end > began_at and other is not words]
                 if status == 0:
@@ -163,9 +187,9 @@ class GroupComparison:
     def _find_unseen_s(self, outage):
         """Return the length of the outage's first part, of which no node can have kept any evidence."""
         client = self._client
-        began_at = outage.began_at
+        began_at = outage.shared_from
         seen_at = client.unchecked[outage.node].extend_forward(began_at, 2 * CHECK_INTERVAL_S)
-        if outage.is_host_lost:
+        if outage.lost_at < outage.ended_at:
             span = began_at - CHECK_INTERVAL_S, outage.ended_at
             for name, absent in client.absent.items():
                 if not absent.seconds_within(*span) and not client.cut_off[name].seconds_within(span[0], began_at):
@@ -177,7 +201,7 @@ class GroupComparison:
         """Return how long the group served just before and after the outage, while no evidence of it could be kept."""
         client = self._client
         proven_until = client.unchecked[outage.node].extend_back(outage.began_at, CHECK_INTERVAL_S)
-        if outage.is_host_lost:
+        if client.absent[outage.node].seconds_within(outage.began_at, outage.ended_at):
             proven_until = client.cut_off[outage.node].extend_back(proven_until, CHECK_INTERVAL_S)
         proven_from = client.unchecked[outage.next_node].extend_forward(outage.ended_at, CHECK_INTERVAL_S)
         if not outage.is_ended_by_start:

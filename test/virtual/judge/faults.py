@@ -26,6 +26,9 @@ _PROGRAMS = {"web": "/opt/app", "db": "/opt/db"}
 class ClientFaults(Faults):
     """`fail_check` is left out, because it makes a check lie."""
 
+    #: A change of the timeout needs an operator if it reaches a node without a coordinator.
+    changes = ("app", "server", "cache")
+
     def __init__(self, cluster, random, client):
         super().__init__(cluster, random)
         self.client = client
@@ -34,11 +37,40 @@ class ClientFaults(Faults):
         self.harmless = [*[self.command] * 3, self.take_offline, self.refuse_stop, self.apply, self.apply_defect]
         self.of_resources.remove(self.fail_check)
         self.of_resources += [self.hang, self.break_application, self.break_everywhere, self.warm_up_slowly]
+        self.of_resources += [self.hang_silently, self.stall_backend, self.block_clients]
         self.of_daemons.append(self.restart_monitord)
-        self.of_hardware += [self.cut_power, self.cut_power_of_several]
+        self.of_hardware += [self.cut_power, self.cut_power_of_several, self.lose_quorum]
+        #: These take the duration as their second argument.
+        self.lasting = [self.break_everywhere, self.stall_backend, self.block_clients, self.lose_quorum]
+        self.lasting += [self.prevent_starts, self.stay_off]
+        if cluster.config.sites:
+            self.harmless += [self.switch_sites] * 2
+            self.of_hardware += [self.cut_wan, self.lose_site] * 2
+            self.lasting += [self.cut_wan, self.lose_site]
+        if cluster.config.arbiter:  # a split brain is documented if both nodes reach the targets, but not each other
+            self.of_hardware = [one for one in self.of_hardware if one not in (self.partition, self.degrade)]
+            self.of_hardware.append(self.unplug)
+
+    def find_suspension_end(self, group, at):
+        """Return the latest end of the group's suspensions that were ordered before that time."""
+        ends = [
+            ended_at + SUSPENSION_S
+            for words, _, began_at, ended_at in self.commands
+            if words[1] in ("suspend", "freeze") and words[2].partition(".")[0] == group and began_at < at
+        ]
+        return max(ends, default=0.0)
+
+    def is_offline_on_request(self, outage, at):
+        """Return whether an operator has stopped the group, one that it needs or all nodes, in the outage so far."""
+        groups = [outage.group, *self.cluster.config.groups[outage.group].rules.after]
+        spans = [span for words, _, *span in self.commands if words[1] == "offline" and words[2] in groups]
+        return any(begin < at and outage.began_at < end for begin, end in [*spans, *self.client.shutdowns.spans])
 
     async def _last(self):
-        await asyncio.sleep(self.random.uniform(0, self.random.choice((1, 5, 12))))
+        await asyncio.sleep(self.random.uniform(0, self.random.choice((1, 5, self.client.timeout_s + 8))))
+
+    async def _outlast_timeout(self, seconds):
+        await asyncio.sleep(seconds or self.client.timeout_s + self.random.uniform(0, 15))
 
     def _choose_group(self):
         return self.random.choice(list(NEEDS))
@@ -97,6 +129,11 @@ class ClientFaults(Faults):
             owner.smf.stop([owner.smf.find_unit(group)])
             await self._last()
 
+    async def switch_sites(self, machine):
+        await self.run_command(machine, "site switchover west --yes")
+        await self._last()
+        await self._run_if_on(machine, "site switchover east --yes")
+
     # ---- applications
 
     async def _exercise_method(self, machine, group):
@@ -112,8 +149,36 @@ class ClientFaults(Faults):
     async def break_application(self, machine):
         await self.break_for([self._choose_application()], self.random.uniform(0, 16))
 
-    async def break_everywhere(self, machine):
-        await self.break_for(self.client.applications[self._choose_group()].values(), self.random.uniform(0, 25))
+    async def break_everywhere(self, machine, seconds=None):
+        await self._fail_requests(self._choose_group(), seconds or self.random.uniform(0, 25))
+
+    async def hang_silently(self, machine):
+        application = self._choose_application()
+        application.is_hung = True
+        application.is_silent = True
+
+    async def stall_backend(self, machine, seconds=None, group=None):
+        """Let requests time out on every node, although the processes run."""
+        group = group or self._choose_group()
+        for one in self.client.applications[group].values():
+            one.is_silent = True
+        await self._fail_requests(group, seconds or self.random.uniform(0, 25))
+
+    async def block_clients(self, machine, seconds=None, group=None):
+        applications = self.client.applications[group or self._choose_group()].values()
+        for one in applications:
+            one.blockages += 1
+        await asyncio.sleep(seconds or self.random.uniform(0, 25))
+        for one in applications:
+            one.blockages -= 1
+
+    async def prevent_starts(self, machine, seconds):
+        group = self._choose_group()
+        self._crash(group, NEEDS[group][-1])
+        await self._fail_starts_during(group, NEEDS[group][-1], asyncio.sleep(seconds))
+
+    def _draw_trouble_s(self):
+        return self.random.uniform(0, self.random.choice((5, 30)))
 
     async def break_for(self, applications, seconds):
         for one in applications:
@@ -133,6 +198,35 @@ class ClientFaults(Faults):
         machines = [one for one in self.cluster.machines if one.is_on]
         chosen = self.random.sample(machines, max(len(machines) - self.random.randrange(2), 1))
         await asyncio.gather(*map(self.cut_power, chosen))
+
+    async def stay_off(self, machine, seconds):
+        machine.power_off()
+        await self._outlast_timeout(seconds)
+        machine.power_on()
+
+    async def lose_quorum(self, machine, seconds=None):
+        """Cut every node off from all other voters."""
+        await self._separate([[name] for name in self._list_voters()], seconds)
+
+    async def unplug(self, machine):
+        await self._separate([[machine.name], [name for name in self._list_voters() if name != machine.name]], None)
+
+    async def cut_wan(self, machine, seconds=None):
+        west = self.cluster.config.sites["west"]
+        await self._separate([west, [name for name in self._list_voters() if name not in west]], seconds)
+
+    async def lose_site(self, machine, seconds=None):
+        east = [self.cluster[name] for name in self.cluster.config.sites["east"]]
+        await asyncio.gather(self.cut_wan(machine, seconds), *(self.stay_off(one, seconds) for one in east))
+
+    def _list_voters(self):
+        config = self.cluster.config
+        return [*config.nodes, *self.cluster.devices, *(config.arbiter.targets if config.arbiter else ())]
+
+    async def _separate(self, sides, seconds):
+        self.cluster.partition(*sides)
+        await self._outlast_timeout(seconds)
+        self.cluster.heal()
 
     async def set_clock(self, machine):
         self.has_set_clock = True

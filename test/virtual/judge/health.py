@@ -1,62 +1,130 @@
-"""The first rule: no node reports health between a confirmed failure and the client's next answer."""
+"""The rules for the present state: no node calls a group well while it is down, or down while it is well.
 
-import asyncio
+docs/developer/virtual-time.md gives the reason for each delay.
+"""
 
-_POLL_S = 0.4
+import itertools
+
+from virtual.judge import exemptions
+from virtual.judge.client import POLL_S, REPORT_DELAY_S, Sighting
+from virtual.judge.shapes import CHECK_INTERVAL_S, CHECK_TIMEOUT_S
+from virtual.judge.statements import list_recoveries
+
 #: A check's result reaches the coordinator of its node within this time.
 _LOCAL_DELAY_S = 0.1
-#: A node sends its news within a second, and the leader forwards it to the other nodes.
-_REPORT_DELAY_S = 1.2
+#: Two checks end within this time.
+_TWO_CHECKS_S = 2 * CHECK_INTERVAL_S + CHECK_TIMEOUT_S
+_DOWN_STATES = ("interrupted", "failed")
 
 
-class HealthWatch:
-    """`timeout_s` is the time after which the silence of a node confirms its failure."""
+class HealthJudge:
+    """Compares the statements of the nodes with the client's outages, and counts the exemptions in `counts`."""
 
-    def __init__(self, client, timeout_s):
+    def __init__(self, client, faults, counts):
         self._client = client
-        self._timeout_s = timeout_s
-        self._scheduler = client.cluster.scheduler
-        self.violations = {}  # by group: the first
+        self._faults = faults
+        self._counts = counts
 
-    async def watch(self, machine):
-        while True:
-            await asyncio.sleep(_POLL_S)
-            outages = [one for one in self._client.current.values() if self._can_know(machine.name, one)]
-            if not outages:
-                continue
-            try:
-                status = await machine.status()
-            except (AssertionError, OSError, ValueError, KeyError, asyncio.TimeoutError):
-                continue  # the coordinator does not answer, so it reports no health
-            for outage in outages:
-                self._judge(machine.name, status, outage)
+    def find_violations(self, statements):
+        """Yield the first violation of each kind for each group."""
+        first = {}
+        for statement in statements:
+            outage = self._client.find_outage(statement.group, statement.at)
+            if outage is None:
+                if self._is_false_alarm(statement):
+                    first.setdefault(("false alarm", statement.group), f"answers, but {statement}")
+            elif kind := self._judge_during(outage, statement):
+                first.setdefault((kind, statement.group), f"is down for {outage}, but {statement}")
+        yield from (f"{kind}: {group} {text}" for (kind, group), text in first.items())
+        for at, node, group in list_recoveries(self._client.cluster):
+            outage = self._client.find_outage(group, at)
+            if outage and self.must_doubt(node, outage, at):
+                yield f"false recovery: {group} is down for {outage}, but {node} logs GROUP-WELL at {at:.2f}"
+        yield from itertools.islice(self._find_disagreements(statements), 1)
 
-    def _judge(self, node, status, outage):
-        group = status["groups"][outage.group]
-        if any(one.is_answering for one in self._client.applications[outage.group].values()):
-            return
-        if outage.ended_at < self._scheduler.now or not self._can_know(node, outage):
-            return
-        if group["serving"] or (status["health"] == "ok" and group["wanted"] != "offline"):
-            said = f"{status['health']}, and serving is {group['serving']}"
-            text = f"health: {outage.group} is down at {self._scheduler.now:.2f}, but {node} says {said}"
-            self.violations.setdefault(outage.group, text)
+    def must_doubt(self, node, outage, at):
+        """Return whether the node can no longer have evidence that the group serves."""
+        overdue = Sighting(outage.began_at + _TWO_CHECKS_S, outage.node)
+        return self._has_heard(node, [overdue, outage.first_start, outage.confirmation], at)
 
-    def _can_know(self, node, outage):
-        """Return whether the failure is confirmed, and the news has had the time to reach the node."""
-        client = self._client
-        now = self._scheduler.now
-        if client.absent[node].seconds_within(now - _REPORT_DELAY_S, now):
-            return False  # it has yet to read what was sent to it
-        silence_s = self._timeout_s + _REPORT_DELAY_S
-        is_owner_lost = client.absent[outage.node].seconds_within(outage.began_at, now) > silence_s
-        if is_owner_lost and not any(one.is_started for one in client.applications[outage.group].values()):
+    def _judge_during(self, outage, statement):
+        """Return the kind of the violation, or "" if there is none."""
+        if statement.state == "serving" and self.must_doubt(statement.node, outage, statement.at):
+            return "serving"
+        if statement.health == "critical" or not self._has_heard(statement.node, [outage.confirmation], statement.at):
+            return ""
+        if self._faults.is_offline_on_request(outage, statement.at):
+            return ""
+        if statement.health == "ok":
+            return "health"
+        has_started = not self._client.stopped[outage.group].seconds_within(statement.at, statement.at + POLL_S)
+        if has_started and not self._has_heard(statement.node, [outage.failed_check], statement.at):
+            return ""  # the failure is repaired, and the first check is awaited
+        if statement.state == "unknown" and not self._is_calm(statement.at, REPORT_DELAY_S):
+            return ""
+        if statement.at < self._faults.find_suspension_end(outage.group, statement.at) + _TWO_CHECKS_S:
+            self._counts[exemptions.SUSPENSION] += 1
+            return ""
+        if self._is_restarted_on_order(outage, statement.at):
+            self._counts[exemptions.ORDERED_RESTART] += 1
+            return ""
+        return "not critical"
+
+    def _is_restarted_on_order(self, outage, at):
+        """Return whether the group has just been stopped while a command ran. No owner may know of its failure then."""
+        since = at - REPORT_DELAY_S
+        is_ordered = any(began_at < at and since < ended_at for *_, began_at, ended_at in self._faults.commands)
+        return is_ordered and self._client.stopped[outage.group].seconds_within(since, at) > 0
+
+    def _has_heard(self, node, sightings, at):
+        """Return whether one of the sightings has had the time to reach the node."""
+        due = [one for one in sightings if one and at > one.at + self._find_delay_s(node, one)]
+        if any(at > self._find_late_arrival(node, one) for one in due):
             return True
-        if now < outage.confirmed_at:
+        if due:
+            self._counts[exemptions.LOST_REPORT] += 1
+        return False
+
+    @staticmethod
+    def _find_delay_s(node, sighting):
+        return _LOCAL_DELAY_S if node == sighting.node else REPORT_DELAY_S
+
+    def _find_late_arrival(self, node, sighting):
+        """Return when the node has the news or misses it, given the faults of nodes and networks."""
+        client = self._client
+        arrival = sighting.at + self._find_delay_s(node, sighting)
+        if node != sighting.node and client.is_disturbed(sighting.at - REPORT_DELAY_S, arrival):
+            arrival += client.timeout_s
+        resumed_at = client.absent[node].find_last_end(arrival)
+        return max(arrival, resumed_at + REPORT_DELAY_S)  # it has yet to read what was sent to it
+
+    def _is_calm(self, at, seconds):
+        """Return whether a leader has been able to hear all nodes for this long."""
+        return not self._client.is_disturbed(at - seconds - self._client.timeout_s, at)
+
+    def _is_false_alarm(self, statement):
+        if statement.state not in _DOWN_STATES or statement.is_planned:
             return False
-        if node == outage.confirmed_on:
-            return now > outage.confirmed_at + _LOCAL_DELAY_S
-        since = outage.confirmed_at
-        obstacles = [*client.absent.values(), *client.cut_off.values()]
-        is_hindered = any(one.seconds_within(since - _REPORT_DELAY_S, since + _REPORT_DELAY_S) for one in obstacles)
-        return now > since + (silence_s if is_hindered else _REPORT_DELAY_S)
+        client = self._client
+        since = statement.at - _TWO_CHECKS_S - REPORT_DELAY_S
+        outages = (one for one in client.outages if one.group == statement.group)
+        if any(one.began_at - 2 * POLL_S < statement.at and since < one.ended_at for one in outages):
+            return False
+        is_unchecked = any(one.seconds_within(since, statement.at) for one in client.unchecked.values())
+        if is_unchecked or not self._is_calm(statement.at, statement.at - since):
+            self._counts[exemptions.UNPROVEN_SERVICE] += 1
+            return False
+        return True
+
+    def _find_disagreements(self, statements):
+        """Describe the nodes that have kept different states for longer than a report takes."""
+        runs = {}  # by group and node: the first and the last statement of its present state
+        for one in statements:
+            of_group = runs.setdefault(one.group, {})
+            first, _ = of_group.get(one.node, (one, one))
+            first = first if first.state == one.state else one
+            of_group[one.node] = first, one
+            for other_first, other in of_group.values():
+                is_lasting = other.at - max(first.at, other_first.at) > 2 * REPORT_DELAY_S
+                if other.state != one.state and is_lasting and self._is_calm(one.at, _TWO_CHECKS_S):
+                    yield f"disagreement: {one.group}: {one}, but {other}"

@@ -12,7 +12,7 @@ from sundog.incident.timestamps import parse_timestamp
 from virtual.judge.applications import NEEDS
 from virtual.scheduler import EPOCH
 
-_DOWNTIME = re.compile(r"downtime (at least )?([\d.]+) (s|min)")
+_DOWNTIME = re.compile(r"downtime (at least )?(?=\d)(?:(\d+) min)? ?(?:([\d.]+) s)?")
 _TENTHS_S = 0.051
 
 
@@ -66,9 +66,9 @@ def _to_true_time(timestamp):
 
 
 def _parse_downtime(group, sentence):
-    at_least, number, unit = _DOWNTIME.search(sentence).groups()
-    unit_s = 60 if unit == "min" else 1
-    return Figure(group, float(number) * unit_s, bool(at_least), rounding_s=_TENTHS_S if "." in number else unit_s)
+    at_least, minutes, seconds = _DOWNTIME.search(sentence).groups("")
+    total_s = 60 * int(minutes or 0) + float(seconds or 0)
+    return Figure(group, total_s, bool(at_least), rounding_s=_TENTHS_S if "." in seconds else 1.0)
 
 
 def _read_outcome(incident, outcome):

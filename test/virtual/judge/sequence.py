@@ -2,30 +2,25 @@
 
 import asyncio
 import random
-import re
 
+from sundog.config.model import NEW_CLUSTER_TIMEOUT_S
 from virtual.cluster import run_cluster
 from virtual.judge.applications import NEEDS
 from virtual.judge.client import Client
-from virtual.judge.downtime import CHECK_INTERVAL_S, find_violations
+from virtual.judge.downtime import find_violations
 from virtual.judge.faults import ClientFaults
-from virtual.judge.health import HealthWatch
+from virtual.judge.health import HealthJudge
+from virtual.judge.mails import MailJudge
 from virtual.judge.outputs import read_outputs
+from virtual.judge.shapes import CHECK_INTERVAL_S, SHAPES, build_source, create_cluster
+from virtual.judge.statements import StatementWatch
 from virtual.recovery import RecoveryJudge
-from virtual.shapes import SHAPES
-from virtual.simulator_invariants import SimulatorInvariants
 from virtual.storm import Storm
 
-#: The longest `timing.timeout` that a random change sets.
-_TIMEOUT_S = 6.0
-
-
-def build_source(shape):
-    """Return the shape with frequent checks, which keep a sequence short and the tolerance small."""
-    every = f"every: {CHECK_INTERVAL_S:g}s, within: 1s"
-    source = re.sub(r"(type: (zpool|floating-ip|exec),)", rf"\1 watch: {{{every}}},", SHAPES[shape])
-    source = source.replace("stop: /opt/db stop", "stop: /opt/db stop, probe: /opt/db ping")
-    return source.replace("resource: app", f"resource: app, {every}, start_wait: 4s")
+#: Scripts wait less with a short `timing.timeout`. Random sequences have that of `sundog init`.
+_SCRIPT_TIMEOUT_S = 4.0
+#: This fraction of the sequences begins with a fault of some minutes.
+_LASTING_FRACTION = 0.06
 
 
 class JudgedSequence(Storm):
@@ -33,33 +28,55 @@ class JudgedSequence(Storm):
 
     steady_s = 2 * CHECK_INTERVAL_S + 0.5  # so that all nodes can know of the recovery
 
-    def __init__(self, seed, script=None):
+    def __init__(self, seed, script=None, shape=None):
         super().__init__(seed)
         self.random = random.Random(f"client {seed}")
+        self.shape = shape or (self.shape if script else list(SHAPES)[seed % len(SHAPES)])
+        self._source = build_source(self.shape, _SCRIPT_TIMEOUT_S if script else NEW_CLUSTER_TIMEOUT_S)
         self._judged_at = 0.0
         self._script = script or JudgedSequence._inject_faults
 
     def run(self, folder):
-        run_cluster(folder, build_source(self.shape), self._play, seed=self.seed, boots=False)
+        run_cluster(folder, self._source, self._play, seed=self.seed, boots=False, kind=create_cluster)
+
+    def format_trace(self):
+        """Return the trace, with each change of a node's statements."""
+        lines = list(self.cluster.trace)
+        said = {}
+        for one in self.watch.statements:
+            text = f"{one.group} is {one.state} ({one.code}); health is {one.health}"
+            if said.get((one.node, one.group)) != text:
+                lines.append(f"{one.at:11.6f} {one.node}: status: {text}")
+            said[one.node, one.group] = text
+        lines.sort(key=lambda line: float(line.split()[0]))
+        return "\n".join(lines).replace(str(self.cluster.tmp_path), "")
 
     async def _play(self, cluster):
         self.cluster = cluster
         self.client = Client(cluster)
+        self.watch = StatementWatch(self.client)
         self.faults = ClientFaults(cluster, self.random, self.client)
-        cluster.invariants = SimulatorInvariants(cluster)
         for machine in cluster.machines:
             self._vary(machine)
         cluster.boot()
         await self._await_first_start()
         self.client.poll()
-        health = HealthWatch(self.client, _TIMEOUT_S)
-        watches = [asyncio.ensure_future(health.watch(machine)) for machine in cluster.machines]
+        health = HealthJudge(self.client, self.faults, self.exemptions)
+        mails = MailJudge(self.client, self.faults, health, self.exemptions)
+        watches = [asyncio.ensure_future(self.watch.watch(machine)) for machine in cluster.machines]
         await asyncio.sleep(CHECK_INTERVAL_S)
         await self._script(self)
         await RecoveryJudge(self).check()
+        while mails.is_waiting():
+            await asyncio.sleep(1)
         outputs = await asyncio.gather(*map(read_outputs, cluster.machines))
         await asyncio.gather(*(one for one in watches if one.done()))
-        violations = [*health.violations.values(), *find_violations(self.client, self.faults, outputs)]
+        violations = [
+            *health.find_violations(self.watch.statements),
+            *self.watch.disagreements[:1],
+            *mails.find_violations(),
+            *find_violations(self.client, self.faults, outputs, self.exemptions),
+        ]
         violations += [f"crash: {text}" for one in cluster.machines for text in one.service_log if "Traceback" in text]
         assert not violations, "\n  ".join(violations)
 
@@ -75,6 +92,13 @@ class JudgedSequence(Storm):
         faults = self.faults
         classes = [faults.harmless, faults.of_resources, faults.of_resources, faults.of_daemons, faults.of_hardware]
         episodes = []
+        if self.random.random() < _LASTING_FRACTION:
+            seconds = self.random.uniform(120, 240)
+            fault = self.random.choice(faults.lasting)
+            owner = self.cluster[self.client.hosts["db"]]
+            owner.note(f"* {fault.__name__} for {seconds:.0f} s")
+            episodes.append(asyncio.ensure_future(fault(owner, seconds)))
+            await asyncio.sleep(self.random.uniform(0, seconds))
         for _ in range(self.random.randint(2, 4)):
             machine = await self._wait_for_occasion()
             machine = self.random.choice([machine, self.cluster[self.random.choice(list(self.client.hosts.values()))]])

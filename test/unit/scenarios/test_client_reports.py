@@ -1,0 +1,169 @@
+"""A simulated client judges the states and mails of the nodes: in scripted cases, and on defective products."""
+
+import asyncio
+
+import pytest
+
+from sundog import alert, runtime
+from sundog.cli import explain
+from sundog.core.group.service_verdict import CheckEvidence
+from sundog.health import service_state
+from virtual.judge.applications import BLOCKED
+from virtual.judge.sequence import JudgedSequence
+
+pytestmark = pytest.mark.slow
+#: n1 runs web, and n2 runs db.
+TWO_NODES = "two nodes and a witness"
+
+
+def judge(folder, script, shape=TWO_NODES):
+    JudgedSequence(2, script, shape).run(folder)
+
+
+async def run_command(sequence, line):
+    return await sequence.faults.run_command(sequence.cluster["n1"], line)
+
+
+async def block_clients(sequence):
+    await sequence.faults.block_clients(None, 8, "web")
+
+
+async def block_clients_beyond_the_first_mail(sequence):
+    await sequence.faults.block_clients(None, 35, "web")
+
+
+async def stall_backend(sequence):
+    await sequence.faults.stall_backend(None, 9, "db")
+
+
+async def warm_up(sequence):
+    sequence.client.applications["web"]["n2"].warm_up_s = 3.5
+    await run_command(sequence, "group move web")
+
+
+async def fail_without_monitord(sequence):
+    sequence.cluster["n1"].monitord.kill()
+    await sequence.faults.break_for([sequence.client.applications["web"]["n1"]], 9)
+    sequence.cluster["n1"].start_monitord()
+
+
+async def restart_the_unhealthy_owner(sequence):
+    cluster = sequence.cluster
+    applications = sequence.client.applications["db"].values()
+    for one in applications:
+        one.breakages += 1
+    await cluster.until(lambda: cluster.entry("n1", "db").is_unhealthy, 90)
+    cluster[cluster.entry("n1", "db").owner].kill()
+    await asyncio.sleep(8)
+    for one in applications:
+        one.breakages -= 1
+
+
+async def lose_quorum(sequence):
+    await sequence.faults.lose_quorum(None, 45)
+
+
+async def lose_site(sequence):
+    await sequence.faults.lose_site(None, 45)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize(
+    ("script", "shape"),
+    [
+        (block_clients, TWO_NODES),
+        (block_clients_beyond_the_first_mail, TWO_NODES),
+        (stall_backend, TWO_NODES),
+        (stall_backend, "after"),
+        (warm_up, TWO_NODES),
+        (fail_without_monitord, TWO_NODES),
+        (restart_the_unhealthy_owner, TWO_NODES),
+        (lose_quorum, "ping targets"),
+        (lose_site, "sites"),
+    ],
+)
+def test_reports_agree_with_the_client(tmp_path, script, shape):
+    judge(tmp_path, script, shape)
+
+
+# ---- defective products
+
+
+def expect_violation(folder, script, kind):
+    with pytest.raises(AssertionError, match=f"(?m)^ *{kind}"):
+        judge(folder, script)
+
+
+def take_for_a_pass(monkeypatch, is_taken):
+    passes = CheckEvidence.passes.fget
+    monkeypatch.setattr(CheckEvidence, "passes", property(lambda check: passes(check) or is_taken(check)))
+
+
+@pytest.mark.parametrize(
+    ("script", "is_taken", "kind"),
+    [
+        pytest.param(fail_without_monitord, lambda check: not check.is_running, "serving:", id="no checks"),
+        pytest.param(warm_up, lambda check: check.is_starting, "serving:", id="first check", marks=pytest.mark.full),
+        pytest.param(stall_backend, lambda check: not check.failure, "serving:", id="timeout", marks=pytest.mark.full),
+        pytest.param(
+            restart_the_unhealthy_owner,
+            lambda check: check.result is None,
+            "false recovery:",
+            id="no result",
+            marks=pytest.mark.full,
+        ),
+    ],
+)
+def test_client_notices_missing_evidence_that_counts_as_health(tmp_path, monkeypatch, script, is_taken, kind):
+    take_for_a_pass(monkeypatch, is_taken)
+    expect_violation(tmp_path, script, kind)
+
+
+@pytest.mark.full
+def test_client_notices_that_blocked_clients_are_only_a_warning(tmp_path, monkeypatch):
+    monkeypatch.setattr(CheckEvidence, "failure", None)
+    expect_violation(tmp_path, block_clients, "not critical:")
+
+
+@pytest.mark.full
+def test_client_notices_an_alarm_about_a_group_that_answers(tmp_path):
+    async def script(sequence):
+        application = sequence.client.applications["db"]["n2"]
+        application.run_check = lambda order: BLOCKED
+        await asyncio.sleep(15)
+        del application.run_check
+
+    expect_violation(tmp_path, script, "false alarm:")
+
+
+@pytest.mark.full
+def test_client_notices_an_explanation_with_its_own_state(tmp_path, monkeypatch):
+    monkeypatch.setattr(explain, "_describe", lambda group, explanation: [f"{group} is {explanation['state']}"])
+    expect_violation(tmp_path, block_clients, "disagreement: .* explain prints")
+
+
+@pytest.mark.full
+def test_client_notices_a_node_with_its_own_state(tmp_path, monkeypatch):
+    read_verdict = service_state.read_verdict
+
+    def read_differently(verdict):
+        return service_state.NOT_ASSESSED if runtime.current().host.name == "n2" else read_verdict(verdict)
+
+    monkeypatch.setattr(service_state, "read_verdict", read_differently)
+    expect_violation(tmp_path, block_clients, "disagreement: .* n2 says unknown")
+
+
+@pytest.mark.full
+def test_client_notices_a_late_mail(tmp_path):
+    async def script(sequence):
+        sequence.cluster.mailbox.delivery_s = 31
+        await block_clients(sequence)
+
+    expect_violation(tmp_path, script, "no mail:")
+
+
+@pytest.mark.full
+@pytest.mark.parametrize(("subject", "kind"), [("CRITICAL: n1 has a problem", "no mail:"), ("OK: web", "false OK:")])
+def test_client_notices_a_wrong_subject(tmp_path, monkeypatch, subject, kind):
+    monkeypatch.setattr(alert.Message, "subject", subject)
+    expect_violation(tmp_path, block_clients_beyond_the_first_mail, kind)

@@ -1,0 +1,17 @@
+"""The names under which the client judge counts the statements and figures that it excuses.
+
+Each follows from an injected fault or command. docs/developer/virtual-time.md gives their time limits.
+"""
+
+LOST_REPORT = "lost report"
+SUSPENSION = "suspension"
+REQUESTED_STOP = "requested stop"
+UNSEEN_DOWNTIME = "unseen downtime"
+UNPROVEN_SERVICE = "unproven service"
+UNCONFIRMED_OUTAGE = "unconfirmed outage"
+CORRECTED_ENTRY = "corrected entry"
+SET_CLOCK = "set clock"
+NO_SENDER = "no sender"
+PLANNED_WAIT = "planned wait"
+REPEATED_OUTAGE = "repeated outage"
+ORDERED_RESTART = "ordered restart"

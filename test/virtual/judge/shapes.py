@@ -1,0 +1,75 @@
+"""The clusters on which the client judges. Frequent checks keep a sequence short, and the tolerances small."""
+
+import asyncio
+import re
+from contextlib import suppress
+
+from virtual import shapes
+from virtual.alerts import ALERTS
+from virtual.cluster import VirtualCluster
+from virtual.invariants import Invariants
+from virtual.simulator_invariants import SimulatorInvariants
+from virtual.two_sites import SiteCluster
+
+CHECK_INTERVAL_S = 2.0
+CHECK_TIMEOUT_S = 1.0
+_PING = "quorum: {arbiter: ping, targets: [192.0.2.254]}\n"
+
+
+def _add_after(source):
+    return source.replace("  web:\n", "  web:\n    after: [db]\n")
+
+
+def _add_replica(source):
+    source = source.replace("/opt/db stop", "/opt/db stop, needs: [copy]").replace("    failback: automatic\n", "")
+    source = re.sub(r"\[(n3, )?n2, n1\]", lambda found: "[n1, n2, n3]" if found[1] else "[n1, n2]", source)
+    return source + "      copy: {type: zfs-replica, dataset: local/db, max_loss: 30s}\n"
+
+
+def _build_sites():
+    """Return a cluster whose third node is remote, has no vote, and can run only db."""
+    source = _add_replica(shapes.build_source(3, shapes.WITNESS).replace("[n1, n2, n3]", "[n1, n2]"))
+    source = re.sub(r"(192\.0\.2\.[129]\]?)}", r"\1, site: east}", source)
+    return source.replace("192.0.2.3]", "192.0.2.3], site: west, votes: 0")
+
+
+SHAPES = {
+    **shapes.SHAPES,
+    "after": _add_after(shapes.build_source(2, shapes.DISK)),
+    "replica": _add_replica(shapes.build_source(2, shapes.WITNESS)),
+    "ping targets": shapes.build_source(2, _PING),
+    "sites": _build_sites(),
+    "after a replica": _add_after(_add_replica(shapes.build_source(2, shapes.WITNESS))),
+}
+
+
+def build_source(shape, timeout_s):
+    every = f"every: {CHECK_INTERVAL_S:g}s, within: {CHECK_TIMEOUT_S:g}s"
+    source = re.sub(r"(type: (zpool|floating-ip|exec),)", rf"\1 watch: {{{every}}},", SHAPES[shape])
+    source = source.replace("timeout: 4s", f"timeout: {timeout_s:g}s")
+    source = source.replace("stop: /opt/db stop", "stop: /opt/db stop, probe: /opt/db ping")
+    return ALERTS + source.replace("resource: app", f"resource: app, {every}, start_wait: 4s")
+
+
+class _ReplicaCluster(SiteCluster):
+    has_monitord = True
+
+    async def _serve(self, machine):
+        while True:
+            with suppress(AssertionError, OSError, ValueError, asyncio.TimeoutError):  # the coordinator is absent
+                await super()._serve(machine)
+            await asyncio.sleep(0.5)
+
+
+class _PingInvariants(Invariants):
+    """Checks only I1. Ping targets store nothing, so the simulator's checks of stored votes do not apply."""
+
+    @property
+    def latest(self):
+        return max((one.run.node.ledger for one in self.cluster.machines), key=lambda ledger: ledger.version)
+
+
+def create_cluster(folder, source, types):
+    cluster = (_ReplicaCluster if "zfs-replica" in source else VirtualCluster)(folder, source, types)
+    cluster.invariants = (_PingInvariants if cluster.config.arbiter else SimulatorInvariants)(cluster)
+    return cluster
