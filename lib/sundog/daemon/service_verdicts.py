@@ -8,7 +8,7 @@ from typing import Optional
 
 from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
-from sundog.core.group.service_verdict import FAILED, Stoppage, Verdict, assess_service
+from sundog.core.group.service_verdict import FAILED, SERVING, Stoppage, Verdict, assess_service
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, GroupEntry
 from sundog.core.messages.events import ServiceAssessed
@@ -34,6 +34,7 @@ class _Assignment:
         self.recorder = recorder
         self.assessment = assessment
         self.verdict: Optional[Verdict] = None
+        self.quiet_inputs: object = None  # the inputs of the assessment, if time alone cannot change it
 
 
 class ServiceVerdicts:
@@ -108,6 +109,8 @@ class ServiceVerdicts:
     def _list_suspended(self, track: GroupStateMachine) -> set[str]:
         """Return the resources that are suspended, and those that stop with them."""
         records = self._daemon.node.ledger.maintenance
+        if not records:
+            return set()
         if maintenance.find_suspension(records, track.group.name) is not None:
             return set(track.names.values())
         parts = maintenance.suspended_parts(records, track.group.name)
@@ -127,11 +130,15 @@ class ServiceVerdicts:
                 return
             track = self._execution.tracks[group]
             units = assignment.units
-            checks = self._checks.list_evidence(group)
             now = self._daemon.loop.time()
             stopped = self._list_stoppages(track, assignment, failure)
             before = self._recall_failures(track, assignment)
+            inputs = self._checks.identify_evidence(group), self._daemon.node.ledger.version
+            if inputs == assignment.quiet_inputs and not stopped and before is assignment.assessment:
+                return  # an idle node comes here twice a second for each group
+            checks = self._checks.list_evidence(group)
             assessment = assess_service(before, stopped, checks, units.has_just_started(now))
+            assignment.quiet_inputs = inputs if assessment.state == SERVING and not assessment.unsettled else None
             self._publish(group, assignment, assessment)
             if units.has_run:
                 stopped_s = max([stopping_s, *(now - at for at in units.stopped_at.values())])

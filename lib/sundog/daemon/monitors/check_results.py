@@ -24,6 +24,7 @@ class CheckResults:
     def __init__(self, clock: Callable[[], float], log: Callable[..., None]) -> None:
         self._clock = clock
         self._log = log
+        self.revision = 0  # grows whenever a result changes
         self.bad_results = BadResults()
         self.good_at: dict[Key, float] = {}  # when each check was last good, as far as reported
         self._results: dict[Key, tuple[int, CheckResult, float]] = {}  # run, result, and when its state began
@@ -37,6 +38,7 @@ class CheckResults:
         before, since = self.find(online, name)
         is_same = before is not None and (before.state, _is_failing(before)) == (result.state, _is_failing(result))
         self._results[key] = online.run, result, since if is_same else self._clock()
+        self.revision += 1
         self._warn(key, result)
         if result.state == GOOD:
             self._last_pass[key] = online.epoch, self._clock()
@@ -59,6 +61,7 @@ class CheckResults:
         """Return the checks that have a network fault now, or had one before."""
         earlier = self._network_faults
         self._network_faults = faults
+        self.revision += faults != earlier
         for key in (earlier.keys() - faults.keys()) & self._results.keys():
             run, result, _ = self._results[key]
             self._results[key] = run, result, self._clock()  # it has not been good all along
@@ -66,13 +69,15 @@ class CheckResults:
 
     def forget(self, group: str, name: str) -> None:
         self._results.pop((group, name), None)
+        self.revision += 1
 
     def forget_removed(self, group: Group) -> None:
         for key in [key for key in self._results if key[0] == group.name and key[1] not in check_names(group)]:
-            del self._results[key]
+            self.forget(*key)
 
     def clear(self) -> None:
         self._results.clear()
+        self.revision += 1
 
     def find(self, online: OnlineRun, name: str) -> tuple[Optional[CheckResult], float]:
         """Return the last result of a check in this run, and the time at which the check entered that state."""

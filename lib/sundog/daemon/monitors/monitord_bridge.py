@@ -527,6 +527,11 @@ class HealthTracker:
         failed = {cause.monitor or cause.resource for cause in self.failed_checks(group)}
         return list_check_evidence(self._loop.time(), online, self._results, failed, self._connection, self._ledger())
 
+    def identify_evidence(self, group: str) -> object:
+        """Return a value that changes whenever a check of the group may have ceased to pass."""
+        online = self._online.get(group)
+        return online, online and id(online.group), self._results.revision, self.liveness.is_hung
+
     def failed_checks(self, group: str) -> Iterator[Cause]:
         """Yield the checks that make a resource of the group unhealthy now."""
         online = self._online.get(group)
