@@ -5,7 +5,7 @@ from typing import Mapping, Optional
 from sundog.control.replies.common import StateCause, UnsupportedOperation
 from sundog.control.replies.groups import GroupFailure, GroupStatus
 from sundog.control.replies.status import ClusterState, MaintenanceEntry, NodeStatus
-from sundog.daemon.status.cluster_status import format_utc
+from sundog.daemon.timestamps.service_times import format_utc
 from sundog.messages import join, msg
 from sundog.pacemaker import group_states, offers
 from sundog.pacemaker.cluster_view import ClusterView

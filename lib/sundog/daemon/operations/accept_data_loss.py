@@ -13,8 +13,9 @@ from sundog.daemon.components import Daemon
 from sundog.daemon.operations import Answer, ClientCall, one_line
 from sundog.daemon.replication import accept_replica_loss
 from sundog.daemon.request_labels import describe_request
-from sundog.daemon.status.cluster_status import UnknownGroup, format_utc
+from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.daemon.tasks import in_thread
+from sundog.daemon.timestamps.service_times import format_utc
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.resource.parts import pool_labels, pool_stale_check

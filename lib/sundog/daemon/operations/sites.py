@@ -20,7 +20,7 @@ from sundog.daemon.config_changes import group_request_preview, node_checks
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.replication.translation import copies_for_core
 from sundog.daemon.request_labels import describe_request
-from sundog.daemon.status.cluster_status import format_utc
+from sundog.daemon.timestamps.service_times import format_utc
 from sundog.errors import NotPermitted, SundogError
 from sundog.messages import join, msg
 from sundog.replication.duties import CopyReport, decode_message, encode_message
