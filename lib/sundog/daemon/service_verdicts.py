@@ -94,7 +94,7 @@ class ServiceVerdicts:
             return
         track = self._execution.tracks[group]
         if method == "start" and ok:
-            assignment.units.stopped_at.pop(resource, None)
+            assignment.units.record_start(self._daemon.loop.time(), resource)
         elif method == "start" and assignment.recorder.is_open and track.phase != DEACTIVATING:
             self.examine(group, failure=stoppages.describe_failure(resource, error))
         elif method == "stop" and self._is_expected_to_run(group, resource):

@@ -42,7 +42,8 @@ class CheckResults:
         self._warn(key, result)
         if result.state == GOOD:
             self._last_pass[key] = online.epoch, self._clock()
-            self.bad_results.end(*key)
+            if not is_same and result.unavailable is None:  # a new warning may be the first try of such a finding
+                self.bad_results.end(*key)
         return before
 
     def _warn(self, key: Key, result: CheckResult) -> None:
