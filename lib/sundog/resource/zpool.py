@@ -320,7 +320,10 @@ def check_working_pool(host: Host, params: Params, health: str, others_hang: boo
             else msg("pool {pool} is full: free space, or add a disk", pool=params.pool)
         )
     state = State(Condition.ONLINE, health, warning=join("; ", warnings))
-    return state.as_unavailable("no-space", warnings[-1]) if percent >= 100 else state
+    if percent < 100:
+        return state
+    listing = host.run([*zfs.LIST_SPACE, params.pool], timeout_s=zfs.SPACE_TIMEOUT_S).out
+    return state if zfs.has_reserved_space(listing) else state.as_unavailable("no-space", warnings[-1])
 
 
 def lost(host: Host, params: Params) -> str:

@@ -112,6 +112,12 @@ def test_command_output_determines_the_result(prints, kind, keys, outputs, condi
     assert bool(found.unavailable) is (kind == "pool" and warning == "100 % full")
 
 
+def test_pool_that_reservations_fill_only_warns(prints):
+    prints.update(pool(used=100), list="0\t96K\n40G\t60G\n")
+    found = look("pool", pool="data")
+    assert "100 % full" in found.warning and found.unavailable is None
+
+
 def test_growing_pool_warns_of_the_day_it_will_be_full(prints, monkeypatch):
     monday = time.mktime((2027, 1, 4, 6, 0, 0, 0, 0, -1))
     warnings = []

@@ -64,10 +64,25 @@ def test_pool_warns_before_it_is_full(used: int, available: int, said: str) -> N
         zpool_list=(0, "tank\tONLINE\t1\n", ""),
         zpool_status=NOTHING,
         zfs_get=(0, f"tank\tused\t{used}\ntank\tavailable\t{available}\n", ""),
+        zfs_list=(0, "0\t59.5M\n", ""),
     )
     assert said in zpool.probe(here, POOL).warning
     assert bool(said) is bool(zpool.probe(here, POOL).warning)
     assert bool(zpool.probe(here, POOL).unavailable) is (available == 0)
+
+
+@pytest.mark.parametrize(
+    ("rows", "is_unavailable"),
+    [
+        pytest.param("0B\t96K\n40G\t60G\n", False, id="reserved volume"),
+        pytest.param("0\t31K\n0\t99G\n1G\t31K\n", True, id="emergency reserve"),
+        pytest.param("0\t31K\n", True, id="only snapshots"),
+    ],
+)
+def test_full_pool_is_available_while_its_data_has_reserved_space(rows: str, is_unavailable: bool) -> None:
+    here, _ = host(zfs_get=(0, "tank\tused\t100\ntank\tavailable\t0\n", ""), zfs_list=(0, rows, ""))
+    state = zpool.check_working_pool(here, POOL, "ONLINE", False)
+    assert "is full" in state.warning and bool(state.unavailable) is is_unavailable
 
 
 def test_manually_exported_pool_is_offline() -> None:

@@ -221,6 +221,15 @@ def test_nginx_whose_start_page_turns_into_503_is_unavailable(create):
     assert until(lambda: server.probe().unavailable).code == "not-ready"
 
 
+def test_nginx_that_drops_requests_for_unknown_names_is_available(create):
+    server = create("nginx")
+    (server.top / "index.html").write_text("shop")
+    server.start()
+    server.replace("listen ", "return 444; listen ")
+    os.kill(int((server.top / "server.pid").read_text()), signal.SIGHUP)
+    assert until(lambda: "200 OK" not in (state := server.probe()).detail and state).unavailable is None
+
+
 def test_full_apache_is_not_restarted(create):
     server = create("apache")
     limits = "MinSpareServers 1\nMaxRequestWorkers 1\nServerLimit 1\n"

@@ -203,15 +203,23 @@ class WebServer(Application):
             return ServerReply(kind, error.what, str(error) if isinstance(error, ResolverSilent) else "")
         if not status:
             # Only a working server closes a connection: a full nginx, or one that expects another protocol.
-            text = msg("{where} accepts and closes connections", where=where)
-            return ServerReply(
-                ReplyKind.ANSWERS, text, unavailable="no-connection" if request == PAGE_REQUEST else None
-            )
+            closed = ServerReply(ReplyKind.ANSWERS, msg("{where} accepts and closes connections", where=where))
+            is_full = request == PAGE_REQUEST and self._closes_every_connection(address, timeout_s)
+            return closed._replace(unavailable="no-connection") if is_full else closed
         if request == SERVER_REQUEST and not _GOOD_STATUS.match(status):
             # nginx and every TLS port refuse this request by design, and log that only at the level info.
             return ServerReply(ReplyKind.ANSWERS, msg("{where} answers requests", where=where))
         text = msg("{where} answers {output}", where=where, output=quote_output(status))
         return ServerReply(ReplyKind.ANSWERS, text, unavailable="not-ready" if _SERVER_ERROR.match(status) else None)
+
+    def _closes_every_connection(self, address: tuple[str, int], timeout_s: float) -> bool:
+        """With `return 444`, nginx drops a request for a page, but still answers one that it finds malformed."""
+        from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive
+
+        try:
+            return not self._exchange(address, min(timeout_s, START_QUERY_S), SERVER_REQUEST)[1]
+        except (CheckFailed, CheckInconclusive):
+            return True
 
     def _exchange(self, address: tuple[str, int], timeout_s: float, request: str) -> tuple[str, bytes]:
         """Return the address as text, and the status line, which is empty if the server closes the connection."""
