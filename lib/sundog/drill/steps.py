@@ -204,11 +204,13 @@ class DrillSteps:
     def _check(self, resource: Resource) -> str:
         state = self._probe(resource)
         for _ in range(CHECK_TRIES - 1):
-            if state.condition is Condition.UNKNOWN:
+            if state.condition is Condition.UNKNOWN or state.unavailable is not None:
                 time.sleep(CHECK_PAUSE_S)
                 state = self._probe(resource)
         if state.condition is not Condition.ONLINE:
             raise SundogError(msg("the health check reports {state}", state=state))
+        if state.unavailable is not None:
+            raise SundogError(state.unavailable.detail)
         if resource.type in SERVER_TYPES:
             faults = find_faults(self._servers.get(resource.name) or self._server_in_zone(resource), self._paths)
             if faults:

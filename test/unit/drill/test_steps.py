@@ -8,6 +8,8 @@ import pytest
 from sundog.drill import clones
 from sundog.drill.events import DrillReporter
 from sundog.drill.steps import DrillSteps
+from sundog.errors import SundogError
+from sundog.kinds import Condition, State
 from sundog.replication.drill_site import DrillSite
 
 
@@ -50,3 +52,11 @@ def test_command_does_not_run_without_its_database(run_drill, tmp_path, type_nam
 def test_drill_that_leaves_a_database_out_does_not_pass(run_drill):
     outcomes = run_drill(make_resource("db", "oracle"), make_resource("app", "exec"))
     assert (outcomes["db"], outcomes["app"], outcomes["end"]) == ("skipped", "passed", "failed")
+
+
+def test_server_whose_clients_cannot_work_fails_the_drill(monkeypatch):
+    blocked = State(Condition.ONLINE, "open").as_unavailable("no-commit", "its archiver is stuck")
+    monkeypatch.setattr(DrillSteps, "_probe", lambda *_: blocked)
+    monkeypatch.setattr("sundog.drill.steps.CHECK_PAUSE_S", 0)
+    with pytest.raises(SundogError, match="archiver"):
+        DrillSteps(None, None, None, DrillSite("tank/shop"), 1)._check(SimpleNamespace(type="service"))
