@@ -13,6 +13,7 @@ from sundog.cli.parts import dialogue
 from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.cli.parts.dry_run import warn_of_unverified_monitors
 from sundog.cli.parts.durations import parse_seconds
+from sundog.cli.parts.first_checks import wait_for_first_checks
 from sundog.cli.parts.group_request_outcome import GroupGoal
 from sundog.cli.parts.node_load import format_load
 from sundog.messages import join, msg
@@ -78,6 +79,7 @@ def command(session: Session, yes: bool, dry_run: bool, timeout: float) -> None:
                     ),
                     None,
                 )
+        wait_for_first_checks(session, [name for move in planned["moves"] for name in moved_groups(move)])
         summary = msg("All moves are done.")
     session.print_result(summary, {"ok": True, **planned, "done": done})
 

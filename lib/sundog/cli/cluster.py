@@ -12,6 +12,7 @@ from sundog.cli.group import continues_after_interrupt, force_option, wait_for, 
 from sundog.cli.parts import dialogue
 from sundog.cli.parts.cause_codes import has_older_leader, require_supported
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut
+from sundog.cli.parts.first_checks import wait_for_first_checks
 from sundog.cli.parts.group_request_outcome import GroupGoal, is_restarting
 from sundog.control.client import Refused
 from sundog.messages import join, msg
@@ -169,6 +170,7 @@ def run_request(session: Session, request: str, groups: Groups, timeout: "float 
         remedy = join("; ", dict.fromkeys(remedy for _, remedy in errors if remedy)) or msg("see 'sundog status'")
         raise (TimedOut if timed_out else Failed)(join("; ", (message for message, _ in errors)), remedy)
     took = runtime.current().monotonic() - begin
+    wait_for_first_checks(session, groups)
     state = "stopped" if stops else "started"
     session.print_result(
         msg(

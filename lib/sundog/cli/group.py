@@ -13,6 +13,7 @@ from sundog.cli.parts.cause_codes import code_of, has_older_leader
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.dry_run import show_previews, warn_of_unverified_monitors
 from sundog.cli.parts.durations import parse_seconds, timeout_extension_s
+from sundog.cli.parts.first_checks import wait_for_first_checks
 from sundog.cli.parts.group_patterns import is_pattern, match_groups
 from sundog.cli.parts.group_request_outcome import (
     GoalOutcome,
@@ -475,6 +476,8 @@ def run_requests(session: Session, goals: Sequence[GroupGoal], timeout: Optional
         except TimedOut as error:
             outcomes[goal.group] = GoalOutcome(False, error.what, code=error.code)
             late.append(goal.group)
+    if timeout is not None:
+        wait_for_first_checks(session, outcomes)
     report_all(session, goals[0].request, outcomes, late)
 
 
@@ -602,6 +605,7 @@ def run_request(
         and name in earlier
         and earlier[name]["state"] == "online"
     ]
+    wait_for_first_checks(session, [group])
     session.print_result(
         join("\n", [msg("{text}, after {took:.1f} s", text=outcome.text, took=took), *others]),
         {"ok": True, "group": group, "state": state, "owner": owner, "elapsed_s": round(took, 3)},

@@ -10,6 +10,7 @@ from sundog.cli.group import continues_after_interrupt, wait_options
 from sundog.cli.parts import completion, recovery_suspension, resource_table
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.durations import timeout_extension_s
+from sundog.cli.parts.first_checks import wait_for_first_checks
 from sundog.cli.parts.group_patterns import match_groups
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.operation_table import MAX_RESTART_WAIT_S
@@ -112,6 +113,8 @@ def restart(session: Session, resource: str, wait: bool, timeout: float) -> None
             msg("{resource} is still restarting on {node}", resource=label, node=node),
             msg("follow it with 'sundog status --watch'"),
         )
+    if wait:
+        wait_for_first_checks(session, [group])
     text = (
         msg("{resource} restarted on {node} in {took:.1f} s", resource=label, node=node, took=took)
         if wait

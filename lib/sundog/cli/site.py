@@ -12,6 +12,7 @@ from sundog.cli.parts import completion, forced_quorum, site_plans, site_takeove
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.dry_run import warn_of_unverified_monitors
 from sundog.cli.parts.durations import parse_seconds
+from sundog.cli.parts.first_checks import wait_for_first_checks
 from sundog.cli.parts.group_request_outcome import GroupGoal, is_online, with_owner
 from sundog.cli.parts.site_plans import rows_with
 from sundog.control.audit_user_name import current_user_label
@@ -235,6 +236,7 @@ def await_groups(
             msg("these groups are not online at site {site}: {failed}", site=plan["site"], failed=", ".join(failed)),
             msg("see 'sundog explain {group}', and repeat the command if necessary", group=failed[0]),
         )
+    wait_for_first_checks(session, [row["group"] for row in rows])
     summary = msg(
         "site {site} runs {count} of {total} groups, after {took_s:.1f} s",
         site=plan["site"],

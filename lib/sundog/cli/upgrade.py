@@ -174,20 +174,21 @@ def find_upgrade_blockers(status: ClusterStatus, before: ClusterStatus) -> list[
         if node["state"] != "up" or node.get("detached") or (links and "up" not in links):
             problems.append(msg("{name} is not up", name=name))
     for name, group in status["groups"].items():
-        if group["state"] not in ("online", "offline") or _is_serving(before["groups"].get(name)) > _is_serving(group):
-            problems.append(
-                msg("group {name} is {state} ({why})", name=name, state=word(group["state"]), why=group["why"])
-            )
+        is_worse = _rank_service(group) < _rank_service(before["groups"].get(name))
+        if group["state"] not in ("online", "offline") or is_worse:
+            service = group.get("service")
+            state, why = (service["label"], service["reason"]) if service else (group["state"], group["why"])
+            problems.append(msg("group {name} is {state} ({why})", name=name, state=word(state), why=why))
     return problems
 
 
-def _is_serving(group: Optional[GroupStatus]) -> bool:
-    """Return whether the group runs and is not known to fail. An owner of release 0.1.0 can report no more."""
+def _rank_service(group: Optional[GroupStatus]) -> int:
+    """Return 0 if the group is down, 2 if it serves, and 1 if it runs without a verdict."""
     if group is None or not is_online(group):
-        return False
+        return 0
     if "service" in group:
-        return group["serving"] is not False
-    return cause_of(group)["code"] != cause_codes.UNHEALTHY
+        return (False, None, True).index(group["serving"])
+    return int(cause_of(group)["code"] != cause_codes.UNHEALTHY)
 
 
 def _require_ready(status: ClusterStatus, order: Sequence[str]) -> None:

@@ -69,13 +69,14 @@ class StartRecord(NamedTuple):
     `run_id` differs for each run of the start method. `occasion_id` differs for each occasion to start, and stays the
     same while the service manager retries a failed start method (guarantee 6); it is "" if that cannot be told.
     `is_operators_request` is true if a command has caused the present or latest start, and false if the service
-    manager has decided on it.
+    manager has decided on it. `is_refreshing` is true if the transition only rereads the configuration.
     """
 
     status: UnitStatus = UnitStatus(STOPPED)
     run_id: str = ""
     occasion_id: str = ""
     is_operators_request: bool = False
+    is_refreshing: bool = False
 
 
 class FailedRun(NamedTuple):

@@ -140,6 +140,7 @@ class SmfServiceManager(ServiceManager):
                 run_id=facts.start_pid,
                 occasion_id=facts.changed_at,  # the state does not change between the retries of a start method
                 is_operators_request=facts.is_operators_request,
+                is_refreshing=facts.state == facts.next_state,  # refresh_instance in svc.startd
             )
             for fmri, facts in smf.read_restarter_properties(self._run, names).items()
         }

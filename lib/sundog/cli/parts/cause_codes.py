@@ -25,6 +25,9 @@ RESTART_REQUESTED = "restart-requested"
 STOP_ABORTED = "stop-aborted"
 STOP_FAILED = "stop-failed"
 UNHEALTHY = "unhealthy"
+CHECK_PENDING = "check-pending"
+RESOURCES_CHANGING = "resources-changing"
+RESOURCE_IN_TRANSITION = "resource-in-transition"
 WAITS_FOR_FENCE = "waits-for-fence"
 
 

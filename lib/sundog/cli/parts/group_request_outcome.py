@@ -132,7 +132,7 @@ def find_outcome(goal: GroupGoal, now: Optional[GroupStatus]) -> Optional[GoalOu
 
 
 def _describe_started(group: str, now: GroupStatus) -> str:
-    """Describe a group whose resources have started. A request does not wait for the health checks."""
+    """Describe a group whose resources have started. Its health checks do not decide the outcome."""
     text = msg("{group} is online on {node}", group=group, node=now["owner"])
     if not has_service_state(now, "failed"):
         return text

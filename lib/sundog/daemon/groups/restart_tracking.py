@@ -19,7 +19,8 @@ class StartHistory:
         # according to the ledger, while the group is online on this node
         self.suspended: AbstractSet[str] = frozenset()
         self.withheld: dict[str, str] = {}  # resources that may not be restarted, with the reason
-        self.services_in_transition: set[str] = set()  # their service of the host is stopping or starting
+        self.services_in_transition: set[str] = set()  # their service of the host runs a method
+        self.refreshing_services: set[str] = set()  # that method does not stop the service
         self._started: set[str] = set()  # started since the coordinator last enabled them
         self._following: set[str] = set()  # these restart because one of their dependencies restarts
 

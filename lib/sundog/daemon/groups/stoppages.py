@@ -81,7 +81,8 @@ class StoppageFinder:
             and not (track.phase == ACTIVE and self._is_from_before_start(now, track.names[unit], status))
         }
         self.stopped_at = {name: at for name, at in self.stopped_at.items() if name in polled or _is_recent(now, at)}
-        return polled.union(self.stopped_at, track.starts.withheld, track.starts.services_in_transition)
+        services = track.starts.services_in_transition - track.starts.refreshing_services
+        return polled.union(self.stopped_at, track.starts.withheld, services)
 
     def _is_from_before_start(self, now: float, resource: str, status: UnitStatus) -> bool:
         is_starting = status.in_transition or status.state is WAITING

@@ -140,7 +140,7 @@ class HostServices:
             before = self._readings.get(one)
             if before is not None and before.unit.run_id != unit.run_id:
                 before = None
-            self._follow_transition(one, track, service.status)
+            self._follow_transition(one, track, service)
             try:
                 await self._apply_rules(one, track, service, before)
             except (SundogError, OSError) as error:
@@ -152,13 +152,15 @@ class HostServices:
                 )
             self._readings[one] = ServiceReading(unit, service, self._holds.has(one.name))
 
-    def _follow_transition(self, one: HostService, track: GroupStateMachine, status: UnitStatus) -> None:
+    def _follow_transition(self, one: HostService, track: GroupStateMachine, service: StartRecord) -> None:
         """Failed checks are deferred while the service stops or starts, and discarded once it runs."""
+        refreshing = track.starts.refreshing_services
+        (refreshing.add if service.is_refreshing else refreshing.discard)(one.resource)
         in_transition = track.starts.services_in_transition
-        if status.in_transition:
+        if service.status.in_transition:
             in_transition.add(one.resource)
         elif one.resource in in_transition:
-            if status.state in (RUNNING, DEGRADED):
+            if service.status.state in (RUNNING, DEGRADED):
                 self._daemon.health_tracker.reset_checks(one.group, one.resource)
             in_transition.discard(one.resource)
 

@@ -1,0 +1,57 @@
+"""Planned work raises no alarm, and the commands that do it follow the owner's verdict."""
+
+from asyncio import sleep
+
+import pytest
+
+from sundog.cli.upgrade import find_upgrade_blockers
+from sundog.service_managers.smf import SmfServiceManager
+from unit.scripted import Script
+from virtual.retry_scenes import play
+
+pytestmark = pytest.mark.slow
+
+MAIL = "svc:/network/smtp:postfix"
+
+
+def test_health_is_ok_when_a_command_has_started_a_group(tmp_path):
+    async def scene(shop):
+        n1 = shop.cluster["n1"]
+        for command in "group move web", "group restart web", "resource restart web.app", "group move w*":
+            assert (await n1.sundog(*command.split())).status == 0
+            assert (await n1.sundog("health")).status == 0, command
+            await sleep(3)
+        shop.warm_up_s = 20
+        assert (await n1.sundog("group", "move", "web")).status == 0 and not shop.server()
+
+    play(tmp_path, 2, scene)
+
+
+def test_upgrade_stops_at_a_node_whose_checks_no_longer_run(tmp_path):
+    async def scene(shop):
+        n1, n2 = shop.cluster.machines
+        before = await n2.status()
+        n1.monitord.kill()
+        await sleep(2)
+        after = await n2.status()
+        assert "health checks are not running" in "".join(find_upgrade_blockers(after, before))
+        assert not find_upgrade_blockers(after, after)
+
+    play(tmp_path, 2, scene)
+
+
+def test_refresh_of_a_service_is_no_interruption(tmp_path):
+    async def scene(shop):
+        n1 = shop.cluster["n1"]
+        manager = n1.run.daemon.execution.manager
+        read_starts = manager.read_starts
+        service = {}
+        manager.read_starts = lambda names: {**read_starts(names), **service}
+        for next_state, state in ("online", "serving"), ("offline", "interrupted"), ("none", "serving"):
+            prefix = f"{MAIL}/:properties/restarter"
+            output = f"{prefix}/state astring online\n{prefix}/next_state astring {next_state}\n"
+            service.update(SmfServiceManager(Script({"svcprop": (0, output, "")}))._read_starts([MAIL]))
+            await sleep(4)
+            assert (await n1.status())["groups"]["web"]["service"]["state"] == state
+
+    play(tmp_path, 1, scene, f"      mail: {{type: service, fmri: '{MAIL}'}}\n")
