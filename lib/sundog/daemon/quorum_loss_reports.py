@@ -1,4 +1,4 @@
-"""Records in the cluster history which votes a node without quorum misses, and which groups must have stopped.
+"""Records in the cluster history which votes a node without quorum misses, and which groups may have stopped.
 
 The ledger cannot change without a leader, so it says neither. incident/quorum_losses.py reads these records.
 """
@@ -32,7 +32,7 @@ class QuorumLossReporter:
         self._leaderless_since = daemon.loop.time()
         self._has_had_leader = False
         self._reported_votes: set[str] = set()
-        self._reported_groups: set[str] = set()
+        self._reported_groups: set[tuple[str, bool]] = set()  # each with whether its owner was heard
 
     def check_quorum(self, now: float, is_resetting: bool) -> None:
         """Report a loss of quorum after one timeout, or sooner if this host is about to be reset."""
@@ -54,18 +54,19 @@ class QuorumLossReporter:
         if voters.can_reach_quorum([ledger.voters], missing):
             return
         owners = {name: entry.owner for name, entry in ledger.groups.items() if self._has_stopped(entry, now)}
-        if self._reported_votes.issuperset(missing) and self._reported_groups.issuperset(owners):
+        heard = set(heard_nodes(daemon.node, now)).difference(missing) | {daemon.name}
+        groups = {(name, owner in heard) for name, owner in owners.items()}
+        if self._reported_votes.issuperset(missing) and self._reported_groups.issuperset(groups):
             return
         self._reported_votes.update(missing)
-        self._reported_groups.update(owners)
+        self._reported_groups.update(groups)
         text = msg("{node} lost quorum: {reason}", node=daemon.name, reason=explain_missing_votes(daemon, within_s))
-        heard = set(heard_nodes(daemon.node, now)).difference(missing) | {daemon.name}
         sites = [
             site
             for site, nodes in daemon.cluster.sites.items()
             if set(nodes) & set(missing) and heard.isdisjoint(nodes)
         ]
-        fields = {"missing_votes": missing, "silent_sites": sites, "owners": owners}
+        fields = {"missing_votes": missing, "silent_sites": sites, "owners": owners, "heard": sorted(heard)}
         entry = make_entry("QUORUM-LOST", "error", text, "", daemon.name, fields)
         entry.update(
             silent_s=round(leaderless_s, 3), wait_s=ledger.wait_s(timing), unseen=int(not self._has_had_leader)

@@ -61,6 +61,7 @@ class VerdictRecorder:
         self._awaited: set[str] = set()  # the checks that have kept it open
         # the failed checks that this node has recorded, each with the planned work that explains it
         self._recorded: dict[str, Optional[PlannedWait]] = {}
+        self._findings: set[tuple[str, str]] = set()  # those checks, with each code of `unavailable` that they gave
 
     def find_unanswered_outage(self) -> Optional[Outage]:
         """Return the outage of the history that lasts until this node records its end."""
@@ -74,7 +75,7 @@ class VerdictRecorder:
         """Record what is new in the assessment. Its stoppage began `stopped_s` ago, or earlier if it `is_unseen`."""
         for check in checks:
             if check.name in assessment.failures and check.failure and not check.is_ignored:
-                self._record_failed_check(check.name, assessment.failures[check.name], stopped_s)
+                self._record_failed_check(check, assessment.failures[check.name], stopped_s)
             elif check.name in assessment.warming_up and check.was_last_bad and check.name not in self._awaited:
                 self._record_warm_up(check.name)
         self._awaited |= assessment.awaited_checks
@@ -103,14 +104,19 @@ class VerdictRecorder:
         is_reconfigured = self._execution.variables.return_cause(self._group) == RECONFIGURED
         return _CHANGING if is_reconfigured else Cause(codes.RESTART_REQUESTED)
 
-    def _record_failed_check(self, name: str, cause: Cause, stopped_s: float) -> None:
+    def _record_failed_check(self, check: CheckEvidence, cause: Cause, stopped_s: float) -> None:
+        name = check.name
+        finding = check.result.unavailable.code if check.result and check.result.unavailable else ""
         if name not in self._recorded:
             failing_s, is_unseen = self._checks.date_failure(self._group, cause)
             ago_s = max(self._history.exclude_suspension(self._group, failing_s), stopped_s)
             wait = self._recorded[name] = find_planned_wait(self._daemon, self._history.outages, self._group, cause)
-            self._write_down(cause, ago_s, is_unseen, [name], wait)
+            self._write_down(cause, ago_s, is_unseen, [name], wait, finding)
         elif (wait := self._recorded[name]) is not None:
             self._follow_wait(name, cause, wait)
+        elif finding and (name, finding) not in self._findings:
+            self._write_down(cause, 0.0, False, [name], finding=finding)
+        self._findings.add((name, finding))
 
     def _follow_wait(self, name: str, cause: Cause, earlier: PlannedWait) -> None:
         """Make the outage unplanned if a check still fails when it has had time to notice the end of the work."""
@@ -129,6 +135,7 @@ class VerdictRecorder:
         is_unseen: bool,
         checks: Collection[str] = (),
         wait: Optional[PlannedWait] = None,
+        finding: str = "",
     ) -> None:
         self._is_unplanned = self._is_unplanned or wait is None
         text = msg(
@@ -138,6 +145,8 @@ class VerdictRecorder:
             check_result=sentences.render_check_result(cause),
         )
         fields = {"checks": list(checks), **({"waits_for": wait.group} if wait else {})}
+        if finding:
+            fields["unavailable"] = finding
         self._open_outage("SERVICE-DOWN", text, cause, fields, ago_s, is_unseen)
 
     def _open_outage(

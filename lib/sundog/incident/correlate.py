@@ -32,8 +32,8 @@ from sundog.incident.model import OFF as OFF
 from sundog.incident.model import SERVES as SERVES
 from sundog.incident.model import STARTING as STARTING
 from sundog.incident.model import STOPPING as STOPPING
+from sundog.incident.model import UNKNOWN, Entry, LostNode
 from sundog.incident.model import WAITS as WAITS
-from sundog.incident.model import Entry, LostNode
 from sundog.incident.model import GroupOutcome as GroupOutcome
 from sundog.incident.model import Incident as Incident
 from sundog.incident.model import NodeFinding as NodeFinding
@@ -244,10 +244,14 @@ class _Correlator:
         self._quorum_loss = loss, incident
 
     def add_presumed_outages(self, outages: Sequence[Outage]) -> None:
-        """Add the groups that have stopped for lack of quorum, and whose loss no leader has recorded yet."""
+        """Add the groups that may have stopped for lack of quorum, and whose loss no leader has recorded yet."""
         if self._quorum_loss is None:
             return
         loss, incident = self._quorum_loss
+        for name, owner, _ in loss.list_reported_groups() if loss.end is None else ():
+            group = incident.groups.setdefault(name, OutcomeDraft(name, owner))
+            group.change_state(UNKNOWN, {"code": QUORUM_LOST, "node": owner, "time": incident.began}, "")
+            incident.group_causes[name] = incident.cause
         for outage in (one for one in outages if loss.end is None or one.first < loss.end.position):
             group = incident.groups.setdefault(outage.group, OutcomeDraft(outage.group, outage.source))
             group.outages.append(outage)
@@ -302,7 +306,7 @@ class _Correlator:
         if incident is not None and name in incident.away:
             group = incident.groups[name]
             outage = self._count_outage(group)
-            if _adds_nothing(entry["code"], group, outage is not None and outage.last == self._place, incident.asked):
+            if _adds_nothing(entry, group, outage is not None and outage.last == self._place, incident.asked):
                 return
             if state == SERVES and outage is not None and outage.last > self._place:
                 if not entry.get("own"):  # It is online, but does not serve yet.
@@ -431,12 +435,15 @@ class _Correlator:
             incident.cause = cause
 
 
-def _adds_nothing(code: str, group: OutcomeDraft, ends_outage: bool, is_planned: bool) -> bool:
+def _adds_nothing(entry: Entry, group: OutcomeDraft, ends_outage: bool, is_planned: bool) -> bool:
     """Return whether an owner's entry about a group that is already unavailable leaves its incident as it is."""
+    code = entry["code"]
     if code in (SERVICE_STOPS, SERVICE_UP):
         return not ends_outage
     if code == SERVICE_DOWN:
-        return not is_planned
+        # No other entry says why clients cannot work, because no recovery follows.
+        is_diagnosis = "unavailable" in entry.get("fields", {}) and group.state in (ILL, STARTING)
+        return not (is_planned or is_diagnosis)
     # A move supersedes a health check on the former owner.
     return code in entry_fields.HEALTH_CHECK_CODES and group.state != ILL and group.code != SERVICE_STOPS
 

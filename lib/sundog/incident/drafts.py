@@ -1,7 +1,7 @@
 """The changing state of an incident and its groups, while correlate.py reads the history."""
 
 from sundog.incident.failure_origins import NODE, FailureOrigin, has_same_origin
-from sundog.incident.model import OFF, SERVES, Entry, GroupOutcome, Incident, LostNode
+from sundog.incident.model import OFF, SERVES, UNKNOWN, Entry, GroupOutcome, Incident, LostNode
 from sundog.incident.node_incidents import end_time
 from sundog.incident.outage_record import REPORTED_AFTER_S, Outage
 from sundog.incident.timestamps import format_timestamp, parse_timestamp
@@ -29,7 +29,7 @@ class OutcomeDraft:
             self.was,
             self.node,
             self.since,
-            None if at_least and not away_s else round(away_s, 1),
+            None if (at_least or self.state == UNKNOWN) and not away_s else round(away_s, 1),
             self.why,
             self.code,
             at_least=at_least,

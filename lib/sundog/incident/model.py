@@ -14,6 +14,8 @@ WAITS = "waits"
 BLOCKED = "blocked"
 ILL = "ill"
 OFF = "off"
+#: The group may be unavailable: a node without quorum does not hear its owner.
+UNKNOWN = "unknown"
 
 
 class GroupOutcome(NamedTuple):

@@ -1,6 +1,18 @@
 """The sentences that say what has become of the groups and nodes of an incident. Pure."""
 
-from sundog.incident.model import BLOCKED, DOWN, ILL, NOWHERE, OFF, SERVES, STARTING, STOPPING, WAITS, GroupOutcome
+from sundog.incident.model import (
+    BLOCKED,
+    DOWN,
+    ILL,
+    NOWHERE,
+    OFF,
+    SERVES,
+    STARTING,
+    STOPPING,
+    UNKNOWN,
+    WAITS,
+    GroupOutcome,
+)
 from sundog.messages import msg, msg_plural
 
 _MAX_NAMES = 4
@@ -47,6 +59,8 @@ def describe_groups(kind: str, node: str, names: list[str]) -> str:
         )
     if kind == "recovered":
         return msg("{groups} recovered on {node}", groups=groups, node=node)
+    if kind == UNKNOWN:
+        return msg("the state of {groups} is unknown (last on {node})", groups=groups, node=node)
     return _describe_unavailable_groups(kind, node, names)
 
 

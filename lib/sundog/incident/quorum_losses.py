@@ -53,13 +53,25 @@ class QuorumLoss:
         return max(of_first, key=lambda entry: len(entry_fields.names_in(entry, "missing_votes")))
 
     def find_stopped_groups(self, now_at: float) -> dict[str, tuple[str, TimedRecord]]:
-        """Return the groups that have stopped, each with its owner and first report, until a leader must know that."""
-        found = {}
-        for report in reversed(self.reports):
-            owners = report.entry.get("fields", {}).get("owners")
-            if isinstance(owners, dict) and now_at < self.ended_at + report.entry.get("wait_s", 0) + FOUND_WITHIN_S:
-                found.update({group: (str(owner), report) for group, owner in owners.items()})
-        return found
+        """Return the groups that have stopped, each with its owner and first report, until a leader must know that.
+
+        An owner that is merely silent may have quorum, until an election shows that no node had it.
+        """
+        return {
+            group: (owner, report)
+            for group, owner, report in reversed(self.list_reported_groups())
+            if (self.end is not None or owner in entry_fields.names_in(report.entry, "heard"))
+            and now_at < self.ended_at + report.entry.get("wait_s", 0) + FOUND_WITHIN_S
+        }
+
+    def list_reported_groups(self) -> list[tuple[str, str, TimedRecord]]:
+        """Return each group whose owner has rebooted or is silent, with that owner and the report."""
+        return [
+            (group, str(owner), report)
+            for report in self.reports
+            if isinstance(owners := report.entry.get("fields", {}).get("owners"), dict)
+            for group, owner in owners.items()
+        ]
 
 
 def find_quorum_losses(records: Iterable[TimedRecord]) -> list[QuorumLoss]:

@@ -19,6 +19,7 @@ from sundog.incident.model import (
     SERVES,
     STARTING,
     STOPPING,
+    UNKNOWN,
     WAITS,
     Entry,
     GroupOutcome,
@@ -121,7 +122,7 @@ def render_headline(incident: Incident) -> str:
     parts = [msg("{node} has no quorum", node=incident.leaderless)] if incident.leaderless else _first_failure(incident)
     if incident.missing_votes:
         parts = _describe_quorum_loss(incident)
-    for state in () if incident.leaderless else _WORST_FIRST:
+    for state in (UNKNOWN,) if incident.leaderless else _WORST_FIRST:
         names_by_outcome: dict[tuple[str, str], list[str]] = {}
         for item in incident.groups:
             if item.state == state:
@@ -146,8 +147,9 @@ def _describe_quorum_loss(incident: Incident) -> list[str]:
         return [msg("quorum was lost without {votes}", votes=votes)]
     parts: list[str] = [msg("site {site} does not answer", site=site) for site in incident.silent_sites]
     parts.append(msg("{node} has no quorum without {votes}", node=incident.leaderless, votes=votes))
-    if incident.groups:
-        parts.append(describe_presumed_loss([item.group for item in incident.groups]))
+    stopped = [item.group for item in incident.groups if item.state != UNKNOWN]
+    if stopped:
+        parts.append(describe_presumed_loss(stopped))
     return parts
 
 
@@ -222,7 +224,7 @@ def render_report(
     for group in incident_json["groups"]:
         outcome = GroupOutcome(**group)
         phrases = [_describe_outcome_before_reason(outcome, planned), _describe_downtime(outcome)]
-        if incident_json["leaderless"] and outcome.code == entry_fields.QUORUM_LOST:
+        if incident_json["leaderless"] and outcome.code == entry_fields.QUORUM_LOST and outcome.state == DOWN:
             phrases[0] = describe_presumed_loss([outcome.group])
         if outcome.outages > 1 and outcome.away_s and outcome.state != OFF:
             phrases.append(msg("the sum of {count} separate outages", count=outcome.outages))
@@ -415,7 +417,7 @@ def _describe_outcome_before_reason(outcome: GroupOutcome, planned: bool) -> str
 
 
 def _describe_downtime(outcome: GroupOutcome) -> str:
-    if outcome.state == OFF:
+    if outcome.state in (OFF, UNKNOWN):
         return msg("since {time}", time=format_local_time(outcome.since))
     if has_stayed_online(outcome):
         return msg("no downtime")

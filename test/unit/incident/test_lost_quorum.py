@@ -94,7 +94,7 @@ def test_split_into_single_nodes_is_one_incident_that_each_earlier_id_finds(tmp_
     run(tmp_path, scene)
 
 
-def test_node_that_was_only_cut_off_withdraws_its_downtime(tmp_path):
+def test_node_that_was_only_cut_off_counts_no_downtime(tmp_path):
     async def scene(cluster):
         remote = cluster["n3"]
         cluster.cut_wan()
@@ -103,8 +103,10 @@ def test_node_that_was_only_cut_off_withdraws_its_downtime(tmp_path):
         assert incident["headline"].split("; ") == [
             "site east does not answer",
             "n3 has no quorum without n1, n2, w1",
-            "db, web are down, unless other nodes have quorum",
+            "the state of db, web is unknown (last on n1)",
         ]
+        assert {(one["state"], one["away_s"]) for one in incident["groups"]} == {("unknown", None)}
+        assert await read_downtime_s(remote, "db") == 0
         assert "site takeover" in incident["todo"][-1]
         (visible,) = queries.incidents(remote.paths.var, 9, visible=["db"])["incidents"]
         assert "web" not in str(visible)

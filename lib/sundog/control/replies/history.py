@@ -76,7 +76,9 @@ class IncidentGroup(TypedDict):
     """The outcome of an incident for one group."""
 
     group: Annotated[str, "The group."]
-    state: Annotated[str, "`serves`, `starting`, `stopping`, `down`, `nowhere`, `waits`, `blocked`, `ill` or `off`."]
+    state: Annotated[
+        str, "`serves`, `starting`, `stopping`, `down`, `nowhere`, `waits`, `blocked`, `ill`, `off` or `unknown`."
+    ]
     was: Annotated[str, "The node on which it served before; may be empty."]
     node: Annotated[str, "The node on which it runs, or is about to."]
     since: Annotated[str, "The time at which this state began, in UTC."]
