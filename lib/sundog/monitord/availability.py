@@ -24,7 +24,7 @@ class Availability(NamedTuple):
 
 
 def confirm_timeout(before: Availability, result: ProbeResult) -> Availability:
-    """Return the evidence after a monitor's secondary check has timed out too."""
+    """Return the evidence after the secondary check has timed out too."""
     return before._replace(confirmed=before.confirmed or Unavailability("failing", result.text))
 
 

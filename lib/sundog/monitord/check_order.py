@@ -51,6 +51,13 @@ class CheckSpec(NamedTuple):
         return self.retry_rules is None or self.retry_rules.confirms_timeouts
 
     @property
+    def is_timeout_a_failure(self) -> bool:
+        """Whether a timeout shows that the server does not answer, because no secondary check asks it again."""
+        if self.retry_rules is not None and not self.confirms_timeouts:
+            return self.retry_rules.on_timeout != "warn"
+        return not self.is_monitor and "probe" in self.params and bool(trait(self.type, "RUNS_COMMANDS"))
+
+    @property
     def subject(self) -> tuple[str, Mapping[str, str], str]:
         """The part of the definition that determines what is checked, without the timing."""
         return self.type, self.params, self.zone

@@ -545,11 +545,15 @@ class CheckScheduler:
         self, item: ScheduledCheck, order: CheckOrder, now: float, result: ProbeResult, was_unhealthy: bool
     ) -> None:
         """Count the result's evidence that the group's clients cannot work, and schedule the next try."""
-        if not item.group or item.health.state == BAD or (order.kind == SECONDARY and not item.spec.is_monitor):
+        if not item.group or item.health.state == BAD:
             return
+        if order.kind == SECONDARY and not item.spec.is_monitor and result.state != BAD:
+            return  # it may have examined only the processes
         if not item.has_been_good and (item.is_new_monitor or self._is_starting(item, order, now, result)):
             return
         is_unanswered = order.kind == SECONDARY and result.timed_out and not result.starved
+        if result.timed_out and item.spec.is_timeout_a_failure:
+            result = result._replace(state=BAD, timed_out=False)
         is_failing = result.state == BAD or is_unanswered
         if is_failing and item.spec.is_monitor and MONITORS.hook(item.spec.type, "COMPARED"):
             return  # only the other nodes can show that the fault is not in the monitor's target
