@@ -462,3 +462,17 @@ def test_a_lower_max_loss_applies_at_once():
 def test_storms_of_replication_break_no_invariant():
     results = [run_seed(seed, storm_s=60.0, profile=name) for name, seed in (("replicas", 13), ("replicas-upkeep", 1))]
     assert {"REPLICA-IN-STEP", "REPLICA-TAKEOVER"} <= {code for result in results for code in result.codes}
+
+
+@pytest.mark.parametrize("has_copy", [False, True])
+def test_consent_is_refused_only_while_the_first_report_of_a_node_is_due(has_copy):
+    world = behind_and_lost().power_off("n2")
+    if not has_copy:
+        world.replication.put_copy("n2", DATASET, Copy())
+    world.replication.hung.add("n2")
+    reply = world.boot("n2").run(4).await_reply(world.replication.accept_loss("db", "n2"))
+    assert not reply.ok and "has not reported" in reply.text and record(world).source == "n1"
+    if has_copy:
+        assert world.run(10).await_reply(world.replication.accept_loss("db", "n2")).ok
+    else:
+        await_online(world.boot("n1"), "n1")

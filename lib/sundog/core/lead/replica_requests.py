@@ -62,6 +62,9 @@ def accept_replica_loss(
     objection = group_placement.objection(group, node, nodes, accepted)
     if objection is None and copy is not None and copy.state in (MISSING, INCOMPLETE):
         objection = msg("it has no complete replica of {dataset}", dataset=record.dataset)
+    if objection is None and copy is None and node in nodes.newcomers:
+        # It would become the source even without a copy, and the true source would then need consent too.
+        objection = msg("its replication service has not reported on {dataset}", dataset=record.dataset)
     if objection is not None:
         return _refuse_node(name, node, ledger, objection)
     is_lossless = record.has_every_write(node) and not data_placement.has_lost_data(record, copy)
