@@ -24,19 +24,6 @@ def test_outputs_agree_with_the_client_under_random_faults(tmp_path, seed):
     JudgedSequence(seed).run(tmp_path)
 
 
-@pytest.mark.full
-@pytest.mark.parametrize(
-    "seed",
-    [
-        pytest.param(926568779, id="suspension during a failing change"),
-        pytest.param(926568783, id="owner lost before the ledger has its group online"),
-        pytest.param(291627248, id="report of a rebooted owner during an election"),
-    ],
-)
-def test_outputs_agree_with_the_client_in_a_race(tmp_path, seed):
-    JudgedSequence(seed).run(tmp_path)
-
-
 async def run_command(sequence, line):
     return await sequence.faults.run_command(sequence.cluster["n1"], line)
 

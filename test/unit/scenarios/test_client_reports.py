@@ -8,7 +8,7 @@ from sundog import alert, runtime
 from sundog.cli import explain
 from sundog.core.group.service_verdict import CheckEvidence
 from sundog.health import service_state
-from virtual.judge.applications import BLOCKED
+from virtual.judge.applications import BLOCKED, FAILS
 from virtual.judge.sequence import JudgedSequence
 
 pytestmark = pytest.mark.slow
@@ -67,10 +67,79 @@ async def lose_site(sequence):
     await sequence.faults.lose_site(None, 45)
 
 
+async def suspend_during_a_failing_change(sequence):
+    change = asyncio.ensure_future(sequence.faults.apply_defect(sequence.cluster["n1"], "web", FAILS, "--rollback"))
+    await sequence.cluster.until(lambda: "web" in sequence.client.current)
+    await run_command(sequence, "group suspend web --for 8s --reason test")
+    await change
+
+
+async def lose_an_owner_before_its_start_is_registered(sequence):
+    cluster = sequence.cluster
+    await run_command(sequence, "group move web --node n2 --no-wait")
+    await cluster.until(lambda: cluster["n2"].resource("web", "app").is_active)
+    cluster.isolate("n2")
+    await cluster.until(lambda: cluster["n2"].resets)
+    cluster.heal()
+
+
+async def reboot_an_owner_during_an_election(sequence):
+    sequence.cluster["n3"].reboot_s = 2
+    sequence.cluster["n3"].reset()
+    await asyncio.sleep(1.5)
+    sequence.cluster["n1"].kill()
+
+
+async def move_a_blocked_group_slowly(sequence):
+    sequence.cluster["n1"].resource("web", "app").stop_s = 4
+    blockage = asyncio.ensure_future(block_clients(sequence))
+    await asyncio.sleep(5)
+    await run_command(sequence, "group move web --no-wait")
+    await blockage
+
+
+async def restart_before_the_second_try(sequence):
+    blockage = asyncio.ensure_future(block_clients(sequence))
+    await sequence.cluster.until(lambda: sequence.cluster.trace[-1].endswith("web.page fails"))
+    await asyncio.sleep(1.8)
+    await run_command(sequence, "group restart web")
+    await blockage
+
+
+async def restart_after_timeouts(sequence):
+    application = sequence.client.applications["web"]["n1"]
+    application.is_hung = True
+    application.is_silent = True
+    await asyncio.sleep(6)
+    await run_command(sequence, "group restart web")
+
+
+async def reboot_the_leader_with_a_slow_clock(sequence):
+    leader = sequence.cluster[sequence.cluster["n1"].run.node.leader]
+    sequence.faults.has_set_clock = True
+    leader.reboot_s = 1
+    leader.reset()
+    leader.clock.step(-9)
+
+
+async def boot_beside_a_node_with_an_old_report(sequence):
+    for name, reboot_s in (("n1", 20), ("n3", 8)):
+        sequence.cluster[name].reboot_s = reboot_s
+        sequence.cluster[name].reset()
+
+
 @pytest.mark.full
 @pytest.mark.parametrize(
     ("script", "shape"),
     [
+        (suspend_during_a_failing_change, TWO_NODES),
+        (lose_an_owner_before_its_start_is_registered, "three nodes"),
+        (reboot_an_owner_during_an_election, "three nodes"),
+        (move_a_blocked_group_slowly, TWO_NODES),
+        (restart_before_the_second_try, TWO_NODES),
+        (restart_after_timeouts, TWO_NODES),
+        (reboot_the_leader_with_a_slow_clock, TWO_NODES),
+        (boot_beside_a_node_with_an_old_report, "three nodes"),
         (block_clients, TWO_NODES),
         (block_clients_beyond_the_first_mail, TWO_NODES),
         (stall_backend, TWO_NODES),

@@ -282,11 +282,13 @@ class HealthAggregator:
         now = self._clock()
         message: Plain = {"clock": now, "own": self._reports[self._name].as_plain(now)}
         if self.collector() == self._name and self._view is not None:
+            # A node that has just booted could not tell that these are from before a loss of quorum.
+            outdated = self._unheard if self._view.is_of_leader else ()
             message["collected"] = {
                 "reports": {
                     name: item.as_plain(now)
                     for name, item in self._reports.items()
-                    if name != self._name and name in self._daemon.cluster.nodes
+                    if name != self._name and name in self._daemon.cluster.nodes and name not in outdated
                 },
                 "view": self._view.view._asdict(),
                 "is_of_leader": self._view.is_of_leader,
