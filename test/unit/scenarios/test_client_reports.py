@@ -7,6 +7,7 @@ import pytest
 from sundog import alert, runtime
 from sundog.cli import explain
 from sundog.core.group.service_verdict import CheckEvidence
+from sundog.daemon.health_reports import aggregator
 from sundog.health import service_state
 from virtual.judge.applications import BLOCKED, FAILS
 from virtual.judge.sequence import JudgedSequence
@@ -94,8 +95,10 @@ async def move_a_blocked_group_slowly(sequence):
     sequence.cluster["n1"].resource("web", "app").stop_s = 4
     blockage = asyncio.ensure_future(block_clients(sequence))
     await asyncio.sleep(5)
-    await run_command(sequence, "group move web --no-wait")
-    await blockage
+    move = asyncio.ensure_future(run_command(sequence, "group move web"))
+    await asyncio.sleep(2.5)
+    assert (await sequence.cluster["n2"].status())["health"] == "critical"
+    await asyncio.gather(blockage, move)
 
 
 async def restart_before_the_second_try(sequence):
@@ -191,6 +194,12 @@ def test_client_notices_missing_evidence_that_counts_as_health(tmp_path, monkeyp
 @pytest.mark.full
 def test_client_notices_that_blocked_clients_are_only_a_warning(tmp_path, monkeypatch):
     monkeypatch.setattr(CheckEvidence, "failure", None)
+    expect_violation(tmp_path, block_clients, "health:")
+
+
+@pytest.mark.full
+def test_client_notices_a_failure_that_is_not_critical(tmp_path, monkeypatch):
+    monkeypatch.setattr(aggregator, "overall_health", lambda problems: "degraded" if problems else "ok")
     expect_violation(tmp_path, block_clients, "not critical:")
 
 
@@ -225,8 +234,11 @@ def test_client_notices_a_node_with_its_own_state(tmp_path, monkeypatch):
 @pytest.mark.full
 def test_client_notices_a_late_mail(tmp_path):
     async def script(sequence):
-        sequence.cluster.mailbox.delivery_s = 31
-        await block_clients(sequence)
+        mailbox = sequence.cluster.mailbox
+        mailbox.unreached_by.update(("n1", "n2"))
+        await block_clients_beyond_the_first_mail(sequence)
+        mailbox.unreached_by.clear()
+        await sequence.cluster.until(lambda: mailbox, 70)
 
     expect_violation(tmp_path, script, "no mail:")
 

@@ -104,6 +104,7 @@ class Client:
         self.cut_off = {machine.name: Periods() for machine in cluster.machines}
         self.stopped = {group: Periods() for group in NEEDS}  # when no node had started all its resources
         self.silent = {group: Periods() for group in NEEDS}  # when its requests timed out
+        self.departures = Periods()  # when any node was being shut down
         self.shutdowns = Periods()  # when all nodes that were still running were being shut down
         for machine in cluster.machines:
             machine.run_check = partial(self._run_check, machine)
@@ -164,6 +165,8 @@ class Client:
         for machine in self.cluster.machines:
             self._observe_machine(machine, now)
         running = [one for one in self.cluster.machines if one.is_running and not one.is_paused]
+        if any(one.smf.disabled == [True] for one in running):
+            self.departures.mark(now)
         if running and all(one.smf.disabled == [True] for one in running):
             self.shutdowns.mark(now)
         for group in NEEDS:

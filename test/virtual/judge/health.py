@@ -71,9 +71,10 @@ class HealthJudge:
         return "not critical"
 
     def _is_restarted_on_order(self, outage, at):
-        """Return whether the group has just been stopped while a command ran. No owner may know of its failure then."""
+        """Return whether the group is stopped during a command or shutdown. Between owners, it has no verdict."""
         since = at - REPORT_DELAY_S
-        is_ordered = any(began_at < at and since < ended_at for *_, began_at, ended_at in self._faults.commands)
+        orders = [*self._faults.commands, *self._client.departures.spans]
+        is_ordered = any(began_at < at and since < ended_at for *_, began_at, ended_at in orders)
         return is_ordered and self._client.stopped[outage.group].seconds_within(since, at) > 0
 
     def _has_heard(self, node, sightings, at):

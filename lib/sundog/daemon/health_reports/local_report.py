@@ -166,16 +166,18 @@ class LocalReportBuilder:
         return tuple(problem._replace(message=clean(problem.message, _MAX_MESSAGE_CHARS)) for problem in kept)
 
     def _list_verdicts(self) -> dict[str, Verdict]:
-        """Return the verdict on each group that is online here."""
+        """Return the verdict on each group that is online here, or that has failed and stops or starts here."""
         daemon = self._daemon
         verdicts = {}
         for name, entry in daemon.node.ledger.groups.items():
-            if (entry.state, entry.owner) != (ONLINE, self._name):
+            if entry.owner != self._name:
                 continue
-            if entry.boot_id != daemon.boot.boot_id:
+            if entry.state == ONLINE and entry.boot_id != daemon.boot.boot_id:
                 verdicts[name] = Verdict(FAILED, codes.Cause(codes.NODE_REBOOTED, self._name), entry.epoch, 0.0)
                 continue
             verdict = daemon.find_verdict(name)
+            if entry.state != ONLINE and (verdict is None or verdict.state != FAILED):
+                continue
             if verdict is None:  # the coordinator has yet to adopt the group
                 verdict = Verdict(UNVERIFIED, codes.Cause(codes.CHECK_PENDING), entry.epoch, 0.0)
             elif verdict.cause.detail:
@@ -190,7 +192,7 @@ class LocalReportBuilder:
             return
         for name, verdict in verdicts.items():
             problem = group_problems.describe_online_group(name, self._name, service_state.read_verdict(verdict))
-            if problem is not None:
+            if problem is not None and self._daemon.node.ledger.groups[name].state == ONLINE:
                 yield problem
 
     def _group_problems(self, resources: dict[str, dict[str, str]]) -> Iterator[Problem]:
