@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Iterator, NamedTuple, Optional
 
 from simulation.checks.placement_rules import automatic_nodes
 from simulation.hardware.health_checks import CHECK_INTERVAL_S
-from sundog.core.cause.codes import RESOURCE_FAILED, Cause
+from sundog.core.cause.codes import RESOURCE_FAILED, RESOURCES_CHANGING, Cause
 from sundog.core.group.service_verdict import CheckEvidence, Stoppage, Verdict, assess_service
 from sundog.core.ledger.ledger import ONLINE, Ledger
 from sundog.core.ledger.maintenance import find_drain
@@ -174,7 +174,8 @@ def _report(world: "World", machine: "Machine") -> NodeReport:
 def _assess_group(machine: "Machine", group: str, epoch: int) -> Verdict:
     assert machine.smf is not None
     states = machine.smf.groups[group].states
-    stoppages = [Stoppage(Cause(RESOURCE_FAILED, resource=name)) for name, state in states.items() if state != "on"]
+    code = RESOURCE_FAILED if machine.smf.groups[group].is_settled else RESOURCES_CHANGING
+    stoppages = [Stoppage(Cause(code, resource=name)) for name, state in states.items() if state != "on"]
     failed = [
         CheckEvidence(name, is_confirmed_bad=True) for name in states if machine.monitor.is_unhealthy(group, name)
     ]
