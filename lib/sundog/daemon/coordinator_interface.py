@@ -55,6 +55,9 @@ class Coordinator(Protocol):
     def members(self) -> list[str]:
         """Return the nodes that have joined the cluster."""
 
+    def describe_outage(self, group: str) -> str:
+        """Return why a group of this node has the verdict "failed", or "" if it has another."""
+
     def start_task(self, work: Coroutine[Any, Any, None]) -> None:
         """Run a coroutine as a background task."""
 

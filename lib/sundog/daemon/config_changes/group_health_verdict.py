@@ -1,9 +1,14 @@
-"""Decides from the status of a group's owner whether the group is healthy. All functions are pure."""
+"""Decides from the status of a group's owner whether a configuration change may stay. All functions are pure.
+
+A group that is down by the owner's verdict never passes. The single results add what no verdict can tell: whether a
+failure dates from this change, and whether an added resource or monitor works. An earlier release reports only those.
+"""
 
 from typing import Any, Iterator, Mapping, NamedTuple
 
 from sundog.config.model import Group
 from sundog.core.cause.legacy import is_unverified
+from sundog.core.group import service_verdict
 from sundog.core.messages.check_result import BAD, GOOD, UNKNOWN
 from sundog.core.recovery import failure_records
 from sundog.daemon.groups.progress import describe_unit_state
@@ -33,6 +38,8 @@ class GroupHealth(NamedTuple):
 
 def is_healthy(status: OwnerStatus) -> bool:
     """Return whether all resources are online and no check has failed. This is the test before a change."""
+    if _read_outage(status):
+        return False
     return all(state == RUNNING.label for state in status.get("resources", {}).values()) and all(
         row["state"] != BAD for _, row in _effective_checks(status)
     )
@@ -76,7 +83,14 @@ def evaluate_group(
         if state != RUNNING.label
     ]
     pending += [result.pending for result in results if result.pending]
-    return GroupHealth(join("; ", (result.failure for result in results if result.failure)), join(", ", pending))
+    failure = join("; ", (result.failure for result in results if result.failure))
+    return GroupHealth(failure, _read_outage(status) or join(", ", pending))
+
+
+def _read_outage(status: OwnerStatus) -> str:
+    """Return the cause if the group is down. After a rollback, that may still be the failure of the undone change."""
+    service = status.get("service", {})
+    return service["reason"] if service.get("state") in (service_verdict.FAILED, service_verdict.INTERRUPTED) else ""
 
 
 def _effective_checks(status: OwnerStatus) -> Iterator[tuple[str, OwnerStatus]]:

@@ -49,3 +49,11 @@ def test_earlier_problems_are_not_blamed_on_change():
     unknown = owner_status("unknown", "it does not answer")
     assert is_healthy(unknown) and not any(evaluate_group(WEB, unknown, 600, True, unknown_checks(unknown)))
     assert not is_healthy(owner_status("bad")) and not is_healthy(owner_status("good", app="maintenance"))
+
+
+@pytest.mark.parametrize("state", ["failed", "interrupted"])
+@pytest.mark.parametrize("row", [("good",), ("unknown", "no answer"), ("waiting", "no monitor runs")])
+def test_group_that_is_down_by_its_verdict_never_passes(state, row):
+    status = {**owner_status(*row), "service": {"state": state, "reason": "app: refused"}}
+    assert not is_healthy(status)
+    assert evaluate_group(WEB, status, 5, True, unknown_checks(status)).pending == "app: refused"
