@@ -22,7 +22,10 @@ def test_health_is_ok_when_a_command_has_started_a_group(tmp_path):
             assert (await n1.sundog("health")).status == 0, command
             await sleep(3)
         shop.warm_up_s = 20
-        assert (await n1.sundog("group", "move", "web")).status == 0 and not shop.server()
+        changed = tmp_path / "changed.yaml"
+        changed.write_text(shop.cluster.source.replace("/opt/app", "/opt/app2"))
+        applied = await n1.sundog("apply", str(changed), "--yes", "--no-rollback")
+        assert applied.status == 0 and "web is verifying (health check page" in applied.err
 
     play(tmp_path, 2, scene)
 

@@ -12,6 +12,7 @@ from sundog import polling
 from sundog.cli.parts import dialogue, export_version_comment
 from sundog.cli.parts.command_context import FAILED, Failed, Session, TimedOut
 from sundog.cli.parts.dry_run import format_estimate
+from sundog.cli.parts.first_checks import wait_for_first_checks
 from sundog.config.install import DIRECTORY
 from sundog.config.load import validate_file
 from sundog.config.model import Cluster
@@ -265,7 +266,9 @@ def report_result(session: Session, answer: ApplyReply) -> None:
             ),
             msg("see 'sundog log' for the cause, or undo the change with 'sundog rollback'"),
         )
-    session.print_result(answer["text"], {**answer, "hosts": session.facts.get("diff", {}).get("hosts", {})})
+    change = session.facts.get("diff", {})
+    wait_for_first_checks(session, [impact["group"] for impact in change.get("groups", ())])
+    session.print_result(answer["text"], {**answer, "hosts": change.get("hosts", {})})
 
 
 def _report_output(session: Session, output: Mapping[str, list[MethodLog]]) -> None:
