@@ -14,6 +14,7 @@ from typing import Any, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.alertd.group_states import GroupStates, list_recovered_groups
 from sundog.alertd.messages import DueMessage, closing_message, digest, incident_message
+from sundog.alertd.rate_limit import MAX_REPEATS
 from sundog.alertd.state_files import parse_rows, read_object, write_object
 from sundog.incident import render
 from sundog.incident.failure_keys import identify_failures
@@ -45,6 +46,7 @@ class IncidentRecord(NamedTuple):
     only: Optional[list[str]] = None  # the alerts that the next message is for; None: all
     failures: Optional[int] = None  # how many different failures `state` has; None in an earlier version's record
     down: Sequence[str] = ()  # the groups that the last message reported as down
+    relapses: int = 0  # the further outages that `state` has
 
 
 class CurrentTime(NamedTuple):
@@ -140,12 +142,15 @@ class IncidentTracker:
         opened = _summary(incident) if is_open else None
         failures = len(self._failures[incident.id])
         state = self.states[incident.id]
-        self._notes[incident.id] = IncidentRecord(state, at, messages, opened, None, failures, _list_down(incident))
+        self._notes[incident.id] = IncidentRecord(
+            state, at, messages, opened, None, failures, _list_down(incident), _count_relapses(incident)
+        )
 
     def _is_worse(self, incident: Incident) -> bool:
         """Return whether the incident has an outage or a failure that no message has reported."""
         note = self._notes[incident.id]
         is_new = not note.messages or len(self._failures[incident.id]) > (note.failures or 0)
+        is_new = is_new or (note.opened is None and _count_relapses(incident) > note.relapses)
         return bool(incident.groups) and (is_new or not set(_list_down(incident)) <= set(note.down))
 
     def has_pending(self) -> bool:
@@ -265,8 +270,14 @@ def _state(incident: Incident, failures: int) -> str:
     """Return a value that changes when a group goes down or serves, a node leaves or returns, or a failure is added."""
     down = set(_list_down(incident))
     groups = tuple(one._replace(state=DOWN) if one.group in down else one for one in incident.groups)
-    state = digest(_signature(incident._replace(groups=groups)))
+    state = digest(_signature(incident._replace(groups=groups))) + "*" * _count_relapses(incident)
     return f"{state}+{failures}" if failures > 1 else state
+
+
+def _count_relapses(incident: Incident) -> int:
+    """Return how many outages have followed the first, up to the rate limit. They count once the incident has ended."""
+    outages = max([1, *(one.outages for one in incident.groups)])
+    return min(outages, MAX_REPEATS) - 1 if incident.ended else 0
 
 
 def _list_down(incident: Incident) -> list[str]:
@@ -286,7 +297,7 @@ def _summary(incident: Incident) -> dict[str, Any]:
 
 
 def _parse(row: Any, now: float) -> IncidentRecord:
-    state, at, count, opened, only, failures, down = IncidentRecord(*row)
+    state, at, count, opened, only, failures, down, relapses = IncidentRecord(*row)
     if opened is not None:
         opened = {"headline": str(opened["headline"]), "groups": [str(group) for group in opened["groups"]]}
     return IncidentRecord(
@@ -297,6 +308,7 @@ def _parse(row: Any, now: float) -> IncidentRecord:
         None if only is None else list(map(str, only)),
         None if failures is None else int(failures),
         list(map(str, down)),
+        int(relapses),
     )
 
 

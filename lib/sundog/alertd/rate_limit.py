@@ -2,7 +2,7 @@
 
 Such a message is the first one about an incident that is already resolved, when the last message about the same groups
 and nodes reported the same, for example "db recovered on n1". A message that opens or closes an alert is never held,
-and neither is one with another failure or a much longer downtime.
+and neither is one with another failure or a long downtime.
 """
 
 import os
@@ -12,10 +12,13 @@ from sundog.alert import Message
 from sundog.alertd.state_files import parse_rows, read_object, write_object
 from sundog.incident.failure_keys import identify_failures
 
-#: A repeated message is sent at most once in this time.
+#: The same message is sent at most MAX_REPEATS times in REPEAT_INTERVAL_S.
+MAX_REPEATS = 3
 REPEAT_INTERVAL_S = 3600.0
 #: A downtime is worse if it exceeds twice the longest that was reported, and also this.
 _SHORT_S = 10.0
+#: A longer downtime is never a repetition.
+_LONG_S = 30.0
 
 
 class SentRecord(NamedTuple):
@@ -25,6 +28,7 @@ class SentRecord(NamedTuple):
     subjects: frozenset[str]
     failures: frozenset[str] = frozenset()  # all that were reported while the limit held
     downtime_s: float = 0.0
+    deliveries: int = 1  # in the interval that ends at `until`
 
 
 class RepeatLimiter:
@@ -35,9 +39,10 @@ class RepeatLimiter:
 
     def is_held(self, message: Message, now: float) -> bool:
         sent = self._same(message) if can_repeat(message) else None
-        if sent is None or now >= sent.until or sent.places != _places(message):
+        if sent is None or now >= sent.until or sent.deliveries < MAX_REPEATS or sent.places != _places(message):
             return False
-        return _failures(message) <= sent.failures and _downtime_s(message) <= max(2 * sent.downtime_s, _SHORT_S)
+        longest_s = min(max(2 * sent.downtime_s, _SHORT_S), _LONG_S)
+        return _failures(message) <= sent.failures and _downtime_s(message) <= longest_s
 
     def dropped_count(self, message: Message) -> int:
         """Return how many equal messages were dropped since the last one was sent."""
@@ -56,10 +61,14 @@ class RepeatLimiter:
         about = subjects(message)
         failures = _failures(message)
         downtime_s = _downtime_s(message)
+        until = now + REPEAT_INTERVAL_S
+        deliveries = 1
         last = self._same(message)
         if last is not None and now < last.until:  # Two failures that alternate are repetitions too.
             failures |= last.failures
             downtime_s = max(downtime_s, last.downtime_s)
+            until = last.until
+            deliveries += last.deliveries
         self._sent = {
             news: sent
             for news, sent in self._sent.items()
@@ -67,7 +76,7 @@ class RepeatLimiter:
         }
         if message.resolved:
             self._sent[_repeat_key(message)] = SentRecord(
-                now + REPEAT_INTERVAL_S, 0, _places(message), about, failures, downtime_s
+                until, 0, _places(message), about, failures, downtime_s, deliveries
             )
         self._is_saved = False
 
@@ -88,6 +97,7 @@ class RepeatLimiter:
                         sorted(sent.subjects),
                         sorted(sent.failures),
                         sent.downtime_s,
+                        sent.deliveries,
                     ]
                     for news, sent in self._sent.items()
                 },
@@ -128,7 +138,7 @@ def _parse(row: Any, now: float) -> SentRecord:
     if len(row) == 2:
         return SentRecord(now, int(row[1]), "", frozenset())  # of an earlier version: only the count is kept
     _, missed, until, places, about, *added = row
-    failures, downtime_s = added or ((), 0.0)
+    failures, downtime_s, deliveries = added or ((), 0.0, 1)
     return SentRecord(
         min(float(until), now + REPEAT_INTERVAL_S),
         int(missed),
@@ -136,4 +146,5 @@ def _parse(row: Any, now: float) -> SentRecord:
         frozenset(about),
         frozenset(map(str, failures)),
         float(downtime_s),
+        int(deliveries),
     )

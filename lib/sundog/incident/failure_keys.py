@@ -7,8 +7,8 @@ from sundog.incident import entry_fields
 from sundog.incident.failure_origins import CHECK, METHOD, find_origin
 from sundog.incident.model import Entry
 
-#: The steps of one recovery. They repeat the failure that began it. A check is "failing" while its tries last.
-_RECOVERY_STEPS = ("failing", codes.RESOURCE_FAILED, codes.UNHEALTHY, codes.FAILOVER)
+#: The steps of one recovery. They repeat the failure that began it.
+_RECOVERY_STEPS = (codes.RESOURCE_FAILED, codes.UNHEALTHY, codes.FAILOVER)
 #: The recovery cannot continue.
 _OBSTACLES = (*codes.UNPLACED, codes.WAITS_FOR_FENCE)
 _RECOVERY_CODES = ("RESOURCE-WELL", "GROUP-WELL", "GROUP-ONLINE", entry_fields.SERVICE_UP)
@@ -30,6 +30,5 @@ def _identify(entry: Entry) -> Iterator[str]:
     origin = find_origin(entry, 0.0)
     cause = origin.cause
     if origin.kind in (CHECK, METHOD) or cause.code in _OBSTACLES:
-        code = entry.get("fields", {}).get("unavailable", cause.code)
-        code = CHECK if code in _RECOVERY_STEPS else code
+        code = CHECK if cause.code in _RECOVERY_STEPS else origin.finding or cause.code
         yield f"{group}/{code}/{cause.resource}/{cause.monitor}"

@@ -34,6 +34,7 @@ class FailureOrigin(NamedTuple):
     cause: codes.Cause
     at: float
     version: int
+    finding: str = ""  # the code of a fault that no restart repairs
 
 
 def find_origin(entry: Entry, at: float) -> FailureOrigin:
@@ -51,7 +52,12 @@ def find_origin(entry: Entry, at: float) -> FailureOrigin:
         kind = DECISION
     if kind in (CHECK, METHOD):
         node = cause.node or node
-    return FailureOrigin(kind, node, entry["group"], cause, at - entry_fields.silent_s(entry), entry.get("ledger", 0))
+    finding = str(entry.get("fields", {}).get("unavailable", ""))
+    if finding == "failing":  # an ordinary failure, whose tries are not used up yet
+        finding = ""
+        cause = cause.with_code(codes.RESOURCE_FAILED)
+    began_at = at - entry_fields.silent_s(entry)
+    return FailureOrigin(kind, node, entry["group"], cause, began_at, entry.get("ledger", 0), finding)
 
 
 def has_same_origin(earlier: FailureOrigin, later: FailureOrigin) -> bool:
@@ -64,7 +70,7 @@ def has_same_origin(earlier: FailureOrigin, later: FailureOrigin) -> bool:
             or (earlier.kind in (NODE, DECISION) and earlier.version == later.version)
             or earlier.cause == later.cause
         )
-    if earlier.kind not in (CHECK, METHOD):
+    if earlier.kind not in (CHECK, METHOD) or earlier.finding != later.finding:
         return False
     if earlier.group != later.group:
         # A failure that names no resource is the host's, such as that of a host monitor.

@@ -102,7 +102,7 @@ def test_mail_server_gets_the_latest_of_each_incident_in_order_after_its_outage(
 
 
 @pytest.mark.parametrize("clock_error", [0, -HOURS, HOURS])
-def test_a_repetition_is_sent_once_an_hour_whatever_the_clock_does(site, clock_error):
+def test_a_repetition_is_sent_three_times_an_hour_whatever_the_clock_does(site, clock_error):
     restart_quickly(site, 10)
     for at in range(300, 3000, 300):
         restart_quickly(site, at)
@@ -111,9 +111,9 @@ def test_a_repetition_is_sent_once_an_hour_whatever_the_clock_does(site, clock_e
     site.until(3000)
     site["n2"].reboot()
     site.until(REPEAT_INTERVAL_S, step=100)
-    assert len(site.sent) == 1 and site["n2"].channel()["held"] == 1
+    assert len(site.sent) == 3 and site["n2"].channel()["held"] == 1
     site.until(REPEAT_INTERVAL_S + 400, step=100)
-    assert site.subjects()[1:] == ["OK: [shop] db recovered on n2 (8 more times since the last alert)"]
+    assert site.subjects()[3:] == ["OK: [shop] db recovered on n2 (6 more times since the last alert)"]
 
 
 @pytest.mark.parametrize("clock_error", [0, -HOURS, HOURS])

@@ -6,6 +6,7 @@ import pytest
 
 from sundog.alertd.incident_tracker import FLAP_QUIET_S, FLAPS
 from sundog.alertd.problem_tracker import MAX_PER_CODE
+from sundog.alertd.rate_limit import MAX_REPEATS
 from sundog.cli.alert import _format_topics
 from sundog.core.cause import codes
 from unit.alert.alertd_cluster import Site, away, fails, serves
@@ -28,6 +29,14 @@ def suffer_outage(site, down_s, then_s=100, **fields):
     site.until(site.now + then_s, step=10)
 
 
+def reach_the_limit(site, pause_s=100):
+    for count in range(MAX_REPEATS):
+        suffer_outage(site, 1, 20)
+        assert len(site.sent) == count + 1
+        site.until(site.now + pause_s - 20, step=10)
+    del site.sent[:-1]
+
+
 def levels(site):
     return [message.level for _, message in site.sent]
 
@@ -38,24 +47,26 @@ def levels(site):
     [({"detail": "other words"}, 1), ({"code": codes.FAILED}, 2), ({"resource": "ip"}, 2), ({"monitor": "sql"}, 2)],
 )
 def test_only_the_same_codes_and_fields_make_a_duplicate(site, pause_s, fields, count):
-    suffer_outage(site, 1, pause_s)
+    reach_the_limit(site, pause_s)
     suffer_outage(site, 1, 29, **fields)
     assert len(site.sent) == count
 
 
-def test_two_failures_that_alternate_are_each_sent_once(site):
+def test_two_failures_that_alternate_share_the_limit(site):
     for resource in ["db", "ip"] * 4:
         suffer_outage(site, 1, resource=resource)
         site["n2"].restart()
-    assert len(site.sent) == 2
+    assert len(site.sent) == MAX_REPEATS
 
 
 def test_a_longer_outage_is_no_duplicate_although_alertd_sees_only_its_end(site):
-    suffer_outage(site, 1)
-    site.now = 200
-    site.happens(fails(150) | {"fields": {"cause": {"code": codes.UNHEALTHY, "resource": "db"}}}, serves(197))
-    site.until(220)
-    assert len(site.sent) == 2
+    reach_the_limit(site)
+    fields = {"cause": {"code": codes.UNHEALTHY, "resource": "db"}}
+    for at, down_s in (500, 20), (700, 47), (900, 47):
+        site.now = at
+        site.happens(fails(at - down_s) | {"fields": fields}, serves(at))
+        site.until(at + 20)
+    assert len(site.sent) == 4
 
 
 def test_a_flapping_group_keeps_one_alert_open_which_silences_no_other_failure(site):

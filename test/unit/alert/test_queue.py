@@ -27,13 +27,13 @@ DAMAGE = [
 
 def test_a_repetition_is_counted_as_held_back(tmp_path, monkeypatch):
     site = Site(tmp_path, monkeypatch)
-    for at in (0, 200):
+    for at in (0, 200, 400, 600):
         site.until(at)
         site.happens(fails(at), serves(at + 1))
         site.until(at + 10)
-    monkeypatch.setattr(queue.SteadyClock, "now", lambda _: 300.0)
+    monkeypatch.setattr(queue.SteadyClock, "now", lambda _: 700.0)
     (row,) = summarize_queue(str(site["n2"].folder / "alerts"), site.cluster.alerts)
-    assert (row["waiting"], row["held"], row["trouble"], row["keys"]) == (1, 1, "", ["300"])
+    assert (row["waiting"], row["held"], row["trouble"], row["keys"]) == (1, 1, "", ["700"])
 
 
 def test_full_queue_keeps_the_newest_and_closing_messages_without_rereading_files(tmp_path, monkeypatch):

@@ -95,3 +95,15 @@ def test_clients_that_are_blocked_from_the_boot_count_as_downtime(tmp_path):
         assert outages[-1]["away_s"] == pytest.approx(60, abs=5)
 
     run_with_alerts(tmp_path, "single", scene)
+
+
+@pytest.mark.full
+def test_different_outage_just_after_a_repair_is_a_new_incident(tmp_path):
+    async def scene(service, mailbox):
+        for code in "no-commit", "no-connection":
+            block_clients(service.owner, code=code)
+            assert code in (await await_mail(service.cluster)).facts["cause"]
+            await repair(service)
+        assert len({mail.message.key for mail in mailbox}) == 2
+
+    run_with_alerts(tmp_path, "single", scene)
