@@ -11,6 +11,7 @@ from unit.monitord.test_scheduler import WELL, World, resource
 NO_COMMIT = ProbeResult(GOOD, "read", warning="commits wait", unavailable=Unavailability("no-commit", "commits wait"))
 FULL = ProbeResult(UNKNOWN, "full", warning="full", unavailable=Unavailability("no-connection", "full"))
 REFUSED = ProbeResult(BAD, "connection refused")
+SILENT = ProbeResult(UNKNOWN, "silent", timed_out=True)
 findings = pytest.mark.parametrize("finding", [NO_COMMIT, FULL], ids=["good", "unknown"])
 
 
@@ -28,7 +29,7 @@ class ReportLog(list):
 
 class MonitoredServer(World):
     def __init__(self, type_name="postgresql", **settings):
-        super().__init__(sql=resource(type_name, start_wait_s=30.0, **settings))
+        super().__init__(sql=resource(type_name, **{"start_wait_s": 30.0, **settings}))
         self.results = []
         self.watch.reports = ReportLog(self)
 
@@ -65,7 +66,7 @@ def test_finding_that_ends_before_the_last_try_is_no_outage(finding, tries, last
 def test_timeout_keeps_the_finding_and_another_reply_ends_it():
     server = MonitoredServer()
     server.answer(FULL, 60)
-    assert server.answer(ProbeResult(UNKNOWN, "silent", timed_out=True), 60)
+    assert server.answer(SILENT, 60)
     assert not server.answer(ProbeResult(UNKNOWN, "wrong password"), 10)
 
 
@@ -108,3 +109,31 @@ def test_silent_ping_target_is_no_outage():
     server = MonitoredServer("ping", tries=20)
     server.answer(WELL, 60)
     assert not server.answer(REFUSED, 60)
+
+
+PROBED = {"start_wait_s": None, "params": {"probe": "/opt/probe"}}
+PATIENT = {"tries": 30, "retry_every_s": 10.0}
+
+
+@pytest.mark.parametrize(
+    "type_name, settings, secondary, is_outage",
+    [
+        ("exec", PROBED, WELL, True),
+        ("exec", {**PROBED, **PATIENT, "on_timeout": "warn"}, WELL, False),
+        ("exec", {"start_wait_s": None}, WELL, False),
+        ("floating-ip", {"start_wait_s": None}, SILENT, False),
+        ("ocf", {"start_wait_s": None}, WELL, False),
+        ("ocf", {"start_wait_s": None, **PATIENT, "on_timeout": "confirm"}, SILENT._replace(state=BAD), True),
+        ("http", {}, WELL, False),
+        ("http", {**PATIENT, "on_timeout": "retry"}, None, True),
+        ("ping", {**PATIENT, "on_timeout": "retry"}, None, False),
+    ],
+)
+def test_lasting_timeouts_are_an_outage_if_the_server_gives_no_answer(type_name, settings, secondary, is_outage):
+    server = MonitoredServer(type_name, **settings)
+    server.seconds["sql"] = secondary
+    server.answer(WELL, 60)
+    assert not server.answer(SILENT, 19)
+    assert bool(server.answer(SILENT, 40)) == is_outage
+    assert not server.answer(WELL, 10)
+    assert BAD not in {one.state for one in server.results}
