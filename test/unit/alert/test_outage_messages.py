@@ -75,7 +75,7 @@ def test_a_flapping_group_keeps_one_alert_open_which_silences_no_other_failure(s
     assert levels(site) == ["critical", "ok"] * FLAPS + ["critical"]
     site.sent.clear()
     suffer_outage(site, 20, resource="ip")
-    assert levels(site) == ["critical", "ok", "ok"]  # both alerts are closed
+    assert levels(site) == ["critical", "ok", "ok", "ok"]  # both alerts are closed, and the last repetition is sent
     suffer_outage(site, 20)
     assert levels(site)[-1] == "critical"
     site.until(site.now + FLAP_QUIET_S, step=50)
