@@ -6,6 +6,8 @@ from datetime import datetime, timezone
 from typing import Any, Mapping, NamedTuple, Optional
 
 Entry = Mapping[str, Any]
+#: A follower may record a change this much later than the leader.
+_LEDGER_DELAY_S = 1.0
 
 
 class ClusterClockReading(NamedTuple):
@@ -72,7 +74,9 @@ class Stopwatch:
         if is_same_version and change["clock"][0] != other["clock"][0]:
             readings = dict([change["clock"], other["clock"]])
             old, new = (clock for clock in self._offsets if clock in readings)
-            self._offsets[new] = self._offsets[old] + readings[old] - readings[new]
+            offset = self._offsets[old] + readings[old] - readings[new]
+            if abs(offset - self._offsets[new]) > _LEDGER_DELAY_S:
+                self._offsets[new] = offset
 
     def now(self, wall: float, reading: Optional[ClusterClockReading]) -> float:
         """Return the current time on the same scale."""

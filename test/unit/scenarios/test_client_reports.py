@@ -131,10 +131,21 @@ async def boot_beside_a_node_with_an_old_report(sequence):
         sequence.cluster[name].reset()
 
 
+async def hear_the_lost_owner_before_it_joins(sequence):
+    cluster = sequence.cluster
+    for name, reboot_s in (("n1", 9), ("n3", 10)):
+        cluster[name].reboot_s = reboot_s
+        cluster[name].reset()
+    cluster.partition(["n1"], ["n3"])
+    await asyncio.sleep(13)
+    cluster.heal()
+
+
 @pytest.mark.full
 @pytest.mark.parametrize(
     ("script", "shape"),
     [
+        (hear_the_lost_owner_before_it_joins, "three nodes"),
         (suspend_during_a_failing_change, TWO_NODES),
         (lose_an_owner_before_its_start_is_registered, "three nodes"),
         (reboot_an_owner_during_an_election, "three nodes"),

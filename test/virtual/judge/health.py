@@ -14,6 +14,7 @@ from virtual.judge.statements import list_recoveries
 _LOCAL_DELAY_S = 0.1
 #: Two checks end within this time.
 _TWO_CHECKS_S = 2 * CHECK_INTERVAL_S + CHECK_TIMEOUT_S
+_SLOWEST_START_S = 8.0
 _DOWN_STATES = ("interrupted", "failed")
 
 
@@ -62,7 +63,8 @@ class HealthJudge:
         has_started = not self._client.stopped[outage.group].seconds_within(statement.at, statement.at + POLL_S)
         if has_started and not self._has_heard(statement.node, [outage.failed_check], statement.at):
             return ""  # the failure is repaired, and the first check is awaited
-        if statement.state == "unknown" and not self._is_calm(statement.at, REPORT_DELAY_S):
+        if self._may_lack_news(statement):
+            self._counts[exemptions.LOST_REPORT] += 1
             return ""
         if statement.at < self._faults.find_suspension_end(outage.group, statement.at) + _TWO_CHECKS_S:
             self._counts[exemptions.SUSPENSION] += 1
@@ -72,11 +74,18 @@ class HealthJudge:
             return ""
         return "not critical"
 
+    def _may_lack_news(self, statement):
+        """Return whether a node admits that it does not know, and a recent fault explains that."""
+        if statement.state == "unverified":  # a new coordinator has yet to read its history
+            returns = (one.find_last_end(statement.at) for one in self._client.absent.values())
+            return any(0 < statement.at - at < 2 * REPORT_DELAY_S for at in returns)
+        return statement.state == "unknown" and not self._is_calm(statement.at, REPORT_DELAY_S)
+
     def _is_restarted_on_order(self, outage, at):
-        """Return whether the group is stopped during a command or shutdown. Between owners, it has no verdict."""
+        """Return whether the group is stopped after a command or shutdown. Between owners, it has no verdict."""
         since = at - REPORT_DELAY_S
         orders = [*self._faults.commands, *self._client.departures.spans]
-        is_ordered = any(began_at < at and since < ended_at for *_, began_at, ended_at in orders)
+        is_ordered = any(began_at < at < ended_at + _SLOWEST_START_S for *_, began_at, ended_at in orders)
         return is_ordered and self._client.stopped[outage.group].seconds_within(since, at) > 0
 
     def _has_heard(self, node, sightings, at):

@@ -176,7 +176,8 @@ class HealthAggregator:
         if now > self._unheard_until:
             self._unheard = set()
         if self._unheard:
-            self._unheard.difference_update(core_evidence.heard_nodes(self._daemon.node, now, self._quorum_lost_at))
+            heard = core_evidence.heard_nodes(self._daemon.node, now, self._quorum_lost_at)
+            self._unheard.difference_update(name for name in heard if not self._daemon.node.has_rebooted(name))
         return self._unheard if has_quorum else set()
 
     def _find_rebooted_members(self) -> set[str]:
