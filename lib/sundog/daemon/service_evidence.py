@@ -11,7 +11,7 @@ from sundog.core.cause.codes import Cause
 from sundog.core.group.service_verdict import SERVING, CheckEvidence
 from sundog.core.ledger.ledger import STARTING
 from sundog.core.messages.service_assessment import ServiceAssessment
-from sundog.core.recovery.failure_records import recheck_period_s
+from sundog.core.recovery.failure_records import check_settings, recheck_period_s
 from sundog.daemon.cluster_history import HistoryRecorder
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups.execution import GroupExecutor
@@ -26,7 +26,7 @@ from sundog.system import host_speed
 
 #: A leader registers the end of a start within this time.
 _LEDGER_DELAY_S = 0.5
-#: If the checks take longer than this to pass after a start, nobody knows when the group began to answer.
+#: If a check is still inconclusive this long after a start, nobody knows when the group began to answer.
 _FIRST_RESULT_S = 2.0
 _CHANGING = Cause(codes.OTHER, detail=msg("its resources are being changed"))
 
@@ -218,6 +218,8 @@ class VerdictRecorder:
             return
         waited_s = self._daemon.loop.time() - self._unverified_since
         is_late = code == codes.CHECKS_NOT_RUNNING or waited_s > host_speed.scale(_FIRST_RESULT_S)
+        if is_late and assessment.state == SERVING:
+            is_late = self._has_passed_late(self._unverified_since)
         if is_late and round(waited_s, 3) < _LEDGER_DELAY_S:
             return  # the ledger has yet to end the outage
         if is_late or assessment.state == SERVING or code == codes.PART_SUSPENDED:
@@ -228,6 +230,16 @@ class VerdictRecorder:
                 "no health check shows when group {group} began to serve on {node}", group=self._group, node=node
             )
             self._write("SERVICE-UP", text, assessment.cause, {"checks": []}, silent_s=round(waited_s, 3), unseen=1)
+
+    def _has_passed_late(self, started_at: float) -> bool:
+        """Return whether a check needed more than its interval to pass. No downtime is more precise than that."""
+        settings = check_settings(self._execution.tracks[self._group].checked_group)
+        return any(
+            (self._checks.passed_at(self._group, one.name) or started_at) - started_at
+            > host_speed.scale(max(_FIRST_RESULT_S, settings[one.name][0].every_s))
+            for one in self._checks.list_evidence(self._group)
+            if one.name in settings
+        )
 
     def _write(self, code: str, text: str, cause: Cause, fields: dict[str, Any], **ages: float) -> None:
         entry = make_entry(code, "notice", text, self._group, self._daemon.name, {"cause": cause.as_json(), **fields})
