@@ -36,7 +36,11 @@ class GroupStates:
 
     def is_premature(self, message: Message) -> bool:
         """Return whether the message announces a recovery that the status does not confirm."""
-        return bool(self.select_unserved(list_recovered_groups(message)))
+        return bool(self.list_awaited(message))
+
+    def list_awaited(self, message: Message) -> list[str]:
+        """Return the groups that must serve before the message is true."""
+        return self.select_unserved(list_recovered_groups(message))
 
     def keep_open(self, message: Message) -> Message:
         """Turn a premature message into one that reports the outage and the present state, and resolves nothing."""

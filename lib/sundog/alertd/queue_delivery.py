@@ -281,6 +281,7 @@ class AlertChannel:
         return {
             "waiting": len(self._progress),
             "held": len(self._progress) - len(free_since),
+            "awaits": sorted({name for item in self._progress for name in self._groups.list_awaited(item.message)}),
             "oldest_s": round(now - min(free_since, default=now), 1),
             "failing": bool(error),
             "error": error,

@@ -41,9 +41,9 @@ class LatestReport:
         """Return `state`, the report's `age_s` (None without a report), `error`, and `channels` with a row for each
         alert.
 
-        In a row, `waiting` counts the undelivered messages, `held` those of them that a rate limit holds, and
-        `oldest_s` is the age of the oldest other one. `failing` is true if the receiver did not accept a message, and
-        `error` gives the reason.
+        In a row, `waiting` counts the undelivered messages, `held` those of them that wait for a rate limit or for the
+        groups in `awaits` to serve, and `oldest_s` is the age of the oldest other one. `failing` is true if the
+        receiver did not accept a message, and `error` gives the reason.
         """
         alerts = self._alerts()
         now = self._clock()
@@ -96,6 +96,7 @@ def _channel(name: str, reported: Mapping[str, Any]) -> dict[str, Any]:
         "alert": name,
         "waiting": reported.get("waiting", 0),
         "held": reported.get("held", 0),
+        **({"awaits": reported["awaits"]} if reported.get("awaits") else {}),
         "oldest_s": reported.get("oldest_s", 0.0),
         "failing": bool(reported.get("failing")),
         "error": reported.get("error", ""),

@@ -63,8 +63,7 @@ def list_alerts(session: Session) -> None:
             alert["type"],
             _format_topics(alert),
             str(alert["waiting"]),
-            alert["trouble"]
-            or (msg("none; {held} suppressed as duplicates", held=alert["held"]) if alert.get("held") else "-"),
+            _format_trouble(alert),
         )
         for alert in alerts
     ]
@@ -132,6 +131,15 @@ def test(session: Session, alert: Optional[str], file: str) -> int:
     session.print_result(join("\n", lines), {"ok": ok, "alerts": results, "warnings": warnings})
     _print_warnings(session, warnings)
     return 0 if ok else FAILED
+
+
+def _format_trouble(alert: AlertRow) -> str:
+    if "awaits" in alert:
+        hold = msg("a recovery is held until {groups} is confirmed to serve", groups=", ".join(alert["awaits"]))
+        return join("; ", filter(None, (hold, alert["trouble"])))
+    if alert.get("held") and not alert["trouble"]:
+        return msg("none; {held} suppressed as duplicates", held=alert["held"])
+    return alert["trouble"] or "-"
 
 
 def _format_topics(row: AlertRow) -> str:

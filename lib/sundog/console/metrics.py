@@ -90,7 +90,7 @@ METRICS = {
     "monitor_duration_seconds": ("group monitor node", "Duration of the monitor's last check"),
     "monitor_limit_seconds": ("group monitor node", "Timeout of one check of the monitor"),
     "alert_waiting": ("alert", "Number of undelivered alerts, on all nodes"),
-    "alert_held": ("alert", "Number of undelivered alerts that wait only for a rate limit"),
+    "alert_held": ("alert", "Number of undelivered alerts that wait only for a rate limit, or for a group to serve"),
     "alert_failing": ("alert", "1 if delivery of the last alert failed"),
 }
 

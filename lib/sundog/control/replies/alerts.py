@@ -3,6 +3,7 @@
 from typing import Annotated, Optional, TypedDict
 
 from sundog.control.replies.common import ChangedReply, Reply
+from sundog.control.replies.optional import NotRequired
 
 
 class AlertRow(TypedDict):
@@ -13,7 +14,8 @@ class AlertRow(TypedDict):
     when: Annotated[list[str], "The kinds of event that it reports."]
     groups: Annotated[list[str], "The groups that it is limited to."]
     waiting: Annotated[int, "The number of undelivered messages."]
-    held: Annotated[int, "How many of them are repetitions that a rate limit holds back."]
+    held: Annotated[int, "How many of them are held back by a rate limit, or until a group serves."]
+    awaits: NotRequired[Annotated[list[str], "The groups that must serve before a recovery is sent."]]
     trouble: Annotated[str, "The last delivery error; empty if there is none."]
     ping_s: Annotated[Optional[float], "The interval of its sign of life; null without one."]
     keys: Annotated[list[str], "The IDs of the undelivered messages."]

@@ -38,6 +38,7 @@ async def list_alerts(call: SharedCall, here: bool, fresh: bool) -> Answer:
         row = by_name.get(channel["alert"])
         if row is not None:
             row.update(waiting=max(row["waiting"], channel["waiting"]), trouble=channel["error"] or row["trouble"])
+            _merge_holds(row, channel)
     senders = {daemon.name: state}
     for node, reply in replies.items():
         senders.update(reply.get("senders", {node: "unknown"}))
@@ -72,8 +73,14 @@ def _merge_row(row: Answer, other: Answer, node: str) -> None:
     """Merge another node's row into this one. Every node queues a message until one delivers it, so count it once."""
     row["keys"] = list(dict.fromkeys([*row["keys"], *other.get("keys", ())]))
     row["waiting"] = max(len(row["keys"]), row["waiting"], other["waiting"])
-    row["held"] = max(row["held"], other.get("held", 0))
+    _merge_holds(row, other)
     row["trouble"] = row["trouble"] or other["trouble"] and msg("{node}: {error}", node=node, error=other["trouble"])
+
+
+def _merge_holds(row: Answer, other: Answer) -> None:
+    row["held"] = max(row["held"], other.get("held", 0))
+    if other.get("awaits"):
+        row["awaits"] = sorted({*row.get("awaits", ()), *other["awaits"]})
 
 
 async def send_test_alerts(call: ClientCall, alert: str, by: str) -> Answer:

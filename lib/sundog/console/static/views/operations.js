@@ -47,6 +47,10 @@ function tasks(cluster) {
     card(t("Readiness"), null, h("ul.tasks", readiness)));
 }
 
+function describeHold({ awaits }) {
+  return awaits ? t("a recovery is held until {groups} is confirmed to serve", { groups: awaits.join(", ") }) : "–";
+}
+
 function alerts(cluster, rows) {
   if (!rows.length) {
     if (!isSupported(cluster, "apply")) return empty(t("No alerts are configured, so problems are not reported."));
@@ -56,7 +60,7 @@ function alerts(cluster, rows) {
   const line = (item) => row(item.alert, item.alert, item.type,
     item.ping_s ? `ping: ${item.ping_s}s` : [...item.when, ...item.groups].join(", ") || t("Every incident"),
     item.waiting,
-    item.trouble ? marked(translate(item.trouble), "bad") : "–",
+    item.trouble ? marked(translate(item.trouble), "bad") : describeHold(item),
     hasRight(cluster, "manage")
       && actionButton(cluster, "alert-test", t("Test"), () => testAlert(cluster, item.alert)));
   return table(t("Alerts"), heads, rows.map(line));
