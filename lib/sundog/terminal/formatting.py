@@ -273,6 +273,9 @@ def group_rows(status: ClusterStatus, brief: bool = False) -> list[Row]:
         lasts = (">" if group.get("earlier") else "") + format_age(group.get("since_s"))
         if "service" in group and state not in (group["state"], "off"):
             lasts = format_age(group["service"]["since_s"])
+        elif "service" in group and "resumed_s" in group["service"]:
+            resumed_s = group["service"]["resumed_s"]
+            lasts = format_age(resumed_s) if resumed_s < (group.get("since_s") or 0) else lasts
         resources = "?" if is_only_remembered(status) else summarise_resources(group, brief)
         rows.append((name, state, lasts, owner or "-", resources, _format_present_cause(group) or "-"))
     return rows

@@ -4,6 +4,7 @@ import time
 from typing import Callable, Mapping, NamedTuple, Optional
 
 from sundog.control.replies.groups import LastKnownService, ServiceStatus
+from sundog.core.group.service_verdict import FAILED, INTERRUPTED, SERVING
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Ledger
 from sundog.health.problem_start_times import Onset
 from sundog.health.service_state import UNKNOWN, ServiceState, read_ledger_entry
@@ -23,6 +24,7 @@ class ServiceTimes:
         self._ledger = Ledger()
         self._services: Mapping[str, ServiceState] = {}
         self._onsets: dict[str, Onset] = {}
+        self._resumed: dict[str, Onset] = {}
         self._last_known: dict[str, _Knowledge] = {}
 
     def update(
@@ -31,10 +33,13 @@ class ServiceTimes:
         """Record an assessment. `reported_at` has the monotonic time of each node's report."""
         for name in self._services.keys() - services.keys():
             del self._onsets[name]
+            self._resumed.pop(name, None)
             self._last_known.pop(name, None)
         for name, service in services.items():
             if name not in self._services or self._services[name].state != service.state:
                 self._onsets[name] = now
+                if name in self._services and self._services[name].state in (FAILED, INTERRUPTED):
+                    self._resumed[name] = now
             if service.state != UNKNOWN:
                 entry = ledger.groups.get(name, NEW_ENTRY)
                 known_at = reported_at.get(entry.owner or "", now.at) if entry.state == ONLINE else now.at
@@ -56,6 +61,9 @@ class ServiceTimes:
             "since": format_utc(onset.since),
             "since_s": round(now - onset.at, 1),
         }
+        if service.state == SERVING and group in self._resumed:
+            status["resumed"] = format_utc(self._resumed[group].since)
+            status["resumed_s"] = round(now - self._resumed[group].at, 1)
         if service.state == UNKNOWN and group in self._ledger.groups:
             status["last_known"] = self._describe_last_known(group)
         return status

@@ -57,6 +57,7 @@ function placement(cluster, name, { explain }) {
 
 function stateSince(group) {
   if (group.service && ![group.state, "off"].includes(group.service.label)) return formatTime(group.service.since);
+  if (group.service?.resumed > group.since) return formatTime(group.service.resumed);
   return `${group.earlier ? "< " : ""}${formatTime(group.since)}`;
 }
 
