@@ -89,7 +89,7 @@ def list_monitors(session: Session, group: str) -> None:
             monitor["resource"] or "-",
             monitor["node"] or "-",
             _describe_state(monitor) + (", " + msg("frozen") if monitor["frozen"] else ""),
-            formatting.format_age(monitor["for_s"]),
+            formatting.format_age(monitor["for_s"]) if monitor["node"] else "-",
             _format_duration(monitor["took_s"]),
             formatting.printable(monitor["said"]) or "-",
         )
@@ -137,7 +137,7 @@ def test(session: Session, monitor: str, file: Optional[str], node: Optional[str
     """Run a monitor's health check once, and print the result.
 
     MONITOR is a name, or GROUP.NAME. The check runs on this node unless you pass --node. Its result triggers no
-    recovery action. The exit status is 0 only if the result is good.
+    recovery action. The exit status is 0 only if the result is good, and clients can work.
 
     \b
     Examples:
@@ -152,7 +152,7 @@ def test(session: Session, monitor: str, file: Optional[str], node: Optional[str
         if target
         else _test_from_file(file or ACTIVE_CONFIG, monitor)
     )
-    ok = answer["state"] == "good"
+    ok = answer["state"] == "good" and "unavailable" not in answer
     owner = "" if ok or node or not answer["group"] else _other_owner(session, answer["group"])
     _print_result(
         session,
@@ -182,7 +182,8 @@ def test(session: Session, monitor: str, file: Optional[str], node: Optional[str
 
 def _describe_state(result: Mapping[str, Any]) -> str:
     state = word(result["state"])
-    return msg("{state}, but clients cannot work", state=state) if "unavailable" in result else state
+    is_blocked = "unavailable" in result and result["state"] != "bad"
+    return msg("{state}, but clients cannot work", state=state) if is_blocked else state
 
 
 def _other_owner(session: Session, group: str) -> str:
@@ -256,7 +257,7 @@ def answers(session: Session, monitor: str, since_s: int, points: int) -> None:
             _format_time(point["time"]),
             point["node"],
             str(point["count"]),
-            word(point["state"]),
+            _describe_state(point),
             _format_duration(point["took_s"]),
             f"{100 * point['took_s'] / answer['within_s']:.0f} %",
         )

@@ -160,6 +160,13 @@ HOSTS: dict[str, JournalCode] = {
         "a resource works, but its health check passed with a warning; logged once",
         msg("fix the reported problem before it causes a failure"),
     ),
+    "RESOURCE-UNAVAILABLE": JournalCode(
+        818,
+        ERROR,
+        "owner",
+        "a health check has confirmed that clients cannot work",
+        msg("repair the cause: Sundog does not restart or move a group for this finding"),
+    ),
     "MONITOR-MISSED": JournalCode(
         89,
         WARNING,

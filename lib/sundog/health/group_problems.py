@@ -97,6 +97,8 @@ def describe_online_group(name: str, owner: str, service: ServiceState) -> Optio
     # The reason from an earlier release is a whole message.
     message = service.reason if service.code == codes.OTHER else template.format(**fields)
     remedy = explain if service.state == FAILED else msg("if this lasts, {explain}", explain=explain)
+    if service.code == codes.CLIENTS_BLOCKED:
+        remedy = msg("repair the cause: Sundog does not restart or move a group for this finding")
     return Problem(code, name, owner, message, remedy, name, service.is_planned)
 
 

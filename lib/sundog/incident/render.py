@@ -332,6 +332,8 @@ def _iter_next_steps(incident: Incident) -> Iterator[str]:
     ]
     unhealthy = {group: failure for group, failure in failures if failure.code == codes.UNHEALTHY}
     for outcome in incident.groups:
+        if outcome.state not in (SERVES, OFF) and not incident.asked:
+            yield from _advice_for_cause([entry for entry in incident.entries if entry.get("group") == outcome.group])
         if outcome.state == NOWHERE:
             yield msg("run 'sundog explain {group}' to see why no node can run it", group=outcome.group)
         elif outcome.state == WAITS:
@@ -344,6 +346,15 @@ def _iter_next_steps(incident: Incident) -> Iterator[str]:
         if not lost.back:
             yield _remedy("STILL-HEARD" if lost.cut_off_leader else "NODE-DOWN")
     yield from (_advice_for_failure(group, failure) for group, failure in failures if failure.code in _FAILURES)
+
+
+def _advice_for_cause(entries: list[Entry]) -> Iterator[str]:
+    """Yield the advice for an outage that recovery may never end. `entries` are those of its group."""
+    if entries and "config_version" in entries[0].get("fields", {}):
+        yield msg("if the change caused this and is still active, undo it with 'sundog rollback'")
+    latest = next(filter(_failure_of_entry, reversed(entries)), None)
+    if latest is not None and entry_fields.entry_cause(latest).code == codes.CLIENTS_BLOCKED:
+        yield _remedy("RESOURCE-UNAVAILABLE")
 
 
 def _advice_for_group(outcome: GroupOutcome, failure: Optional[Cause]) -> Iterator[str]:
@@ -434,8 +445,8 @@ def _describe_downtime(outcome: GroupOutcome) -> str:
             if outcome.at_least
             else msg("downtime {age} so far", age=age)
         )
-    if outcome.at_least:
-        return msg("available since {since}, downtime at least {age}", since=since, age=age)
+    if outcome.at_least:  # clients may have had no answer yet at that time
+        return msg("running since {since}, downtime at least {age}", since=since, age=age)
     return msg("available since {since}, downtime {age}", since=since, age=age)
 
 

@@ -25,12 +25,13 @@ PRUNE_INTERVAL_S = 3600.0
 #: Results that may wait in memory while the disk hangs. Beyond this number the oldest are dropped.
 MAX_QUEUED = 50_000
 #: Flags. PATIENT: the final check, with a longer timeout. STARVED: the host was short of CPU. CUT_OFF: the check timed
-#: out. FIRST: the first check after a start. EXCUSED: a bad result did not count.
+#: out. FIRST: the first check after a start. EXCUSED: a bad result did not count. UNAVAILABLE: clients could not work.
 PATIENT = 1
 STARVED = 2
 CUT_OFF = 4
 FIRST = 8
 EXCUSED = 16
+UNAVAILABLE = 32
 _STATES = ("", GOOD, UNKNOWN, BAD)  # zeros left by a crash are not a result
 _RECORD = struct.Struct("<Ie")
 _LONGEST_S = 60000.0
@@ -61,7 +62,8 @@ class HistoryWriter:
     def add(self, name: str, sample: Sample) -> None:
         self._waiting.append((name, sample))
         before = self._not_good_counts.get(name, 0)
-        count = self._not_good_counts[name] = 0 if sample.answer == GOOD else before + 1
+        passes = sample.answer == GOOD and not sample.flags & UNAVAILABLE
+        count = self._not_good_counts[name] = 0 if passes else before + 1
         if sample.flags & FIRST or (count != before and count <= _DECISIVE):
             self._urgent.set()  # the host may be reset before the next periodic write
 

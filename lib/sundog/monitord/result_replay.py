@@ -162,11 +162,15 @@ def predict_actions(
 def plot_points(samples: Iterable[Sample], step_s: int) -> list[dict[str, Any]]:
     """Return the longest duration and the worst result of each interval, so that a plot averages no peak away."""
     steps: dict[int, tuple[float, int, int]] = {}
+    unavailable: set[int] = set()
     for one in samples:
         at = int(one.at // step_s * step_s)
         took_s, worst, count = steps.get(at, (0.0, 0, 0))
         steps[at] = max(took_s, one.took_s), max(worst, _WORST_LAST.index(one.answer)), count + 1
+        if one.flags & result_history.UNAVAILABLE:
+            unavailable.add(at)
     return [
         {"time": at, "took_s": round(took_s, 4), "state": _WORST_LAST[worst], "count": count}
+        | ({"unavailable": True} if at in unavailable else {})
         for at, (took_s, worst, count) in steps.items()
     ]

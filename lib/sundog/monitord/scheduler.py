@@ -414,7 +414,8 @@ class CheckScheduler:
             self._report_evidence(item, order, now, probe_result)
         early = order.at == item.early_at
         if probe_result.state == BAD and order.kind == PROBE:
-            self._schedule_early_check(item, now + max(EARLY_S, (now - item.since) / 2))
+            pause_s = min((now - item.since) / 2, UNAVAILABLE_FRACTION * item.spec.every_s)
+            self._schedule_early_check(item, now + max(EARLY_S, pause_s))
         if early and probe_result.state != GOOD:
             return
         if item.spec.is_monitor and self._is_current(item):
@@ -457,6 +458,7 @@ class CheckScheduler:
             result_history.FIRST: item.took_s is None,
             result_history.CUT_OFF: probe_result.state != GOOD and took_s >= limit_s,
             result_history.EXCUSED: excused,
+            result_history.UNAVAILABLE: probe_result.unavailable is not None,
         }
         item.took_s = took_s
         if probe_result.state == GOOD or patient and not probe_result.starved:

@@ -31,6 +31,14 @@ def sundog(capsys: pytest.CaptureFixture[str], *args: str) -> tuple[int, str, st
     return code, said.out, said.err
 
 
+def test_monitor_test_fails_if_clients_cannot_work(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    file = tmp_path / "new.yaml"
+    command = 'command, run: "/bin/echo SUNDOG_UNAVAILABLE: no licence"'
+    file.write_text(TEXT.replace('http, url: "http://127.0.0.1:%d/"', command))
+    code, out, _ = sundog(capsys, "monitor", "test", "shop-page", "--file", str(file))
+    assert code == 1 and "good, but clients cannot work" in out
+
+
 def test_monitor_is_tested_from_an_unapplied_file(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     file = tmp_path / "new.yaml"
     with fake_server(sends_http_response(http_response(b""))) as port:

@@ -4,6 +4,8 @@ from typing import Any, Callable, Optional
 
 import pytest
 
+from sundog.kinds import Unavailability
+from sundog.monitord import result_history, result_replay
 from sundog.monitord.check_order import CheckOrder
 from sundog.monitord.health_state import BAD, GOOD, PROBE, SECONDARY, UNKNOWN, ProbeResult
 from sundog.monitord.scheduler import CheckScheduler
@@ -268,8 +270,9 @@ def test_monitor_counts_tries_only_after_its_start_wait_and_while_its_resource_i
     world.answers["page"] = ProbeResult(BAD, "nobody listens")
     world.pass_s(29)
     assert world.last("page") == (UNKNOWN, "it is still starting: nobody listens")
+    world.pass_s(1)  # the extra checks end with start_wait
     world.looks.clear()
-    world.pass_s(25)
+    world.pass_s(24)
     assert world.last("page") == (BAD, "nobody listens")
     tries = [at for at, name, _ in world.looks if name == "page"][:3]
     assert [round(later - at) for at, later in zip(tries, tries[1:])] == [5, 5]
@@ -309,6 +312,19 @@ def test_new_monitor_that_is_never_good_makes_no_running_resource_unhealthy() ->
     world.answers["page"] = ProbeResult(BAD, "nobody listens")
     world.pass_s(20)
     assert world.last("page")[0] == BAD
+
+
+def test_stored_results_show_when_clients_could_not_work(tmp_path) -> None:
+    world = World(page=resource("http", start_wait_s=1.0))
+    world.pass_s(20)
+    world.answers["page"] = WELL._replace(unavailable=Unavailability("reported", "no licence"))
+    world.pass_s(20)
+    writer = result_history.HistoryWriter(pytest.fail, str(tmp_path))
+    for name, sample in world.watch.samples:
+        writer.add(name, sample)
+    writer.write()
+    first, *_, last = result_replay.plot_points(result_history.read(str(tmp_path), "web.page", 0), 10)
+    assert "unavailable" not in first and (last["state"], last["unavailable"]) == (GOOD, True)
 
 
 def test_first_result_after_a_start_does_not_wait_for_the_regular_check() -> None:

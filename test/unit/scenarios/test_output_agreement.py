@@ -127,6 +127,7 @@ def test_a_repaired_failure_is_not_the_cause_of_a_later_state(tmp_path):
         votes = "no heartbeat from n1, and there is no answer from disk disk1"
         status = await expect([n2], "unknown", "critical", votes)
         assert sorted(status["missing_votes"]) == ["disk1", "n1"]
+        assert not any("next failure" in problem["remedy"] for problem in status["problems"])
         known = status["groups"]["web"]["service"]["last_known"]
         assert known["node"] == "n2" and lost_at - 120 < parse_timestamp(known["time"]) <= lost_at
         assert "page" not in (await n2.sundog("group", "list")).out

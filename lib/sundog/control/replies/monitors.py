@@ -33,6 +33,7 @@ class ResultPoint(TypedDict):
     count: Annotated[int, "The number of checks."]
     took_s: Annotated[float, "The duration of the slowest check."]
     state: Annotated[str, "The worst result: `good`, `unknown` or `bad`."]
+    unavailable: NotRequired[Annotated[bool, "True if a check found that clients could not work."]]
 
 
 class MonitorAnswersReply(Reply):

@@ -35,6 +35,7 @@ from sundog.health import core_evidence, group_problems, health_check_problems, 
 from sundog.health.evidence import FenceTest, NodeReport
 from sundog.health.problem import Problem, sort_worst_first
 from sundog.health.redundancy import find_ping_target_problems
+from sundog.json_types import Plain
 from sundog.messages import join, msg
 from sundog.solaris.virtual_machine import detect_virtual_machine
 from sundog.system.run import run
@@ -213,8 +214,19 @@ class LocalReportBuilder:
                 resources[name] = not_online
             if is_checked and track.phase == ACTIVE:
                 rows = {**daemon.health_tracker.resource_rows(group), **daemon.health_tracker.monitor_rows(group)}
+                if any(row["state"] == "unknown" for row in rows.values()):
+                    rows = self._omit_warm_ups(name, rows)
                 online_s = daemon.group_timestamps.status_fields(now, name)["since_s"] or 0.0
                 yield from health_check_problems.find_result_problems(group, self._name, ledger, rows, online_s)
+
+    def _omit_warm_ups(self, group: str, rows: dict[str, Plain]) -> dict[str, Plain]:
+        """Leave out the checks that still have time to pass after a start, because the verdict reports them."""
+        starting = {one.name for one in self._daemon.health_tracker.list_evidence(group) if one.is_starting}
+        return {
+            name: row
+            for name, row in rows.items()
+            if name not in starting or row["state"] != "unknown" or row.get("warning")
+        }
 
     def _is_checking(self) -> bool:
         """Return whether monitord works.

@@ -40,6 +40,8 @@ class CheckResults:
         self._results[key] = online.run, result, since if is_same else self._clock()
         self.revision += 1
         self._warn(key, result)
+        if result.unavailable is not None and (before is None or before.unavailable is None):
+            self._log_unavailable(key, result.unavailable.detail)
         if result.state == GOOD:
             self._last_pass[key] = online.epoch, self._clock()
             if not is_same and result.unavailable is None:  # a new warning may be the first try of such a finding
@@ -57,6 +59,11 @@ class CheckResults:
                 fields=check_result_fields(result.warning, resource=key[1]),
             )
         self._warned[key] = kind
+
+    def _log_unavailable(self, key: Key, detail: str) -> None:
+        group, name = key
+        text = msg("clients of group {group} cannot work: {name}: {detail}", group=group, name=name, detail=detail)
+        self._log("RESOURCE-UNAVAILABLE", "error", text, group=group, fields=check_result_fields(detail, resource=name))
 
     def replace_network_faults(self, faults: Mapping[Key, NetworkFault]) -> list[Key]:
         """Return the checks that have a network fault now, or had one before."""

@@ -656,7 +656,7 @@ class HealthTracker:
         online = self._online[group.name]
         result, since = self._results.find(online, name)
         if result is None:
-            result = CheckResult(WAITING, self._connection.describe_absence())
+            result = CheckResult(WAITING, self._connection.describe_absence(self._node))
             since = max(self._connection.changed_at, online.waiting_since(name))
         return self.liveness.add_age(group.name, name, status_row(result, self._loop.time() - since))
 
@@ -670,6 +670,6 @@ class HealthTracker:
         rows = (
             {}
             if self._host_monitors is None
-            else self._host_monitors.rows(self._connection.describe_absence(), self._connection.changed_at)
+            else self._host_monitors.rows(self._connection.describe_absence(self._node), self._connection.changed_at)
         )
         return {name: self.liveness.add_age(HOST, name, row) for name, row in rows.items()}

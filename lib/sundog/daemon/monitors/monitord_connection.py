@@ -45,8 +45,11 @@ class MonitordConnection:
         for changed in self._subscribers:
             changed.set()
 
-    def describe_absence(self) -> str:
-        return "" if self._subscribers else _describe_missing_monitord()
+    def describe_absence(self, node: str) -> str:
+        """Return why this node has no results, in words that are also true where another node shows them."""
+        if self._subscribers:
+            return ""
+        return _add_remedy(msg("health checks are not running on {node}", node=node))
 
     def _handle_change(self) -> None:
         self.changed_at = self._loop.time()
@@ -68,7 +71,7 @@ class MonitordConnection:
     def _warn_missing(self) -> None:
         self._missing_timer = None
         self._is_missing = True
-        self._log("MONITOR-MISSED", "warning", _describe_missing_monitord())
+        self._log("MONITOR-MISSED", "warning", _add_remedy(MONITORD_MISSING))
 
     def close(self) -> None:
         if self._missing_timer is not None:
@@ -89,10 +92,10 @@ async def enable_monitord(loop: asyncio.AbstractEventLoop, enable: Callable[[], 
         pause_s = _ENABLE_RETRY_S
 
 
-def _describe_missing_monitord() -> str:
+def _add_remedy(problem: str) -> str:
     commands = platforms.current().commands
     return msg(
         "{monitord_missing}; run '{enable_command}'",
-        monitord_missing=MONITORD_MISSING,
+        monitord_missing=problem,
         enable_command=commands.enable(commands.short_daemon_name("monitor")),
     )

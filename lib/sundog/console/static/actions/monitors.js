@@ -17,8 +17,8 @@ function test(cluster, item) {
       options: Object.keys(cluster.status.nodes) }],
     command: ({ node }) => ["monitor", "test", monitorName(item), "--node", node],
     run: ({ node }) => callOperation(cluster.name, "monitor-test", { group: item.group, monitor: item.monitor, node }),
-    result: (answer) =>
-      h("p", state(answer.state), ` ${formatDuration(answer.took_s)} `, translate(answer.warning || answer.said)),
+    result: (answer) => h("p", state(answer.unavailable ? "unhealthy" : answer.state),
+      ` ${formatDuration(answer.took_s)} `, translate(answer.warning || answer.said)),
   });
 }
 

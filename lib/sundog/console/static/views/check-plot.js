@@ -28,7 +28,8 @@ function toColumns({ points, step_s: step }, nodes) {
   for (const point of points) {
     const row = rows.get(point.time);
     durations[nodes.indexOf(point.node)][row] = point.took_s;
-    worst[row] = Math.max(worst[row], RESULTS.findIndex(([result]) => result === point.state));
+    const drawn = point.unavailable ? "bad" : point.state;
+    worst[row] = Math.max(worst[row], RESULTS.findIndex(([result]) => result === drawn));
   }
   const bands = RESULTS.map((_, rank) => worst.map((found) => found === rank ? rank + 1 : null));
   return [times, ...durations, ...bands];

@@ -23,10 +23,11 @@ export function methodLogs(cluster, name) {
 }
 
 export function failureCard(cluster, name, { logs, missing }) {
-  const { failures } = cluster.status.groups[name];
+  const { failures, service } = cluster.status.groups[name];
   if (!failures.length && !logs.length && !Object.keys(missing).length) return null;
   const isShownByLog = ({ node, cause }) => logs.some((log) => log.node === node && log.resource === cause?.resource);
-  return card(t("Why it failed"), isSupported(cluster, "explain") && commandLine("explain", name),
+  const title = service?.state === "unknown" ? t("Earlier failures") : t("Why it failed");
+  return card(title, isSupported(cluster, "explain") && commandLine("explain", name),
     logs.map(logExcerpt),
     failures.filter((failure) => !isShownByLog(failure)).map(({ node, reason }) =>
       banner("warn", t("failed on {node}: {why}", { node, why: translate(reason) }))),

@@ -59,7 +59,7 @@ const stateOf = (item) => resourceState(item.service, item.resource, item.state,
 function box(item, [x, y], size, hasFailed) {
   const limit = Math.floor((size.width - 22) / CHARACTER_WIDTH);
   const fit = (text) => text.length > limit ? `${text.slice(0, limit - 1)}…` : text;
-  const label = hasFailed && item.state !== "online" ? "failed" : stateOf(item);
+  const label = hasFailed && !["online", "unknown"].includes(item.state) ? "failed" : stateOf(item);
   const [setting = ""] = Object.values(item.settings ?? {});
   return h("g", { key: item.resource, class: toneOf(label), transform: `translate(${x} ${y})` },
     h("title", `${item.resource} ${setting}`),
