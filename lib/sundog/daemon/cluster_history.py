@@ -405,11 +405,12 @@ def describe_changes(before: Ledger, after: Ledger, leaving: Collection[str] = (
     cluster_stops = cluster_stop.is_stopped(after) and not cluster_stop.is_stopped(before)
     for name, entry in after.groups.items():
         old_entry = before.groups.get(name, NEW_ENTRY)
+        is_taken_offline = _is_due_to_run(old_entry) and not _is_due_to_run(entry)
         if (
             entry.state == OFFLINE
             and name not in reported_offline
             and entry.cause.code not in codes.WANTED_OFFLINE
-            and (cluster_stops or (old_entry.state == OFFLINE and old_entry.wanted == ONLINE != entry.wanted))
+            and (cluster_stops or (old_entry.state == OFFLINE and is_taken_offline))
         ):
             yield _describe_offline(
                 name, entry, Cause(codes.CLUSTER_STOPPED if cluster_stops else codes.OFFLINE_REQUESTED)
@@ -503,6 +504,10 @@ def _is_suspended(entry: Entry, entries: ledger_maintenance.MaintenanceRecords) 
     return ledger_maintenance.find_suspension(entries, group) is not None or not ledger_maintenance.suspended_parts(
         entries, group
     ).isdisjoint((finding.resource, finding.monitor))
+
+
+def _is_due_to_run(entry: GroupEntry) -> bool:
+    return entry.wanted == ONLINE or bool(entry.restarter)
 
 
 def _serving_node(entry: GroupEntry) -> str:

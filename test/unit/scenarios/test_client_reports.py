@@ -141,10 +141,15 @@ async def hear_the_lost_owner_before_it_joins(sequence):
     cluster.heal()
 
 
+async def roll_back_while_a_dependent_waits(sequence):
+    await sequence.faults.apply_defect(sequence.cluster["n1"], "db", FAILS, "--rollback")
+
+
 @pytest.mark.full
 @pytest.mark.parametrize(
     ("script", "shape"),
     [
+        (roll_back_while_a_dependent_waits, "after"),
         (hear_the_lost_owner_before_it_joins, "three nodes"),
         (suspend_during_a_failing_change, TWO_NODES),
         (lose_an_owner_before_its_start_is_registered, "three nodes"),
