@@ -54,7 +54,8 @@ async def list_resources(call: ClientCall, group: str) -> Answer:
             reported.get(owner, {}).get(configured.name, {}) if owner and owner in others else local[configured.name]
         )
         service = local[configured.name]["service"]
-        rows += [{**row, "service": service} for row in _resource_rows(daemon, configured, owner, group_status)]
+        placed = group_at_owner(daemon.rollout.cluster, daemon.node.ledger, configured.name)
+        rows += [{**row, "service": service} for row in _resource_rows(daemon, placed, owner, group_status)]
     return {"ok": True, "resources": rows, "unreached": unreached}
 
 
@@ -67,7 +68,7 @@ def _resource_rows(daemon: Daemon, group: Group, owner: Optional[str], group_sta
     rows = []
     group_is_suspended = maintenance.find_suspension(entries, group.name) is not None
     suspended = maintenance.suspended_parts(entries, group.name)
-    for resource in group_at_owner(daemon.rollout.cluster, daemon.node.ledger, group.name).resources:
+    for resource in group.resources:
         check = group_status.get("watch", {}).get(resource.name, {}) if owner else {}
         state = group_status.get("resources", {}).get(resource.name, "unknown")
         if state in _STOPPED_STATES and check.get("state") == GOOD:
