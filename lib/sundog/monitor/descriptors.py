@@ -16,6 +16,7 @@ from sundog.monitor.parts.linux_checks import list_linux_pids
 TITLE = "open file descriptors"
 EXAMPLE = "{type: descriptors, name: java, warn: 50000, bad: 65000}"
 EVERY_S = 60.0
+IS_GAUGE = True
 WITHIN_S = 20.0
 
 

@@ -13,6 +13,7 @@ TITLE = "faults that FMA has diagnosed"
 EXAMPLE = "{type: faults, bad: critical, ignore: [SENSOR]}"
 PLATFORMS = ("solaris",)
 EVERY_S = 60.0
+IS_GAUGE = True
 WITHIN_S = 30.0
 RESTARTS = 0
 FMADM = "/usr/sbin/fmadm"

@@ -24,6 +24,7 @@ TITLE = "health and usage of a pool"
 EXAMPLE = "{type: pool, pool: data, warn: 80%, forecast: 7d}"
 PLATFORMS = ("solaris",)
 EVERY_S = 60.0
+IS_GAUGE = True
 WITHIN_S = 30.0
 RESTARTS = 0
 ZFS = "/usr/sbin/zfs"

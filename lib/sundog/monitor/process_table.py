@@ -11,6 +11,7 @@ from sundog.monitor.parts.linux_checks import read_linux
 TITLE = "process table"
 EXAMPLE = "{type: process-table, warn: 80%}"
 EVERY_S = 60.0
+IS_GAUGE = True
 
 
 class Params(NamedTuple):

@@ -24,6 +24,7 @@ from sundog.monitor.parts.linux_checks import read_linux
 TITLE = "root disk"
 EXAMPLE = "{type: root-disk, slow: 2s}"
 EVERY_S = 60.0
+IS_GAUGE = True
 WITHIN_S = 20.0
 RESTARTS = 0
 HAS_NO_SERVER = True

@@ -559,6 +559,8 @@ class CheckScheduler:
         is_failing = result.state == BAD or is_unanswered
         if is_failing and item.spec.is_monitor and MONITORS.hook(item.spec.type, "COMPARED"):
             return  # only the other nodes can show that the fault is not in the monitor's target
+        if is_failing and item.spec.is_monitor and MONITORS.hook(item.spec.type, "IS_GAUGE"):
+            return
         tries = 1 if was_unhealthy else item.spec.tries  # an outage that continues needs no confirmation
         pause_s = min(CONFIRM_DELAY_S, item.spec.every_s)
         item.availability = next_availability(item.availability, result, now, tries, pause_s)

@@ -137,3 +137,10 @@ def test_lasting_timeouts_are_an_outage_if_the_server_gives_no_answer(type_name,
     assert bool(server.answer(SILENT, 40)) == is_outage
     assert not server.answer(WELL, 10)
     assert BAD not in {one.state for one in server.results}
+
+
+@pytest.mark.parametrize("type_name", ["memory", "swap", "descriptors", "pool"])
+def test_tolerated_usage_is_no_outage(type_name):
+    server = MonitoredServer(type_name, tries=20)
+    server.answer(WELL, 60)
+    assert not server.answer(ProbeResult(BAD, "91 % used"), 60)
