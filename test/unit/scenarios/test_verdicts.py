@@ -132,7 +132,8 @@ def test_probe_that_only_times_out_leaves_the_group_unverified(tmp_path):
     async def scene(cluster):
         await start(cluster)
         cluster["n3"].check_results["web.app"] = NO_RESULT
-        await cluster["n1"].sundog("group", "move", "web")
+        await cluster["n1"].sundog("group", "move", "web", "--no-wait")
+        await cluster.until(lambda: cluster.is_online("web", "n3"))
         assert verdict(cluster["n3"]) == ("unverified", codes.CHECK_PENDING)
         await asyncio.sleep(8)
         assert verdict(cluster["n3"]) == ("unverified", codes.CHECK_INCONCLUSIVE)

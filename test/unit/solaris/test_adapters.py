@@ -204,7 +204,7 @@ def test_file_system_names_may_contain_spaces() -> None:
     )
     assert mnttab.list_mounts(here.run) == [
         mnttab.Mount("tank/my files", "/tank/my files", "zfs"),
-        mnttab.Mount("/tank/my files", "/export/my files", "lofs", True),
+        mnttab.Mount("/tank/my files", "/export/my files", "lofs", True, is_read_only=True),
         mnttab.Mount("swap", "/tmp", "tmpfs"),
     ]
 
