@@ -206,12 +206,10 @@ class ServiceVerdicts:
         return found if failure is None else [Stoppage(failure, failure.resource in suspended), *found]
 
     def _publish(self, group: str, assignment: _Assignment, assessment: ServiceAssessment) -> None:
-        earlier = assignment.verdict
-        if earlier is not None and assessment == assignment.assessment:
+        if assignment.verdict is not None and assessment == assignment.assessment:
             return
-        since = earlier.since if earlier and earlier.state == assessment.state else self._history.clock.time_of_day()
         assignment.assessment = assessment
-        assignment.verdict = Verdict(assessment.state, assessment.cause, assignment.epoch, since)
+        assignment.verdict = Verdict(assessment.state, assessment.cause, assignment.epoch)
         self._checks.await_checks(group, assessment.awaited_checks)
         if assignment.units.has_run:
             self._daemon.loop.call_soon(self._daemon.submit, ServiceAssessed(group, assignment.epoch, assessment))

@@ -46,7 +46,7 @@ def find_group_check_problems(
     ]
     found = assess_service(ServiceAssessment(), stoppages, failed)
     yield from find_result_problems(group, node, ledger, rows, online_s)
-    problem = describe_online_group(group.name, node, read_verdict(Verdict(found.state, found.cause, 0, 0.0)))
+    problem = describe_online_group(group.name, node, read_verdict(Verdict(found.state, found.cause, 0)))
     if problem is not None:
         yield problem
 

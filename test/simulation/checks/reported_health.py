@@ -180,7 +180,7 @@ def _assess_group(machine: "Machine", group: str, epoch: int) -> Verdict:
         CheckEvidence(name, is_confirmed_bad=True) for name in states if machine.monitor.is_unhealthy(group, name)
     ]
     found = assess_service(ServiceAssessment(), stoppages, failed)
-    return Verdict(found.state, found.cause, epoch, 0.0)
+    return Verdict(found.state, found.cause, epoch)
 
 
 def _can_fence(world: "World", host: str, target: str) -> bool:

@@ -19,7 +19,7 @@ EPOCH = 7
 
 
 def report_verdict(state, code=codes.NONE, epoch=EPOCH):
-    return NodeReport(verdicts={"web": Verdict(state, Cause(code), epoch, 0.0)})
+    return NodeReport(verdicts={"web": Verdict(state, Cause(code), epoch)})
 
 
 def report_problem(code, group="web"):

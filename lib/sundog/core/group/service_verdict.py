@@ -32,12 +32,11 @@ _STATES = {
 
 
 class Verdict(NamedTuple):
-    """The verdict as it is published. `since` is when its state began, in seconds since 1970."""
+    """The verdict as it is published."""
 
     state: str
     cause: Cause
     epoch: int
-    since: float
 
     @property
     def is_planned(self) -> bool:

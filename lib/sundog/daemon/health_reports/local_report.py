@@ -174,13 +174,13 @@ class LocalReportBuilder:
             if entry.owner != self._name:
                 continue
             if entry.state == ONLINE and entry.boot_id != daemon.boot.boot_id:
-                verdicts[name] = Verdict(FAILED, codes.Cause(codes.NODE_REBOOTED, self._name), entry.epoch, 0.0)
+                verdicts[name] = Verdict(FAILED, codes.Cause(codes.NODE_REBOOTED, self._name), entry.epoch)
                 continue
             verdict = daemon.find_verdict(name)
             if entry.state != ONLINE and (verdict is None or verdict.state != FAILED):
                 continue
             if verdict is None:  # the coordinator has yet to adopt the group
-                verdict = Verdict(UNVERIFIED, codes.Cause(codes.CHECK_PENDING), entry.epoch, 0.0)
+                verdict = Verdict(UNVERIFIED, codes.Cause(codes.CHECK_PENDING), entry.epoch)
             elif verdict.cause.detail:
                 detail = clean(verdict.cause.detail, _MAX_MESSAGE_CHARS)
                 verdict = verdict._replace(cause=replace(verdict.cause, detail=detail))
