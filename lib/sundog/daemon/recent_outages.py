@@ -18,6 +18,8 @@ from sundog.messages import msg
 SETTLE_S = 2.0
 #: An outage that ended longer ago is not logged any more.
 _RECENT_S = 60.0
+#: The leader waits at most this long for the first checks after a start, which may change the downtime.
+_FIRST_CHECKS_S = 50.0
 #: The journal shows tenths of a second.
 _SAME_S = 0.05
 _NODE_CODES = ("NODE-DOWN", "JOINED", "NODE-LEAVES", "ADOPTED", "NO-LEADER", "LEADER-BACK", LAST_HEARD)
@@ -53,6 +55,9 @@ class RecentOutages:
         self._log = log
         #: Returns whether a node is this one, or has been heard since this coordinator started.
         self.has_heard: Callable[[str], bool] = lambda node: True
+        #: Returns whether a group awaits its first checks on a node.
+        self.is_verifying: Callable[[str, str], bool] = lambda group, node: False
+        self._verifying_at: dict[str, float] = {}
         self._started_at = clock.monotonic()
         self._of_nodes: list[Entry] = []
         self._of_groups: dict[str, list[Entry]] = {}
@@ -127,10 +132,19 @@ class RecentOutages:
                 if not self.has_heard(outage.target):  # that node may have logged it, and died since
                     self._due.setdefault(group, now + SETTLE_S)
                     continue
+                if settle_s and age_s < _FIRST_CHECKS_S and outage is outages[-1] and self._awaits_checks(outage, now):
+                    self._due[group] = now + SETTLE_S / 2
+                    continue
                 self._remember_logged(group, outage.to_plain())
                 if leads:
                     self._log_outage(outage)
             self._trim(group, history, min((one.first for one in needed), default=len(history)))
+
+    def _awaits_checks(self, outage: Outage, now: float) -> bool:
+        """Return whether the first checks after the outage, or the owner's records about them, are still to come."""
+        if self.is_verifying(outage.group, outage.target):
+            self._verifying_at[outage.group] = now
+        return now < self._verifying_at.get(outage.group, float("-inf")) + SETTLE_S
 
     def _remember_logged(self, group: str, fields: Entry) -> None:
         if isinstance(fields.get("away_s"), (int, float)):

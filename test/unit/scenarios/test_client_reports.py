@@ -7,7 +7,8 @@ import pytest
 from sundog import alert, runtime
 from sundog.cli import explain
 from sundog.core.group.service_verdict import CheckEvidence
-from sundog.daemon.health_reports import aggregator
+from sundog.core.messages.service_assessment import ServiceAssessment
+from sundog.daemon.service_verdicts import ServiceVerdicts
 from sundog.health import service_state
 from virtual.judge.applications import BLOCKED, FAILS
 from virtual.judge.sequence import JudgedSequence
@@ -145,10 +146,27 @@ async def roll_back_while_a_dependent_waits(sequence):
     await sequence.faults.apply_defect(sequence.cluster["n1"], "db", FAILS, "--rollback")
 
 
+async def time_out_after_a_move(sequence):
+    application = sequence.client.applications["web"]["n2"]
+    application.is_silent = True
+    await asyncio.gather(sequence.faults.break_for([application], 8), run_command(sequence, "group move web"))
+
+
+async def fail_over_ahead_of_the_history(sequence):
+    """Only the ledger tells the new owner which check has failed."""
+    applications = sequence.client.applications["web"]
+    sequence.cluster["n2"].run.daemon.history_recorder.outages.find_open = lambda group: None
+    applications["n1"].breakages = 1
+    applications["n2"].warm_up_s = 3.5
+    await sequence.cluster.until(lambda: applications["n2"].is_answering, 90)
+
+
 @pytest.mark.full
 @pytest.mark.parametrize(
     ("script", "shape"),
     [
+        (time_out_after_a_move, TWO_NODES),
+        (fail_over_ahead_of_the_history, TWO_NODES),
         (roll_back_while_a_dependent_waits, "after"),
         (hear_the_lost_owner_before_it_joins, "three nodes"),
         (suspend_during_a_failing_change, TWO_NODES),
@@ -214,9 +232,9 @@ def test_client_notices_that_blocked_clients_are_only_a_warning(tmp_path, monkey
 
 
 @pytest.mark.full
-def test_client_notices_a_failure_that_is_not_critical(tmp_path, monkeypatch):
-    monkeypatch.setattr(aggregator, "overall_health", lambda problems: "degraded" if problems else "ok")
-    expect_violation(tmp_path, block_clients, "not critical:")
+def test_client_notices_a_new_owner_that_forgets_the_failed_check(tmp_path, monkeypatch):
+    monkeypatch.setattr(ServiceVerdicts, "_begin_assessment", lambda *arguments: ServiceAssessment())
+    expect_violation(tmp_path, fail_over_ahead_of_the_history, "not critical:")
 
 
 @pytest.mark.full

@@ -8,6 +8,7 @@ MAILED_WITHIN_S = 30.0
 #: alertd reads the state once a second, and then sends.
 _SENDING_S = 1.2
 _BRIEF_S = 10.0
+_MAILED_REPETITIONS = 3
 
 
 def _names(mail, group):
@@ -81,16 +82,15 @@ class MailJudge:
         return exemptions.REPEATED_OUTAGE if self._is_brief_repetition(outage) else ""
 
     def _is_brief_repetition(self, outage):
-        """Return whether the outage was soon over, and one of the same node and check has been mailed."""
+        """Return whether the outage was soon over, and enough of the same check have gone before it."""
         found = outage.confirmation
-        if outage.ended_at > found.at + _BRIEF_S or outage.next_node != outage.node:
-            return False
-        return any(
-            (one.group, one.confirmation.node, one.confirmation.check) == (outage.group, found.node, found.check)
-            and self._is_mailed(one, found.at)
+        earlier = [
+            one
             for one in self._client.outages
-            if one.confirmation and one.ended_at < found.at
-        )
+            if one.group == outage.group and one.ended_at < found.at and one.confirmation
+        ]
+        count = sum(one.confirmation.check == found.check for one in earlier)
+        return outage.ended_at < found.at + _BRIEF_S and count >= _MAILED_REPETITIONS
 
     def _is_false_ok(self, mail, outage):
         """An "OK" that names only another group is true. One that names no group speaks for the whole cluster."""

@@ -67,6 +67,8 @@ class JudgedSequence(Storm):
         await asyncio.sleep(CHECK_INTERVAL_S)
         await self._script(self)
         await RecoveryJudge(self).check()
+        if any(one.spans for one in self.client.silent.values()):
+            await asyncio.sleep(self.steady_s)  # the journal's entry waits for the first check that ends
         while mails.is_waiting():
             await asyncio.sleep(1)
         outputs = await asyncio.gather(*map(read_outputs, cluster.machines))

@@ -13,6 +13,7 @@ from sundog.config.fence_offers import offer_devices
 from sundog.config.hypervisors import VirtualMachine
 from sundog.config.model import Cluster
 from sundog.control.replies.status import ClusterHealth, HealthProblem, NodeReportAge
+from sundog.core.cause.codes import CHECK_PENDING
 from sundog.core.ledger.incarnation import first_start_of_boot
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.placement.constraints import NodeConditions
@@ -92,6 +93,7 @@ class HealthAggregator:
         self._quorum_lost_at = 0.0
         self._onsets = Onsets()
         self.services = ServiceTimes(daemon.history_recorder.outages.find_last_evidence)
+        daemon.history_recorder.outages.is_verifying = self._is_verifying
         self._standbys = StandbySearch(self._clock)
         self._latest: Optional[Assessment] = None
 
@@ -107,6 +109,10 @@ class HealthAggregator:
     def current_reports(self) -> dict[str, NodeReport]:
         now = self._clock()
         return {name: item.report for name, item in self._reports.items() if self._is_current(name, item, now)}
+
+    def _is_verifying(self, group: str, node: str) -> bool:
+        verdicts = self.current_reports().get(node, NodeReport()).verdicts or {}
+        return group in verdicts and verdicts[group].cause.code == CHECK_PENDING
 
     def node_uuids(self) -> dict[str, str]:
         """Return the UUID in the last report of each node, even if that report has expired."""
