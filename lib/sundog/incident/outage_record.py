@@ -242,9 +242,13 @@ class _GroupState:
         passed = set(entry_fields.names_in(step.entry, "checks"))
         if outage is not None and not outage.is_only_ordered and passed.issuperset(outage.failed_checks):
             self._end(step, step.entry["node"], entry_fields.silent_s(step.entry))
-        is_same_start = step.at - entry_fields.silent_s(step.entry) < self._served_at + _AT_ONCE_S
+        started_at = step.at - entry_fields.silent_s(step.entry)
+        is_same_start = started_at < self._served_at + _AT_ONCE_S
         if step.entry.get("unseen") and self._open is None and self._ended is not None and is_same_start:
-            self._closed[-1] = self._closed[-1]._replace(is_lower_bound=True)  # no check has confirmed its end
+            # No check has confirmed its end, and the ledger may have registered the start late.
+            last = self._closed[-1]
+            known_s = min(last.downtime_s, round(max(started_at - self._ended.beginning.at, 0.0), 3))
+            self._closed[-1] = last._replace(downtime_s=known_s, is_lower_bound=True)
 
     def _on_unhealthy(self, step: _Step) -> None:
         if not self._has_owner_reported:

@@ -45,7 +45,7 @@ SHAPES = {
 
 def build_source(shape, timeout_s):
     every = f"every: {CHECK_INTERVAL_S:g}s, within: {CHECK_TIMEOUT_S:g}s"
-    source = re.sub(r"(type: (zpool|floating-ip|exec),)", rf"\1 watch: {{{every}}},", SHAPES[shape])
+    source = re.sub(r"(type: (zpool|floating-ip|exec|zfs-replica),)", rf"\1 watch: {{{every}}},", SHAPES[shape])
     source = source.replace("timeout: 4s", f"timeout: {timeout_s:g}s")
     source = source.replace("stop: /opt/db stop", "stop: /opt/db stop, probe: /opt/db ping")
     return ALERTS + source.replace("resource: app", f"resource: app, {every}, start_wait: 4s")
