@@ -89,7 +89,8 @@ def read_with_quorum(group: str, evidence: Evidence) -> ServiceState:
         return service._replace(reason=join("; ", (service.reason, *map(render_cause, entry.causes[1:]))))
     if entry.probation and service.state in (SERVING, UNVERIFIED):
         reason = join("; ", filter(None, (config_change_probation.REASON, service.reason)))
-        return ServiceState(UNVERIFIED, VERIFYING, PROBATION, reason, is_planned=True, resource=service.resource)
+        code = service.code if service.code == codes.CHECK_PENDING else PROBATION
+        return ServiceState(UNVERIFIED, VERIFYING, code, reason, is_planned=True, resource=service.resource)
     return service
 
 

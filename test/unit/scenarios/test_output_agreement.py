@@ -88,7 +88,7 @@ def test_a_change_is_being_verified_until_its_checks_pass(tmp_path):
         shop.warm_up_s = 20
         command = create_task(machines[0].sundog("apply", str(changed), "--rollback", "--yes"))
         await sleep(8)
-        await expect(machines, "verifying", "degraded", "a change of the configuration", "probation")
+        await expect(machines, "verifying", "degraded", "a change of the configuration", "check-pending")
         await command
         await expect(machines, "online", "ok")
 

@@ -7,6 +7,7 @@ failure dates from this change, and whether an added resource or monitor works. 
 from typing import Any, Iterator, Mapping, NamedTuple
 
 from sundog.config.model import Group
+from sundog.core.cause.codes import CHECK_PENDING
 from sundog.core.cause.legacy import is_unverified
 from sundog.core.group import service_verdict
 from sundog.core.messages.check_result import BAD, GOOD, UNKNOWN
@@ -21,6 +22,8 @@ from sundog.units import FAILED, RUNNING
 STARTUP_GRACE_S = 60.0
 #: A new monitor fails when it has used up its tries, or has had no good result for this long without `retry_every`.
 _NEW_MONITOR_GRACE_S = 20.0
+#: The longest wait for a check that had no result before the change either. It may still turn bad.
+_UNDECIDED_WAIT_S = 120.0
 
 #: A group's entry in the status of its owner.
 OwnerStatus = Mapping[str, Any]
@@ -83,6 +86,8 @@ def evaluate_group(
         if state != RUNNING.label
     ]
     pending += [result.pending for result in results if result.pending]
+    if not pending and online_s < _UNDECIDED_WAIT_S and status.get("service", {}).get("code") == CHECK_PENDING:
+        pending.append(status["service"]["reason"])
     failure = join("; ", (result.failure for result in results if result.failure))
     return GroupHealth(failure, _read_outage(status) or join(", ", pending))
 

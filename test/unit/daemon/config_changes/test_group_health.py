@@ -57,3 +57,11 @@ def test_group_that_is_down_by_its_verdict_never_passes(state, row):
     status = {**owner_status(*row), "service": {"state": state, "reason": "app: refused"}}
     assert not is_healthy(status)
     assert evaluate_group(WEB, status, 5, True, unknown_checks(status)).pending == "app: refused"
+
+
+@pytest.mark.parametrize(
+    "code, online_s, waits", [("check-pending", 5, True), ("check-pending", 600, False), ("probation", 5, False)]
+)
+def test_check_that_was_unknown_before_is_awaited_while_the_verdict_awaits_it(code, online_s, waits):
+    status = {**owner_status("unknown"), "service": {"state": "unverified", "code": code, "reason": "yet to pass"}}
+    assert bool(evaluate_group(WEB, status, online_s, True, {"port"}).pending) is waits
