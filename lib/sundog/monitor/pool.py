@@ -18,7 +18,7 @@ from sundog.monitor.parts.host_checks import (
     run_command,
     unparsable_output_error,
 )
-from sundog.solaris.storage.zfs import LIST_SPACE, has_reserved_space
+from sundog.monitor.parts.reserved_space import LIST_SPACE, has_reserved_space
 
 TITLE = "health and usage of a pool"
 EXAMPLE = "{type: pool, pool: data, warn: 80%, forecast: 7d}"
@@ -66,7 +66,7 @@ def ask(p: Params, call: CheckContext) -> str:
             )
         )
     usage = msg("pool {pool} is {full} % full", pool=p.pool, full=full)
-    if not available and not has_reserved_space(run_command(call, *LIST_SPACE, p.pool).out):
+    if not available and not has_reserved_space(run_command(call, ZFS, *LIST_SPACE, p.pool).out):
         call.report_unavailable("no-space", usage)
     return join(", ", (apply_thresholds(call, usage, full, p.warn, p.bad), state))
 

@@ -322,8 +322,10 @@ def check_working_pool(host: Host, params: Params, health: str, others_hang: boo
     state = State(Condition.ONLINE, health, warning=join("; ", warnings))
     if percent < 100:
         return state
-    listing = host.run([*zfs.LIST_SPACE, params.pool], timeout_s=zfs.SPACE_TIMEOUT_S).out
-    return state if zfs.has_reserved_space(listing) else state.as_unavailable("no-space", warnings[-1])
+    from sundog.monitor.parts.reserved_space import LIST_SPACE, has_reserved_space
+
+    listing = host.run([zfs.ZFS, *LIST_SPACE, params.pool], timeout_s=zfs.SPACE_TIMEOUT_S).out
+    return state if has_reserved_space(listing) else state.as_unavailable("no-space", warnings[-1])
 
 
 def lost(host: Host, params: Params) -> str:

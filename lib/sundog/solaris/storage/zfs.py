@@ -13,7 +13,6 @@ QUERY_TIMEOUT_S = 60.0
 MOUNT_TIMEOUT_S = 300.0
 SHARE_PROPERTIES = "name,mounted,zoned,mountpoint,sharenfs,sharesmb"
 SPACE_TIMEOUT_S = 5.0
-LIST_SPACE = (ZFS, "list", "-H", "-r", "-t", "filesystem,volume", "-o", "available,referenced")
 #: An import silently skips a file system in these states, and an explicit mount fails with these messages (zfs_main.c,
 #: share_mount_one).
 NOT_MOUNTABLE_ERRORS = ("encryption key not loaded", "partially-completed state")
@@ -94,17 +93,6 @@ def _datasets_with_property(run: Run, top: str, prop: str, value: str) -> list[s
         raise CommandFailed(result)
     rows = (line.partition("\t") for line in result.out.splitlines())
     return [name for name, _, actual in rows if actual == value]
-
-
-def has_reserved_space(listing: str) -> bool:
-    """Return whether the data of a full pool can still grow, given the output of LIST_SPACE for that pool.
-
-    A reservation counts as used in the pool, and as available in its own dataset. Datasets with less than 1 MiB are
-    left out, because they only hold other datasets or an emergency reserve.
-    """
-    rows = (line.partition("\t") for line in listing.splitlines())
-    free = [available for available, _, referenced in rows if referenced.endswith(tuple("MGTPE"))]
-    return bool(free) and {"0", "0B"}.isdisjoint(free)
 
 
 def pool_usage_percent(run: Run) -> dict[str, int]:
