@@ -2,6 +2,7 @@
 
 import asyncio
 import re
+from contextlib import suppress
 
 from virtual.faults import Faults
 from virtual.judge.applications import FAILS, NEEDS, NEVER_ANSWERS
@@ -124,10 +125,14 @@ class ClientFaults(Faults):
         owner = self.cluster[self.client.hosts[group]]
         if owner.runs(group):
             now = self.cluster.scheduler.now
-            self.commands.append((["group", "offline", group], None, now, now + 2))
             self.taken_offline.add(group)
             owner.smf.stop([owner.smf.find_unit(group)])
-            await self._last()
+            pause = asyncio.ensure_future(self._last())
+            application = self.client.applications[group][owner.name]
+            with suppress(AssertionError):  # the order needs a leader, and is lost with its coordinator
+                await self.cluster.until(lambda: not application.is_started, 2 * self.client.timeout_s)
+            self.commands.append((["group", "offline", group], None, now, self.cluster.scheduler.now + 2))
+            await pause
 
     async def switch_sites(self, machine):
         await self.run_command(machine, "site switchover west --yes")
