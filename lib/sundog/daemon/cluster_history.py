@@ -405,12 +405,15 @@ def describe_changes(before: Ledger, after: Ledger, leaving: Collection[str] = (
     cluster_stops = cluster_stop.is_stopped(after) and not cluster_stop.is_stopped(before)
     for name, entry in after.groups.items():
         old_entry = before.groups.get(name, NEW_ENTRY)
-        is_taken_offline = _is_due_to_run(old_entry) and not _is_due_to_run(entry)
+        # The wait for fencing replaces the cause of a stop that an operator has ordered.
+        was_down = (
+            _is_due_to_run(old_entry) if old_entry.state == OFFLINE else entry.cause.code == codes.WAITS_FOR_FENCE
+        )
         if (
             entry.state == OFFLINE
             and name not in reported_offline
             and entry.cause.code not in codes.WANTED_OFFLINE
-            and (cluster_stops or (old_entry.state == OFFLINE and is_taken_offline))
+            and (cluster_stops or (was_down and not _is_due_to_run(entry)))
         ):
             yield _describe_offline(
                 name, entry, Cause(codes.CLUSTER_STOPPED if cluster_stops else codes.OFFLINE_REQUESTED)

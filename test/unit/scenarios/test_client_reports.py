@@ -161,10 +161,18 @@ async def fail_over_ahead_of_the_history(sequence):
     await sequence.cluster.until(lambda: applications["n2"].is_answering, 90)
 
 
+async def take_offline_before_the_fencing(sequence):
+    sequence.cluster["n2"].power_off()
+    await run_command(sequence, "group offline db")
+    await asyncio.sleep(6)
+    sequence.cluster["n2"].power_on()
+
+
 @pytest.mark.full
 @pytest.mark.parametrize(
     ("script", "shape"),
     [
+        (take_offline_before_the_fencing, "two nodes, a disk and fencing"),
         (time_out_after_a_move, TWO_NODES),
         (fail_over_ahead_of_the_history, TWO_NODES),
         (roll_back_while_a_dependent_waits, "after"),

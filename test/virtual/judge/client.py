@@ -12,6 +12,8 @@ from virtual.judge.applications import BLOCKED, NEEDS, REQUESTING_CHECKS, Applic
 POLL_S = 0.02
 #: A node sends its news within a second, and the leader forwards it to the other nodes.
 REPORT_DELAY_S = 1.2
+#: SMF repeats a start method until it has failed this often.
+_START_ATTEMPTS = 3
 
 
 class Sighting(NamedTuple):
@@ -35,7 +37,8 @@ class TrueOutage:
     is_ended_by_start: bool = False  # otherwise only the next check can tell that it is over
     revealed_at: float = math.inf  # when a check confirmed it, or the group was no longer started
     first_start: Optional[Sighting] = None  # the application began to start
-    #: A check failed for the second time, a start failed, or the owner had been off for the timeout.
+    failed_starts: int = 0
+    #: A check failed for the second time, a start failed for good, or the owner had been off for the timeout.
     confirmation: Optional[Sighting] = None
     failed_check: Optional[Sighting] = None  # the first confirmation by a check
 
@@ -147,7 +150,10 @@ class Client:
         try:
             start(variables)
         except SundogError:
-            self._confirm(group, machine.name)
+            if outage:
+                outage.failed_starts += 1
+                if outage.failed_starts >= _START_ATTEMPTS:
+                    self._confirm(group, machine.name)
             raise
 
     def _confirm(self, group, node, check=""):
