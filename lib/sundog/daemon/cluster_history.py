@@ -400,6 +400,8 @@ def describe_changes(before: Ledger, after: Ledger, leaving: Collection[str] = (
         elif member.joined and not after.members[name].joined:
             yield _describe_node_down(name, before, after, leaving)
     entries = [line for line in journal_entries.describe_changes(before, after) if line.code not in _IGNORED_CODES]
+    losses = {line.group: line for line in _describe_broken_restarts(before, after, leaving)}
+    entries = [*losses.values(), *(line for line in entries if line.code != "OFFLINE" or line.group not in losses)]
     yield from entries
     reported_offline = {line.group for line in entries if line.code == "OFFLINE"}
     cluster_stops = cluster_stop.is_stopped(after) and not cluster_stop.is_stopped(before)
@@ -507,6 +509,19 @@ def _is_suspended(entry: Entry, entries: ledger_maintenance.MaintenanceRecords) 
     return ledger_maintenance.find_suspension(entries, group) is not None or not ledger_maintenance.suspended_parts(
         entries, group
     ).isdisjoint((finding.resource, finding.monitor))
+
+
+def _describe_broken_restarts(before: Ledger, after: Ledger, leaving: Collection[str]) -> Iterator[Line]:
+    """Yield the groups whose owner was lost while it stopped them for a restart. The ledger names only the restart."""
+    for name, old in before.groups.items():
+        if not old.restarter or old.owner is None or old.owner not in after.members or not _is_owner_lost(old, after):
+            continue
+        entry = after.groups.get(name, NEW_ENTRY)
+        if entry.force and entry.wanted == ONLINE and entry.cause.code in codes.PLANNED:
+            cause = Cause(codes.NODE_REBOOTED, old.owner)
+            if not after.members[old.owner].joined:
+                cause = Cause(codes.OTHER, detail=_describe_node_down(old.owner, before, after, leaving).text)
+            yield _describe_offline(name, old, cause)
 
 
 def _is_due_to_run(entry: GroupEntry) -> bool:

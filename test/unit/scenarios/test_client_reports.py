@@ -168,10 +168,19 @@ async def take_offline_before_the_fencing(sequence):
     sequence.cluster["n2"].power_on()
 
 
+async def lose_the_owner_during_a_restart(sequence):
+    sequence.cluster["n2"].power_off()
+    await run_command(sequence, "group restart db")
+    sequence.cluster["n2"].power_on()
+    (outage,) = (await sequence.cluster["n1"].ask(op="timeline", group="db"))["outages"]
+    assert not outage["planned"]
+
+
 @pytest.mark.full
 @pytest.mark.parametrize(
     ("script", "shape"),
     [
+        (lose_the_owner_during_a_restart, TWO_NODES),
         (take_offline_before_the_fencing, "two nodes, a disk and fencing"),
         (time_out_after_a_move, TWO_NODES),
         (fail_over_ahead_of_the_history, TWO_NODES),
