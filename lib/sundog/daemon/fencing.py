@@ -27,9 +27,10 @@ from sundog.daemon.fence_devices.device_trust import TOO_SLOW, DeviceTrust
 from sundog.daemon.fence_devices.guest_checks import GuestChecks
 from sundog.daemon.fence_devices.login_limits import LoginPurpose
 from sundog.daemon.fence_devices.power_reader import RECHECK_DELAY_S, PowerReader
+from sundog.daemon.fence_devices.shared_findings import SharedFindings
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
-from sundog.fence.parts.device import UNKNOWN, Device, FenceFailed, LoginRefused
+from sundog.fence.parts.device import UNKNOWN, Device, FenceFailed, GuestSighting, LoginRefused
 from sundog.fence.parts.power_control import PowerOffResult, create_device, switch_off, switch_on
 from sundog.health.evidence import NodeReport
 from sundog.json_types import Plain
@@ -79,6 +80,7 @@ class Fencer:
         reports: Callable[[], Mapping[str, NodeReport]] = dict,
         node_uuids: Callable[[], Mapping[str, str]] = dict,
         delegate: Optional[Callable[[Fence], Awaitable[Optional[FenceDone]]]] = None,
+        findings: Optional[SharedFindings] = None,
     ) -> None:
         self.loop = loop
         self.name = name
@@ -93,8 +95,9 @@ class Fencer:
         self.is_ordered = is_ordered
         self._delegate = delegate
         self._access = DeviceAccess(loop, name, lambda level, node: self.open_device(level, node), reports)
-        self.guests = GuestChecks(self._access, node_uuids)
-        self._trust = DeviceTrust(self._access, cluster, lambda node: self.last_heard(node))
+        self._trust = DeviceTrust(self._access, cluster, lambda node: self.last_heard(node), findings)
+        self._access.on_sighting = self._trust.record_sighting
+        self.guests = GuestChecks(self._access, lambda: {**node_uuids(), **self._trust.findings.node_uuids()})
         self._tester = DeviceTester(self._access, self.guests, self._trust, cluster, start_task, log)
         self._reader = PowerReader(self._access, self.guests, self._trust, cluster, start_task, self._tester)
         self._last_logged: dict[tuple[str, int], tuple[str, str]] = {}  # (node, level) -> boot ID and last logged text
@@ -157,8 +160,11 @@ class Fencer:
                     msg("{node}, level {number}: {error}", node=order.node, number=number + 1, error=error),
                 )
                 continue
+            self._tester.record_fencing(order.node, level)
             report(FenceDone(order.node, order.boot_id, True, result.message, result.barred))
             await self._power_on_again(level, order.node, result)
+            if not result.barred:
+                await self._tester.test_if_still_heard(order.node, level)
             return
         report(FenceDone(order.node, order.boot_id, False, join("; ", errors) or msg("no fence device is configured")))
 
@@ -173,25 +179,23 @@ class Fencer:
             has_answered = True  # `switch_off` asks after its first reading
             return is_needed()
 
+        def switch(device: Device) -> tuple[PowerOffResult, list[GuestSighting]]:
+            result = switch_off(device, wanted=is_still_wanted, doubted=is_distrusted, groups_wait=groups_wait)
+            return result, device.sightings
+
         if self.is_ordered(node, order.boot_id):
             self._access.limits.allow_retry(level)
         try:
             await self.guests.check_before_fencing(node, level)
-            result: PowerOffResult = await self._access.call(
-                node,
-                level,
-                LoginPurpose.FENCING,
-                lambda device: switch_off(
-                    device,
-                    wanted=is_still_wanted,
-                    doubted=(node, level) in self._trust.distrusted,
-                    groups_wait=groups_wait,
-                ),
-                has_logged_in=lambda: has_answered,
+            is_distrusted = self._trust.is_distrusted(node, level)
+            result: PowerOffResult
+            result, sightings = await self._access.call(
+                node, level, LoginPurpose.FENCING, switch, has_logged_in=lambda: has_answered
             )
         except LoginRefused as error:
             self._tester.record_refusal(node, level, error)
             raise
+        self._trust.check_off(node, level, sightings)
         return result
 
     async def _power_on_again(self, level: FenceLevel, node: str, result: PowerOffResult) -> None:
@@ -216,7 +220,10 @@ class Fencer:
         self.start_task(self._read_power(order))
 
     async def _read_power(self, order: ReadPower) -> None:
-        self.submit(await self._reader.read(order))
+        reading = await self._reader.read(order)
+        self.submit(reading)
+        if reading.is_on is False:
+            await self._tester.test_if_still_heard(order.node, order.level)
 
     async def recheck_controllers(self) -> None:
         await self._reader.recheck_controllers()

@@ -39,6 +39,7 @@ from sundog.daemon.drills.controller import DrillController
 from sundog.daemon.effect_handlers import SplitBrainLost
 from sundog.daemon.failure_output import FailureOutputRecorder
 from sundog.daemon.fence_devices.delegation import fence_through_neighbours
+from sundog.daemon.fence_devices.shared_findings import SharedFindings
 from sundog.daemon.fencing import Fencer
 from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.host_operations import HostOperations, LocalHostOperations
@@ -442,6 +443,7 @@ class DaemonRun:
             reports=lambda: daemon.board.current_reports(),
             node_uuids=lambda: daemon.board.node_uuids(),
             delegate=lambda order: fence_through_neighbours(daemon, order),
+            findings=SharedFindings(lambda: self.node.ledger, daemon.request),
         )
         quorum_devices = QuorumDevices(
             self.racks,

@@ -15,7 +15,16 @@ from sundog.config.fields import AbsPath, Field, strangers
 from sundog.config.model import FenceLevel
 from sundog.config.schema_shapes import ParsedSection
 from sundog.errors import ConfigProblem, NoThread, SundogError
-from sundog.fence.parts.device import OFF, ON, Device, FenceFailed, LoginRefused, NoAnswer, find_executable
+from sundog.fence.parts.device import (
+    OFF,
+    ON,
+    Device,
+    FenceFailed,
+    GuestSighting,
+    LoginRefused,
+    NoAnswer,
+    find_executable,
+)
 from sundog.fence.parts.guest import GuestNotFound, GuestUuid, HypervisorHost, Port
 from sundog.fence.parts.virsh import SSH, LibvirtDomain, Virsh
 from sundog.messages import msg
@@ -100,7 +109,7 @@ class LibvirtDevice(Device):
         assert isinstance(level.params, Params)
         self.params = params = level.params
         self._clients: dict[str, Virsh] = {
-            host: Virsh(host, params.port, params.user, params.key_file, params.known_hosts, params.uri, run)
+            str(host): Virsh(host, params.port, params.user, params.key_file, params.known_hosts, params.uri, run)
             for host in params.hosts
         }
         self._last_survey: Optional[DomainSurvey] = None
@@ -189,7 +198,15 @@ class LibvirtDevice(Device):
         if survey.with_memory and self.memory.get("host") not in survey.with_memory:
             self.memory.pop("host", None)  # the guest has moved, so the remembered definition is stale
         self._last_survey = survey
+        self._add_sighting(survey, set(replies))
         return survey
+
+    def _add_sighting(self, survey: DomainSurvey, answered: set[str]) -> None:
+        running = {host for host, domain in survey.domains.items() if domain.is_active}
+        stopped = {host for host, one in survey.domains.items() if one.reason in _ENDED or one.has_managed_save}
+        # A copy that `off` has just ended is not an old definition, even if a second copy still runs.
+        stopped = stopped.difference(running, self._ended) if running else stopped.union(self._ended)
+        self.sightings.append(GuestSighting(answered, running, stopped, set(self._clients) - answered))
 
     def _end_guest(self, targets: dict[str, LibvirtDomain], deadline: float, virsh: Virsh) -> None:
         domain = targets[virsh.host]

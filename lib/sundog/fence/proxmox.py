@@ -17,7 +17,7 @@ from urllib.parse import quote
 from sundog.config.fields import AbsPath, Field, quoted
 from sundog.config.model import FenceLevel
 from sundog.config.schema_shapes import ParsedSection
-from sundog.fence.parts.device import OFF, ON, UNKNOWN, Device, FenceFailed, LoginRefused, NoAnswer
+from sundog.fence.parts.device import OFF, ON, UNKNOWN, Device, FenceFailed, GuestSighting, LoginRefused, NoAnswer
 from sundog.fence.parts.guest import CertificateFile, GuestLocked, GuestNotFound, GuestUuid, HypervisorHost, Port
 from sundog.fence.parts.https import HttpsServer, check_certificates, find_fastest
 from sundog.fence.parts.proxmox_api import ParameterRefused, ProxmoxApi, read_token_secret
@@ -119,6 +119,7 @@ class ProxmoxDevice(Device):
         self._servers = [HttpsServer(self.name, host, params.port, params.certificate) for host in params.hosts]
         self._preferred = self._servers[0] if len(self._servers) == 1 else None
         self._is_privilege_checked = False
+        self._members: set[str] = set()  # of the Proxmox cluster that answered last; empty for a standalone host
 
     def ready(self) -> None:
         read_token_secret(self.params.password_file)
@@ -191,8 +192,15 @@ class ProxmoxDevice(Device):
                 errors.append(error)
             else:
                 self._preferred = server
+                self._add_sighting(guest)
                 return guest
         raise next((error for error in errors if not isinstance(error, NoAnswer)), errors[0])
+
+    def _add_sighting(self, guest: ProxmoxReading) -> None:
+        """A cluster with quorum answers for all members. Standalone hosts may share a name, so the address counts."""
+        location = {guest.host if self._members else str(guest.api.server.host)}
+        running = location if guest.status == "running" else set()
+        self.sightings.append(GuestSighting(self._members or location, running, location - running, set()))
 
     def _read_through(self, api: ProxmoxApi, deadline: float) -> ProxmoxReading:
         """Locate the guest and read it. Begin again if it moves meanwhile."""
@@ -278,6 +286,7 @@ class ProxmoxDevice(Device):
                 ),
                 msg("run 'pvecm status' on that host"),
             )
+        self._members = set() if is_standalone else {str(host.get("name")) for host in hosts}
         return [str(host.get("name")) for host in hosts if host.get("online") == 1]
 
     def _check_power_privilege(self, api: ProxmoxApi, deadline: float) -> None:

@@ -14,7 +14,7 @@ from typing import Annotated, NamedTuple, Optional, Union
 from sundog.config.fields import AbsPath
 from sundog.config.model import FenceLevel
 from sundog.config.schema_shapes import ParsedSection
-from sundog.fence.parts.device import OFF, ON, Device, FenceFailed, LoginRefused, NoAnswer, read_password
+from sundog.fence.parts.device import OFF, ON, Device, FenceFailed, GuestSighting, LoginRefused, NoAnswer, read_password
 from sundog.fence.parts.guest import (
     CertificateFile,
     GuestLocked,
@@ -237,7 +237,14 @@ class VsphereDevice(Device):
                 answers[session] = answer
                 if isinstance(answer, VsphereGuest) and answer.has_memory and not needs_all:
                     wait_until = early_deadline
+        self._add_sighting({str(session.server.host): answer for session, answer in answers.items()})
         return list(answers.values())
+
+    def _add_sighting(self, answers: dict[str, _ServerAnswer]) -> None:
+        silent = {host for host, answer in answers.items() if isinstance(answer, Exception)}
+        guests = {host: answer for host, answer in answers.items() if isinstance(answer, VsphereGuest)}
+        running = {host for host, guest in guests.items() if guest.power == "poweredOn"}
+        self.sightings.append(GuestSighting(set(answers) - silent, running, set(guests) - running, silent))
 
     def _read_guest(self, session: VsphereSession, deadline: float) -> Optional[VsphereGuest]:
         """Return the guest, or None if this server does not show it. Raises FenceFailed if its state is uncertain."""

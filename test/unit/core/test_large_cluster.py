@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 from random import Random
+from uuid import UUID
 
 import pytest
 
@@ -9,6 +10,7 @@ from sundog.config.model import LEDGER_ROOM_GROUPS, MAX_REPLICA_NODES, MAX_REPLI
 from sundog.core.cause.codes import RESOURCE_FAILED, Cause
 from sundog.core.lead import failure_clearing
 from sundog.core.ledger import failure_causes
+from sundog.core.ledger.fence_records import FenceRecord
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.replicas import ReplicaRecord
 from sundog.core.messages.frames import Block, LedgerIs, Write
@@ -59,6 +61,22 @@ def with_replicas(ledger):
     return replace(ledger, groups={**dict(list(ledger.groups.items())[:room]), **entries})
 
 
+def with_fence_records(ledger):
+    """Give each node a UUID, its own hypervisor, three old definitions and a distrusted device."""
+    random = Random(1)
+    hosts = [f"kvm{number}.example.com" for number in range(len(large_cluster.HOSTS))]
+    records = {
+        node: FenceRecord(
+            str(UUID(int=random.getrandbits(128))),
+            (host,),
+            tuple(sorted(random.sample(hosts, 3))),
+            (random.randbytes(3).hex(),),
+        )
+        for node, host in zip(large_cluster.HOSTS, hosts)
+    }
+    return replace(ledger, fence_records=records)
+
+
 @pytest.mark.parametrize("is_replicated", [False, True])
 @pytest.mark.parametrize(
     "detail",
@@ -72,6 +90,7 @@ def test_ledger_fits_after_every_group_has_failed_once_and_15_nodes_are_lost(
     after_loss, detail, is_replicated, tmp_path
 ):
     cluster, ledger = after_loss
+    ledger = with_fence_records(ledger)
     ledger = replace(
         ledger,
         groups={

@@ -5,6 +5,7 @@ from typing import get_args
 import pytest
 
 from sundog.core.cause import codes
+from sundog.core.ledger.fence_records import FenceRecord
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.ledger.timeouts import TimeoutMultiplier
 from sundog.core.messages import effects, request_codec, requests
@@ -78,6 +79,10 @@ WIRE = [
     (requests.AttachNode("n2", "b1", 4097), b'j["Ask",["n1:1","attach","","n2","b1",["4097"],"old"]]'),
     (requests.FenceNode("n2", "b1"), b'j["Ask",["n1:1","fence","","n2","b1",[],"old"]]'),
     (requests.FenceNode("n2", "b1", force=True), b'j["Ask",["n1:1","fence-forced","","n2","b1",[],"old"]]'),
+    (
+        requests.RecordFenceFindings("n2", FenceRecord("u"), FenceRecord("u", ("a",), ("b", "c"), ("t",))),
+        b'j["Ask",["n1:1","fence-findings","","n2","",["u","","","","u","a","b,c","t"],"old"]]',
+    ),
     (requests.ConfirmFence("n2", "b1"), b'j["Ask",["n1:1","fence-confirm","","n2","b1",[],"old"]]'),
     (
         requests.BeginMaintenance(RECORD, "web"),

@@ -9,6 +9,7 @@ from sundog.fence.parts.guest import GuestLocked, uuid_spellings
 from sundog.fence.parts.power_control import switch_off
 from sundog.system.run import CommandResult
 from unit.config.test_fencing import TEXT, read
+from unit.fence.test_guest_location import is_off_believed
 
 GUEST = "4214a3c8-7b1e-4f52-9d06-5c2e8f1a7b30"
 
@@ -88,6 +89,23 @@ def test_doubt_about_one_host_outweighs_off_on_another(create, reply):
 
 def test_a_migration_between_the_questions_is_not_off(create):
     assert create(a=[DESTROYED, RUNNING], b=[ABSENT])[0].status(20) == ON
+
+
+@pytest.mark.parametrize(
+    "later, is_believed",
+    [
+        ({"b": [DESTROYED]}, False),
+        ({"new": [DESTROYED]}, False),
+        ({"a": [shown("shut off", "unknown")], "b": [DESTROYED]}, False),
+        ({"a": [ABSENT], "d": [DESTROYED]}, False),
+        ({"a": [DESTROYED]}, True),
+        ({"a": [shown("shut off", "migrated")], "b": [DESTROYED], "c": [DESTROYED]}, True),
+    ],
+)
+def test_only_a_stop_since_the_guest_last_ran_is_proof(create, later, is_believed):
+    before = create(a=[RUNNING], b=[DESTROYED], c=[ABSENT], d=[SILENCE])[0]
+    assert before.status(20) == ON
+    assert is_off_believed(before, create(**later)[0]) == is_believed
 
 
 def test_a_host_that_refuses_the_login_is_asked_once(create):

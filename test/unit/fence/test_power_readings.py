@@ -22,7 +22,7 @@ def read(world: FenceEnvironment, is_distrusted: bool = False) -> Any:
         fencer = world.fencer()
         [device] = world.cluster.fence["n1"]
         if is_distrusted:
-            fencer._trust.distrusted.add(("n1", device))
+            fencer._trust.distrust("n1", device)
         fencer.read_power(ReadPower(7, "n1", device))
         return await world.done.get()
 

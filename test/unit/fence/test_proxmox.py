@@ -17,6 +17,7 @@ from sundog.fence.proxmox import EXAMPLE, Params
 from sundog.resource import parameters
 from sunlab.proxmox.cluster import PASSWORD, SECRET, TOKEN, USER, PveCluster, PveGuest
 from sunlab.proxmox.server import PveServer
+from unit.fence.test_guest_location import is_off_believed
 
 HOSTS = {"pve1": "127.0.0.1", "pve2": "127.0.0.2"}
 UUID = "4214a3c8-7b1e-4f52-9d06-5c2e8f1a7b30"
@@ -187,6 +188,16 @@ def test_dead_host_of_the_guest_is_reported_without_waiting_for_it(pve: Proxmox)
     pve.cluster.isolate("pve1")
     with pytest.raises(FenceFailed, match="pve1 is offline"):
         switch_off(pve.device(timeout_s=600))
+
+
+def test_off_is_proof_only_from_the_cluster_of_the_guests_last_host(pve: Proxmox) -> None:
+    before = pve.device()
+    assert before.status(PATIENCE_S) == ON
+    pve.recover_on_pve2()
+    pve.power.clear()
+    assert is_off_believed(before, pve.device("pve2"))
+    pve.cluster.hosts = ["pve2"]
+    assert not is_off_believed(before, pve.device("pve2"))
 
 
 def test_standalone_host_must_be_the_only_one(pve: Proxmox) -> None:

@@ -14,6 +14,7 @@ from sundog.fence.parts.power_control import create_device
 from sundog.fence.parts.vsphere_session import VsphereFault
 from sundog.fence.vsphere import EXAMPLE, Params
 from sundog.resource import parameters
+from unit.fence.test_guest_location import is_off_believed
 from unit.fence.vsphere_servers import fault, method_of, reply
 
 UUID = GuestUuid.example
@@ -93,6 +94,15 @@ def test_uncertain_server_prevents_off_and_a_start_but_not_on(scripted, case):
     assert device.status(TIMEOUT_S) == ON
     with pytest.raises(FenceFailed):
         device.guest_uuid(TIMEOUT_S)
+
+
+def test_an_old_registration_is_no_proof(scripted):
+    off = {"guest": guest("poweredOff")}
+    before = scripted(off, {"guest": guest("poweredOn")})
+    assert before.status(TIMEOUT_S) == ON
+    assert is_off_believed(before, scripted(off, off))
+    assert not is_off_believed(before, scripted(off))
+    assert not is_off_believed(before, scripted(off, {"FindAllByUuid": reply("FindAllByUuid")}))
 
 
 def test_migration_that_overtakes_the_questions_is_not_off(scripted):

@@ -1,13 +1,16 @@
-"""Handles an operator's requests to fence a node, or to confirm that a node is off."""
+"""Handles the requests to fence a node, to confirm that it is off, and to store findings about its fence devices."""
 
+from dataclasses import replace
 from typing import Optional, Union
 
 from sundog.core.lead import fence_status, fencing
 from sundog.core.lead.operator_requests import RequestOutcome
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
+from sundog.core.ledger import formats
+from sundog.core.ledger.fence_records import FenceRecord
 from sundog.core.ledger.ledger import Ledger, Member
 from sundog.core.member.membership import NEVER
-from sundog.core.messages.requests import ConfirmFence, FenceNode
+from sundog.core.messages.requests import ConfirmFence, FenceNode, RecordFenceFindings
 from sundog.core.vote import voters
 from sundog.messages import msg
 
@@ -25,6 +28,15 @@ def fence_or_confirm(request: Union[FenceNode, ConfirmFence], view: LeaderView, 
             msg("check its state with 'sundog status'"),
         )
     return _confirm(request, view, draft) if isinstance(request, ConfirmFence) else _fence(request, view, draft)
+
+
+def record_findings(request: RecordFenceFindings, ledger: Ledger) -> Ledger:
+    """Return the ledger with the findings, or the same object if it has them or cannot store them."""
+    stored = ledger.fence_records.get(request.node, FenceRecord())
+    record = stored.with_change(request.before, request.after)
+    if record == stored or ledger.format < formats.FIFTH or request.node not in ledger.members:
+        return ledger
+    return replace(ledger, fence_records={**ledger.fence_records, request.node: record})
 
 
 def _refuse(draft: PlanDraft, text: str, remedy: str) -> RequestOutcome:

@@ -212,7 +212,7 @@ def without_members(nodes: tuple[str, ...], ledger: Ledger) -> Ledger:
     """
     members = {name: member for name, member in ledger.members.items() if name not in nodes}
     for node in nodes:
-        ledger = forgotten_copies.without_copies_of(node, ledger)
+        ledger = forgotten_copies.without_copies_of(node, ledger).without_fence_record(node)
     return replace(ledger, members=members) if nodes else ledger
 
 

@@ -59,6 +59,7 @@ from sundog.core.messages.requests import (
     QueryPlacement,
     QueryQuorum,
     QueryShutdown,
+    RecordFenceFindings,
     ReplaceNode,
     RequestEnvelope,
     ResetTimeouts,
@@ -259,6 +260,10 @@ def _fence_or_confirm(request: Union[FenceNode, ConfirmFence], context: RequestC
     return fence_requests.fence_or_confirm(request, context.view, context.draft)
 
 
+def _record_fence_findings(request: RecordFenceFindings, context: RequestContext) -> RequestOutcome:
+    return RequestOutcome(fence_requests.record_findings(request, context.ledger), True, "")
+
+
 # ---- maintenance and timeouts
 
 
@@ -323,6 +328,7 @@ _HANDLERS: Mapping[type, Callable[[Any, RequestContext], RequestOutcome]] = {
     AttachNode: _detach_or_attach,
     FenceNode: _fence_or_confirm,
     ConfirmFence: _fence_or_confirm,
+    RecordFenceFindings: _record_fence_findings,
     BeginMaintenance: _begin_maintenance,
     EndMaintenance: _end_maintenance,
     StretchTimeouts: _change_timeouts,

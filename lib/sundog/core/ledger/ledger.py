@@ -14,6 +14,7 @@ from sundog.core.cause.codes import Cause, Causes
 from sundog.core.cause.truncation import truncate_details
 from sundog.core.cause.truncation import truncate_reason as truncate_reason
 from sundog.core.ledger import failure_causes, formats
+from sundog.core.ledger.fence_records import FenceRecord
 from sundog.core.ledger.forced_quorum_generations import ForcedQuorum
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.ledger.pool_devices import PoolDevices, without_accepted
@@ -270,6 +271,7 @@ class Ledger:
     detached: Mapping[str, Detached] = field(default_factory=dict, metadata=formats.IN_SECOND)  # by node
     forced: Optional[ForcedQuorum] = field(default=None, metadata=formats.IN_THIRD)  # the last `sundog quorum force`
     long_leases: Mapping[str, LongLease] = field(default_factory=dict, metadata=formats.IN_FIFTH)  # by node
+    fence_records: Mapping[str, FenceRecord] = field(default_factory=dict, metadata=formats.IN_FIFTH)  # by node
 
     @property
     def generation(self) -> int:
@@ -360,3 +362,6 @@ class Ledger:
         members: dict[str, Member] = dict(self.members)
         members[name] = member
         return replace(self, members=members)
+
+    def without_fence_record(self, node: str) -> "Ledger":
+        return replace(self, fence_records={name: one for name, one in self.fence_records.items() if name != node})

@@ -12,6 +12,7 @@ from dataclasses import replace
 from typing import Any, Callable, Mapping, Optional
 
 from sundog.core.cause.truncation import truncate_reason
+from sundog.core.ledger.fence_records import FenceRecord
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.ledger.timeouts import TimeoutMultiplier
 from sundog.core.messages import requests
@@ -126,6 +127,17 @@ def _decode_maintenance(values: tuple[str, ...]) -> Optional[MaintenanceRecord]:
         return None
 
 
+def _encode_fence_record(record: FenceRecord) -> tuple[str, ...]:
+    return (record.uuid, _join(record.running_on), _join(record.stale_on), _join(record.distrusted))
+
+
+def _decode_fence_findings(ask: Ask) -> requests.RecordFenceFindings:
+    """`voters` has the four fields of both records. Anything else is read as no change."""
+    values = ask.voters if len(ask.voters) == 8 else ("",) * 8
+    before, after = (FenceRecord(uuid, *map(_split, sets)) for uuid, *sets in (values[:4], values[4:]))
+    return requests.RecordFenceFindings(ask.node, before, after)
+
+
 def encode_stretch(stretch: Optional[TimeoutMultiplier]) -> tuple[str, ...]:
     """Return a timeout multiplier as `Ask.voters` carries it. The sender shortens its texts."""
     if stretch is None:
@@ -227,6 +239,12 @@ _ENCODERS: Mapping[type, Callable[[Any], Ask]] = {
         "", "fence-forced" if request.force else "fence", "", request.node, request.boot_id
     ),
     requests.ConfirmFence: lambda request: Ask("", "fence-confirm", "", request.node, request.boot_id),
+    requests.RecordFenceFindings: lambda request: Ask(
+        "",
+        "fence-findings",
+        node=request.node,
+        voters=_encode_fence_record(request.before) + _encode_fence_record(request.after),
+    ),
     requests.BeginMaintenance: lambda request: Ask(
         "", "suspend", request.group, request.node, voters=encode_maintenance(request.record)
     ),
@@ -292,6 +310,7 @@ _DECODERS: Mapping[str, Callable[[Ask], LeaderRequest]] = {
     "fence": lambda ask: requests.FenceNode(ask.node, boot_id=ask.digest),
     "fence-forced": lambda ask: requests.FenceNode(ask.node, boot_id=ask.digest, force=True),
     "fence-confirm": lambda ask: requests.ConfirmFence(ask.node, boot_id=ask.digest),
+    "fence-findings": _decode_fence_findings,
     "suspend": lambda ask: requests.BeginMaintenance(_decode_maintenance(ask.voters), ask.group, ask.node),
     "resume": lambda ask: requests.EndMaintenance(
         ask.group, ask.node, _decode_expiry(ask.digest), _decode_maintenance(ask.voters)

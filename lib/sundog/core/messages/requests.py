@@ -7,6 +7,7 @@ leader's handler for each class. An empty string or tuple means that the field i
 from dataclasses import field
 from typing import Mapping, Optional, Union
 
+from sundog.core.ledger.fence_records import FenceRecord
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.ledger.timeouts import TimeoutMultiplier
 from sundog.records import dataclass
@@ -242,6 +243,15 @@ class ConfirmFence:
     boot_id: str
 
 
+@dataclass(frozen=True)
+class RecordFenceFindings:
+    """Apply the difference between two records to a node's fence record. It needs format 5."""
+
+    node: str
+    before: FenceRecord
+    after: FenceRecord
+
+
 # ---- maintenance and timeouts
 
 
@@ -356,6 +366,7 @@ LeaderRequest = Union[
     AttachNode,
     FenceNode,
     ConfirmFence,
+    RecordFenceFindings,
     BeginMaintenance,
     EndMaintenance,
     StretchTimeouts,

@@ -20,6 +20,8 @@ _MAX_REASON_LENGTH = 100
 #: The total length of the details of all failures in a ledger. With more, 500 groups would not fit into a quorum disk's
 #: slot.
 _MAX_TOTAL_DETAIL_LENGTH = 20_000
+#: The part of that length which gives way to each node's fence record.
+_DETAIL_LENGTH_PER_FENCE_RECORD = 180
 _CHECK_ROUNDS = 2  # the number of health checks that may run after an external fault before a failure counts
 FailureTimes = dict[tuple[str, str, int], float]  # (group, node, count) -> when this leader learned of the failure
 
@@ -117,7 +119,7 @@ def without_retried(entry: GroupEntry) -> GroupEntry:
 
 def trim_details(ledger: Ledger) -> Ledger:
     """Drop the details of the failures for which the ledger has no room. The owner's journal has them all."""
-    room = _MAX_TOTAL_DETAIL_LENGTH
+    room = _MAX_TOTAL_DETAIL_LENGTH - _DETAIL_LENGTH_PER_FENCE_RECORD * len(ledger.fence_records)
     changed = {}
     for name, entry in ledger.groups.items():
         room -= sum(len(failure.finding.detail) for failure in entry.failures)

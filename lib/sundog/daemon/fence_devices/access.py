@@ -21,7 +21,7 @@ from sundog.daemon.fence_devices.login_limits import (
 )
 from sundog.daemon.tasks import in_thread
 from sundog.errors import NoThread, SundogError
-from sundog.fence.parts.device import Device, DeviceNotReady, FenceFailed, LoginRefused, NoAnswer
+from sundog.fence.parts.device import Device, DeviceNotReady, FenceFailed, GuestSighting, LoginRefused, NoAnswer
 from sundog.health.evidence import NodeReport
 from sundog.health.problem import join_names
 from sundog.kinds import FENCES
@@ -52,6 +52,8 @@ class DeviceAccess:
         self.name = name
         self.open_device = open_device
         self.limits = LoginLimits()
+        #: Receives the sightings of each call, also of one that has failed.
+        self.on_sighting: Callable[[str, FenceLevel, GuestSighting], None] = lambda node, level, sighting: None
         self._reports = reports
         self._memories: dict[DeviceKey, dict[str, str]] = {}
         self._retry_locks: dict[str, asyncio.Lock] = {}  # by account
@@ -146,7 +148,11 @@ class DeviceAccess:
                     return call(device)
 
             timeout_s = level.timeout_s * (2 if device.resumes else 1) + _GRACE_S
-            return await wait_for(in_thread(self.loop, use), timeout_s)
+            try:
+                return await wait_for(in_thread(self.loop, use), timeout_s)
+            finally:
+                for sighting in tuple(device.sightings):
+                    self.on_sighting(node, level, sighting)
         except FenceFailed:
             raise
         except asyncio.TimeoutError:

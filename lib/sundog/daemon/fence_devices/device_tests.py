@@ -5,6 +5,7 @@ A test reads the power state. It runs soon after the start, after a change, and 
 
 import asyncio
 import time
+from dataclasses import replace
 from typing import Any, Callable, Coroutine, NamedTuple, Optional
 
 from sundog import runtime
@@ -12,11 +13,11 @@ from sundog.config.model import Cluster, FenceLevel
 from sundog.config.sections.fencing import level_label, must_reach
 from sundog.daemon.fence_devices.access import DeviceAccess, LoginPaused
 from sundog.daemon.fence_devices.device_trust import DeviceTrust
-from sundog.daemon.fence_devices.guest_checks import GuestChecks
+from sundog.daemon.fence_devices.guest_checks import GuestChecks, is_hypervisor
 from sundog.daemon.fence_devices.login_limits import DeviceKey, LoginPurpose, account_of
 from sundog.daemon.tasks import sleep_aligned
 from sundog.errors import SundogError
-from sundog.fence.parts.device import OFF, UNKNOWN, FenceFailed, LoginRefused
+from sundog.fence.parts.device import OFF, UNKNOWN, FenceFailed, GuestSighting, LoginRefused
 from sundog.fence.parts.power_control import read_power_state
 from sundog.kinds import FENCES
 from sundog.messages import msg
@@ -28,6 +29,8 @@ FIRST_TEST_DELAY_S = (2.0, 20.0)
 _FIRST_TESTERS = 3
 _TEST_STAGGER_S = 5.0
 WATCH_INTERVAL_S = 2.0
+#: The interval between readings of a device whose "off" might not be believed.
+_DOUBT_INTERVAL_S = 60.0
 
 Log = Callable[..., None]
 
@@ -69,6 +72,8 @@ class DeviceTester:
         self._trust = trust
         self.results: dict[DeviceKey, DeviceTestResult] = {}
         self._skipped: set[DeviceKey] = set()  # devices whose last test fell into a pause of the logins
+        self._node_states: dict[str, tuple[object, ...]] = {}
+        self._read_doubted_at = self.loop.time() + _DOUBT_INTERVAL_S
         self._timer = self.loop.call_later(self._choose_test_delay(), self._test_others)
 
     def close(self) -> None:
@@ -78,11 +83,25 @@ class DeviceTester:
         """Count a login that was refused outside a test as a failed test."""
         self.results[(node, level)] = DeviceTestResult(UNKNOWN, str(error), _utc_now())
 
+    def record_fencing(self, node: str, level: FenceLevel) -> None:
+        """Replace a failed test of a device that has now fenced the node."""
+        if self._has_failed(node, level):
+            self.results[(node, level)] = DeviceTestResult(OFF, "", _utc_now())
+            self._log_recovery(node, level)
+
+    def _has_failed(self, node: str, level: FenceLevel) -> bool:
+        return bool(self.results.get((node, level), DeviceTestResult()).error)
+
     async def watch(self) -> None:
         """Test the devices when their configuration or a refused password changes, or a pause of the logins ends."""
         configured = self._settings()
         while True:
             await self.guests.find_own_uuid(self.cluster())
+            self._share_findings()
+            self._follow_nodes()
+            if self.loop.time() >= self._read_doubted_at:
+                self._read_doubted_at = float("inf")
+                self.start_task(self._read_doubted_devices())
             if await self._access.follow_credential_files(self.cluster()):
                 self._skipped.clear()
                 self.start_task(self._test_nodes(self._other_nodes()))
@@ -92,6 +111,76 @@ class DeviceTester:
                 self._skipped.clear()
                 self.test_soon()
             await sleep_aligned(WATCH_INTERVAL_S)
+
+    def _share_findings(self) -> None:
+        findings = self._trust.findings
+        if self.guests.own_uuid:
+            findings.write(self.name, replace(findings.read(self.name), uuid=self.guests.own_uuid))
+        if findings.can_send:
+            self.start_task(findings.send())
+
+    def _follow_nodes(self) -> None:
+        """Repeat the tests that a node's boot, its completed failover or the end of a distrust may have outdated."""
+        findings = self._trust.findings
+        ledger = findings.ledger()
+        for node in self._other_nodes():
+            member = ledger.members.get(node)
+            if member is None:
+                continue
+            is_released = not member.joined and node not in ledger.active_owners()
+            state = (member.boot_id, is_released, findings.read(node).distrusted)
+            if self._node_states.get(node, state) != state:
+                self.start_task(self._repeat_tests(node))
+            self._node_states[node] = state
+
+    async def _repeat_tests(self, node: str) -> None:
+        for level in self._testable_levels(node):
+            may_have_moved = is_hypervisor(level) and self._trust.is_heard(node)
+            if may_have_moved or self._has_failed(node, level):
+                await asyncio.sleep(self._choose_test_delay())
+                if level in self._testable_levels(node):
+                    await self.test_device(node, level)
+
+    async def _read_doubted_devices(self) -> None:
+        """Notice soon that a distrusted device works again, or that a guest has migrated to an old definition."""
+        for node in filter(self._trust.is_heard, self._other_nodes()):
+            for level in self._testable_levels(node):
+                is_distrusted = self._trust.is_distrusted(node, level)
+                has_old_definition = is_hypervisor(level) and self._trust.findings.read(node).stale_on
+                if (is_distrusted or has_old_definition) and self._is_first_tester(node, level):
+                    await self._read_doubted_device(node, level)
+        self._read_doubted_at = self.loop.time() + _DOUBT_INTERVAL_S
+
+    async def _read_doubted_device(self, node: str, level: FenceLevel) -> None:
+        try:
+            state = await self._access.call(node, level, LoginPurpose.READING, read_power_state)
+        except LoginRefused as error:
+            self.record_refusal(node, level, error)
+            self.log_failed_test(node, str(error))
+            return
+        except FenceFailed:
+            return  # the hourly test reports it
+        if state == OFF:
+            await self.test_if_still_heard(node, level)
+        elif self._trust.is_distrusted(node, level):
+            await self.test_device(node, level)
+
+    def _is_first_tester(self, node: str, level: FenceLevel) -> bool:
+        cluster = self.cluster()
+        earlier = (peer for peer in cluster.nodes if peer < self.name and peer != node)
+        return not any(self._trust.is_heard(peer) and must_reach(cluster, peer, node, level) for peer in earlier)
+
+    async def test_if_still_heard(self, node: str, level: FenceLevel) -> None:
+        """Test a device that has just reported "off", if the node keeps sending heartbeats."""
+        if not self._trust.is_distrusted(node, level) and await self._trust.is_still_heard(node):
+            await self.test_device(node, level)
+
+    def _testable_levels(self, node: str) -> list[FenceLevel]:
+        return [
+            level
+            for level in self.cluster().fence.get(node, ())
+            if not FENCES.trait(level.type, "BY_HAND") and must_reach(self.cluster(), self.name, node, level)
+        ]
 
     def _settings(self) -> tuple[object, ...]:
         cluster = self.cluster()
@@ -127,13 +216,13 @@ class DeviceTester:
                 msg("nodes with fence devices: {configured}", configured=", ".join(configured) or msg("none")),
             )
         await self._test_nodes([node] if node else self._other_nodes(), by_operator)
+        self._share_findings()
 
     async def _test_nodes(self, nodes: list[str], by_operator: bool = False) -> None:
         accounts: dict[str, list[DeviceKey]] = {}
         for node in nodes:
-            for level in self.cluster().fence.get(node, ()):
-                if not FENCES.trait(level.type, "BY_HAND") and must_reach(self.cluster(), self.name, node, level):
-                    accounts.setdefault(account_of(level), []).append((node, level))
+            for level in self._testable_levels(node):
+                accounts.setdefault(account_of(level), []).append((node, level))
         await asyncio.gather(*(self._test_account(devices, by_operator) for devices in accounts.values()))
 
     async def _test_account(self, devices: list[DeviceKey], by_operator: bool) -> None:
@@ -158,11 +247,11 @@ class DeviceTester:
         began_at = self.loop.time()
         took_s: Optional[float] = None
         try:
-            state = await self._read_for_test(node, level, by_operator)
+            state, sightings = await self._read_for_test(node, level, by_operator)
             took_s = self._trust.reading_s[key] = self.loop.time() - began_at
             # A node that has no reservation keys yet can still be heard.
             if state == OFF and not FENCES.trait(level.type, "BARS") and await self._trust.is_still_heard(node):
-                self._trust.distrusted.add((node, level))
+                self._trust.distrust(node, level, sightings)
                 raise FenceFailed(
                     msg(
                         "{device} reports {node} as 'off', but {node} still sends heartbeats",
@@ -171,6 +260,8 @@ class DeviceTester:
                     ),
                     msg("check that this device controls {node}", node=node),
                 )
+            if state == OFF:
+                self._trust.check_off(node, level, sightings)
             # These come last, so that their failure cannot hide a false "off".
             await self.guests.read_guest(node, level, LoginPurpose.TEST, by_operator)
             objection = self.guests.find_objection(node, level)
@@ -188,14 +279,17 @@ class DeviceTester:
             self.log_failed_test(node, objection)
             return
         if state != OFF:
-            self._trust.distrusted.discard((node, level))
+            self._trust.end_distrust(node, level)
         if before.error:
-            self.log(
-                "FENCE-REACHABLE",
-                "notice",
-                msg("fence device {device} of {node} is reachable again", device=level_label(level), node=node),
-                node=node,
-            )
+            self._log_recovery(node, level)
+
+    def _log_recovery(self, node: str, level: FenceLevel) -> None:
+        self.log(
+            "FENCE-REACHABLE",
+            "notice",
+            msg("fence device {device} of {node} is reachable again", device=level_label(level), node=node),
+            node=node,
+        )
 
     def _record_failed_test(self, node: str, level: FenceLevel, result: DeviceTestResult) -> None:
         self.results[(node, level)] = result
@@ -206,12 +300,14 @@ class DeviceTester:
             "FENCE-UNREACHABLE", "warning", msg("fence device of {node}: {error}", node=node, error=error), node=node
         )
 
-    async def _read_for_test(self, node: str, level: FenceLevel, by_operator: bool) -> str:
-        """Return the power state. Raises FenceFailed."""
+    async def _read_for_test(self, node: str, level: FenceLevel, by_operator: bool) -> tuple[str, list[GuestSighting]]:
+        """Return the power state, and the sightings behind it. Raises FenceFailed."""
         try:
-            state: str = await self._access.call(node, level, LoginPurpose.TEST, read_power_state, by_operator)
+            state, sightings = await self._access.call(
+                node, level, LoginPurpose.TEST, lambda device: (read_power_state(device), device.sightings), by_operator
+            )
         except FenceFailed:
             self._trust.record_routine_reading(node, level, UNKNOWN)
             raise
         self._trust.record_routine_reading(node, level, state)
-        return state
+        return state, sightings

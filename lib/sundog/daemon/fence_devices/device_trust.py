@@ -1,33 +1,84 @@
 """Keeps the evidence that decides whether a fence device's "off" is believed."""
 
 import asyncio
+import hashlib
 import math
-from typing import Callable, Mapping
+from dataclasses import replace
+from typing import Callable, Mapping, Optional, Sequence
 
 from sundog.config.model import Cluster, FenceLevel
 from sundog.core.member.power_readings import READ_OFF_WHILE_HEARD
 from sundog.daemon.fence_devices.access import DeviceAccess
+from sundog.daemon.fence_devices.guest_location import check_stop, follow_guest
 from sundog.daemon.fence_devices.login_limits import DeviceKey, LoginPurpose
-from sundog.fence.parts.device import ON
+from sundog.daemon.fence_devices.shared_findings import SharedFindings
+from sundog.fence.parts.device import ON, GuestSighting
 from sundog.messages import msg
 
 TOO_SLOW = msg("its fence device needs longer than timing.timeout for a power reading")
+#: The keys that select the machine which a device controls. The ledger stores tags that depend on them.
+_TARGET_KEYS = ("address", "port", "system", "agent", "uuid", "vmid")
+
+
+def device_tag(level: FenceLevel) -> str:
+    """Return a short ID of a device, which a new timeout or password file does not change."""
+    parts = [
+        level.type,
+        *(str(getattr(level.params, key, "")) for key in _TARGET_KEYS),
+        *sorted(getattr(level.params, "hosts", ())),
+        *sorted(f"{name}={value}" for name, value in getattr(level.params, "options", ())),
+    ]
+    return hashlib.sha256("\n".join(parts).encode()).hexdigest()[:6]
 
 
 class DeviceTrust:
     """`last_heard` returns when a node was last heard on each link."""
 
     def __init__(
-        self, access: DeviceAccess, cluster: Callable[[], Cluster], last_heard: Callable[[str], Mapping[str, float]]
+        self,
+        access: DeviceAccess,
+        cluster: Callable[[], Cluster],
+        last_heard: Callable[[str], Mapping[str, float]],
+        findings: Optional[SharedFindings] = None,
     ) -> None:
         self.loop = access.loop
         self.cluster = cluster
         self.last_heard = last_heard
         self._access = access
-        self.distrusted: set[DeviceKey] = set()  # devices that reported "off" for a node that was heard
+        self.findings = findings or SharedFindings()
         # For each device that has read "on" in a power reading: the time until which its "off" counts.
         self.believed_until: dict[DeviceKey, float] = {}
         self.reading_s: dict[DeviceKey, float] = {}  # the duration of the last successful reading
+
+    def is_distrusted(self, node: str, level: FenceLevel) -> bool:
+        return device_tag(level) in self.findings.read(node).distrusted
+
+    def distrust(self, node: str, level: FenceLevel, sightings: Sequence[GuestSighting] = ()) -> None:
+        """Record that the device has reported "off" while the node was sending heartbeats."""
+        record = self.findings.read(node)
+        configured = {device_tag(one) for one in self.cluster().fence.get(node, ())}
+        tags = configured.intersection(record.distrusted) | {device_tag(level)}
+        stale = set(record.stale_on).union(*(sighting.stopped for sighting in sightings))
+        self.findings.write(node, replace(record, distrusted=tuple(sorted(tags)), stale_on=tuple(sorted(stale))))
+
+    def end_distrust(self, node: str, level: FenceLevel) -> None:
+        record = self.findings.read(node)
+        tags = tuple(tag for tag in record.distrusted if tag != device_tag(level))
+        self.findings.write(node, replace(record, distrusted=tags))
+
+    def record_sighting(self, node: str, level: FenceLevel, sighting: GuestSighting) -> None:
+        if sighting.running:
+            others = self._other_hosts(node, level)
+            self.findings.write(node, follow_guest(self.findings.read(node), sighting, others, self.is_heard(node)))
+
+    def check_off(self, node: str, level: FenceLevel, sightings: Sequence[GuestSighting]) -> None:
+        """Raise UnprovenOff if a call that ended with "off" may have missed the node's guest."""
+        if sightings:
+            check_stop(node, self.findings.read(node), sightings[-1], self._other_hosts(node, level))
+
+    def _other_hosts(self, node: str, level: FenceLevel) -> set[str]:
+        others = (one for one in self.cluster().fence.get(node, ()) if one != level)
+        return {host for one in others for host in getattr(one.params, "hosts", ())}
 
     def record_routine_reading(self, node: str, level: FenceLevel, state: str) -> None:
         """After any state but "on", believe the device for one more timeout: the host may just have lost power."""
@@ -44,13 +95,16 @@ class DeviceTrust:
     def find_doubt(self, node: str, level: FenceLevel) -> str:
         """Return why a power reading of a verified device would not count now, or ""."""
         key = (node, level)
-        if key in self.distrusted:
+        if self.is_distrusted(node, level):
             return READ_OFF_WHILE_HEARD
         if self.loop.time() >= self.believed_until.get(key, math.inf):
             return msg("its fence device did not read on when it was last asked")
         if self.is_too_slow(key):
             return TOO_SLOW
         return self._access.explain_pause(node, level, LoginPurpose.READING)
+
+    def is_heard(self, node: str) -> bool:
+        return self._heard_at(node) >= self.loop.time() - self.cluster().timing.timeout_s
 
     async def is_still_heard(self, node: str) -> bool:
         """Return whether the node sends heartbeats after its device was read.
@@ -59,7 +113,7 @@ class DeviceTrust:
         """
         read_at = self.loop.time()
         timeout_s = self.cluster().timing.timeout_s
-        if self._heard_at(node) < read_at - timeout_s:
+        if not self.is_heard(node):
             return False
         await asyncio.sleep(timeout_s)
         return self._heard_at(node) > read_at + timeout_s / 2

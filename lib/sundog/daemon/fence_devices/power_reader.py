@@ -82,7 +82,7 @@ class PowerReader:
                 self._schedule_recheck()
             elif resumes:
                 reason = msg("{name} reports that the power is off, which it also does for a suspended host", name=name)
-            elif key in self._trust.distrusted:
+            elif self._trust.is_distrusted(*key):
                 reason = msg(
                     "{name} reports that the power is off, which it also did while the node was sending heartbeats",
                     name=name,
@@ -127,7 +127,7 @@ class PowerReader:
             except FenceFailed:
                 state = UNKNOWN
             self._trust.record_routine_reading(node, level, state)
-            if state == OFF and key not in self._trust.distrusted and await self._trust.is_still_heard(node):
-                await self._tester.test_device(node, level)
+            if state == OFF:
+                await self._tester.test_if_still_heard(node, level)
         self._recheck_timer = None
         self._schedule_recheck()

@@ -1,7 +1,7 @@
 """The interface of a fence device, and its errors."""
 
 import os
-from typing import Optional
+from typing import NamedTuple, Optional
 
 from sundog.config.model import FenceLevel
 from sundog.config.sections.fencing import level_label
@@ -34,6 +34,15 @@ class OperatorNeeded(FenceFailed):
     """Fencing is manual: an operator must confirm that the node is off."""
 
 
+class GuestSighting(NamedTuple):
+    """The hypervisors of one reading, by how they showed the guest."""
+
+    answered: set[str]
+    running: set[str]
+    stopped: set[str]  # it has ended or is saved there
+    silent: set[str]
+
+
 class Device:
     """One fence device of one node.
 
@@ -57,6 +66,8 @@ class Device:
         self.name = level_label(level)
         #: State kept between calls. The coordinator gives the same object to all devices of this node and level.
         self.memory: dict[str, str] = {}
+        #: A hypervisor's device appends each of its readings.
+        self.sightings: list[GuestSighting] = []
 
     def ready(self) -> None:
         """Check this host's prerequisites for the device, without contacting the device. Raises FenceFailed."""

@@ -128,7 +128,7 @@ class Virsh(NamedTuple):
         if result.timed_out or result.rc == _SSH_FAILED:
             return NoAnswer(
                 msg("hypervisor {host} does not answer", host=self.host),
-                msg("check its sshd and libvirtd; if it stays down, remove it from 'hosts'"),
+                msg("check its sshd and libvirtd; keep it in 'hosts' while a node may run or be saved there"),
                 output,
             )
         if "cannot acquire state change lock" in result.err:

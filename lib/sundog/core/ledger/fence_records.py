@@ -1,0 +1,31 @@
+"""The ledger's record of the evidence that decides whether a fence device's "off" is believed (rule 5).
+
+The evidence can be gathered only while the node runs, and is needed when it has failed, perhaps by another leader.
+"""
+
+from sundog.records import dataclass
+
+
+@dataclass(frozen=True)
+class FenceRecord:
+    """The findings about one node. The tuples are sorted sets."""
+
+    uuid: str = ""  # from the node's SMBIOS
+    running_on: tuple[str, ...] = ()  # the hypervisors that last showed its guest running
+    stale_on: tuple[str, ...] = ()  # those that showed it stopped, or did not answer, while it ran
+    distrusted: tuple[str, ...] = ()  # the tags of the devices that read "off" while it sent heartbeats
+
+    def with_change(self, before: "FenceRecord", after: "FenceRecord") -> "FenceRecord":
+        """Apply only the difference between two records, so that the findings of other nodes are kept."""
+        return FenceRecord(
+            self.uuid if before.uuid == after.uuid else after.uuid,
+            _merge(self.running_on, before.running_on, after.running_on),
+            _merge(self.stale_on, before.stale_on, after.stale_on),
+            _merge(self.distrusted, before.distrusted, after.distrusted),
+        )
+
+
+def _merge(current: tuple[str, ...], before: tuple[str, ...], after: tuple[str, ...]) -> tuple[str, ...]:
+    removed = set(before) - set(after)
+    added = set(after) - set(before)
+    return tuple(sorted((set(current) - removed) | added))
