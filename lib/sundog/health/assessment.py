@@ -37,6 +37,7 @@ def assess_health(evidence: Evidence) -> list[Problem]:
     ]
     if evidence.has_quorum:
         problems += group_problems.find_group_problems(evidence)
+        problems += group_problems.find_unexplained_doubts(evidence, {problem.group for problem in problems})
         problems += replica_problems.find_pauses(evidence)
     else:
         problems += group_problems.find_lost_groups(evidence)

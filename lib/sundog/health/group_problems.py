@@ -62,6 +62,18 @@ def find_group_problems(evidence: Evidence) -> Iterator[Problem]:
         yield from _recorded_problems(name, entry, service)
 
 
+def find_unexplained_doubts(evidence: Evidence, explained: Collection[Optional[str]]) -> Iterator[Problem]:
+    """Yield the unverified groups without another problem, as while a bad result awaits the state of the units."""
+    for node, report in evidence.reports.items():
+        for name, verdict in (report.verdicts or {}).items():
+            if verdict.cause.code != codes.CHECK_INCONCLUSIVE or name in explained:
+                continue
+            service = service_state.read_with_quorum(name, evidence)
+            problem = describe_online_group(name, node, service._replace(label=service_state.VERIFYING))
+            if service.code == codes.CHECK_INCONCLUSIVE and problem is not None:
+                yield problem
+
+
 def find_lost_groups(evidence: Evidence) -> Iterator[Problem]:
     """Yield the groups whose owners have rebooted. Nothing else is certain about a group without quorum."""
     for name in evidence.cluster.groups:

@@ -298,6 +298,7 @@ class _GroupState:
             self._open.is_only_silent = is_new and code == "WAITS-FOR-FENCE"
             if code in _STARTS:
                 self._open.awaits_owner = bool(self._open.failed_checks)
+                self._open.failed_checks = dict.fromkeys(self._open.failed_checks, _NEVER)  # they have been passed on
         self._node = ""
         self._has_owner_reported = False
         self._is_shut_down = self._is_shut_down and code == "WAITS-FOR-FENCE"

@@ -176,10 +176,20 @@ async def lose_the_owner_during_a_restart(sequence):
     assert not outage["planned"]
 
 
+async def reboot_the_second_owner_of_a_hung_group(sequence):
+    cluster = sequence.cluster
+    stall = asyncio.ensure_future(sequence.faults.stall_backend(None, 62, "web"))
+    await cluster.until(lambda: cluster.is_online("web", "n2"), 60)
+    cluster["n2"].reboot_s = 2
+    cluster["n2"].reset()
+    await stall
+
+
 @pytest.mark.full
 @pytest.mark.parametrize(
     ("script", "shape"),
     [
+        (reboot_the_second_owner_of_a_hung_group, TWO_NODES),
         (lose_the_owner_during_a_restart, TWO_NODES),
         (take_offline_before_the_fencing, "two nodes, a disk and fencing"),
         (time_out_after_a_move, TWO_NODES),
@@ -207,6 +217,16 @@ async def lose_the_owner_during_a_restart(sequence):
 )
 def test_reports_agree_with_the_client(tmp_path, script, shape):
     judge(tmp_path, script, shape)
+
+
+@pytest.mark.full
+def test_health_is_not_ok_while_a_bad_result_awaits_the_units(tmp_path):
+    async def script(sequence):
+        sequence.cluster["n1"].run.daemon.health_tracker._poll_if_older = lambda at, then: True
+        await sequence.faults.break_for([sequence.client.applications["web"]["n1"]], 5)
+        assert (await sequence.cluster["n1"].status())["health"] == "degraded"
+
+    expect_violation(tmp_path, script, "not critical:")  # the poll never comes
 
 
 # ---- defective products

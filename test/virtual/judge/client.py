@@ -127,7 +127,11 @@ class Client:
         return any(one.seconds_within(begin, end) for one in (*self.absent.values(), *self.cut_off.values()))
 
     def _run_check(self, machine, order):
-        result = self.applications[order.group][machine.name].run_check(order)
+        application = self.applications[order.group][machine.name]
+        refused_stops = application.refused_stops
+        result = application.run_check(order)
+        if order.kind == SECONDARY and (application.refused_stops > refused_stops or not application.is_started):
+            return result  # a stop has overtaken it, so it confirms nothing
         key = machine.name, order.group, order.resource
         now = self.cluster.scheduler.now
         previous, since = self._results.get(key, (None, now))
