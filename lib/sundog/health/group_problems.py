@@ -64,13 +64,16 @@ def find_group_problems(evidence: Evidence) -> Iterator[Problem]:
 
 def find_unexplained_doubts(evidence: Evidence, explained: Collection[Optional[str]]) -> Iterator[Problem]:
     """Yield the unverified groups without another problem, as while a bad result awaits the state of the units."""
+    doubts = [codes.CHECK_INCONCLUSIVE]
+    if not evidence.ledger.maintenance:
+        doubts.append(codes.PART_SUSPENDED)  # the report is from before the end of the suspension
     for node, report in evidence.reports.items():
         for name, verdict in (report.verdicts or {}).items():
-            if verdict.cause.code != codes.CHECK_INCONCLUSIVE or name in explained:
+            if verdict.cause.code not in doubts or name in explained:
                 continue
             service = service_state.read_with_quorum(name, evidence)
             problem = describe_online_group(name, node, service._replace(label=service_state.VERIFYING))
-            if service.code == codes.CHECK_INCONCLUSIVE and problem is not None:
+            if service.code in doubts and problem is not None:
                 yield problem
 
 

@@ -185,10 +185,21 @@ async def reboot_the_second_owner_of_a_hung_group(sequence):
     await stall
 
 
+async def stay_blocked_beyond_a_suspension(sequence):
+    standby = sequence.cluster["n2"]
+    await run_command(sequence, "group suspend web --for 8s --reason test")
+    blockage = asyncio.ensure_future(sequence.faults.block_clients(None, 12, "web"))
+    await asyncio.sleep(1)
+    await sequence.cluster.until(lambda: not standby.run.node.ledger.maintenance)
+    assert (await standby.status())["health"] != "ok"
+    await blockage
+
+
 @pytest.mark.full
 @pytest.mark.parametrize(
     ("script", "shape"),
     [
+        (stay_blocked_beyond_a_suspension, TWO_NODES),
         (reboot_the_second_owner_of_a_hung_group, TWO_NODES),
         (lose_the_owner_during_a_restart, TWO_NODES),
         (take_offline_before_the_fencing, "two nodes, a disk and fencing"),
