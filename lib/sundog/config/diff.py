@@ -61,10 +61,10 @@ class ConfigDiff:
 
 
 def diff(old: Cluster, new: Cluster) -> ConfigDiff:
-    """Return the differences from `old` to `new`. Comments and key order are ignored.
+    """Return the differences from `old` to `new`. Comments, key order and the notation of values are ignored.
 
-    So is the notation of a value, except in parameters. Each node computes for itself what has to stop, so all releases
-    must compare those alike.
+    Each node computes for itself what has to stop, so daemon/config/version_compatibility.py refuses a change that an
+    earlier release would judge differently.
     """
     common = [name for name in new.groups if name in old.groups]
     same_work = {name for name in common if _has_same_workload(old, new, name)}
@@ -136,9 +136,10 @@ def _depends_on_site(old: Cluster, new: Cluster, name: str) -> bool:
 
 def _has_same_workload(old: Cluster, new: Cluster, name: str) -> bool:
     if not _depends_on_site(old, new, name):
-        return group_workload(old, old.groups[name]) == group_workload(new, new.groups[name])
+        return _canonical_workload(old, old.groups[name]) == _canonical_workload(new, new.groups[name])
     return old.groups[name].holds == new.groups[name].holds and all(
-        group_workload(old, old.group_at_node(name, node)) == group_workload(new, new.group_at_node(name, node))
+        _canonical_workload(old, old.group_at_node(name, node))
+        == _canonical_workload(new, new.group_at_node(name, node))
         for node in old.nodes.keys() & new.nodes.keys()
     )
 
@@ -152,11 +153,11 @@ def resources_to_stop(old: Cluster, new: Cluster, name: str, node: Optional[str]
         anywhere = {one for each in old.groups[name].nodes for one in resources_to_stop(old, new, name, each)}
         return [resource.name for resource in old.groups[name].resources if resource.name in anywhere]
     before = old.group_at_node(name, node or "").resources
-    after = new.group_at_node(name, node or "").resources
+    after = [resource.canonical for resource in new.group_at_node(name, node or "").resources]
     stopping = {
         resource.name
         for resource in before
-        if resource not in after
+        if resource.canonical not in after
         or any(old.files[file] != new.files.get(file) for file in _files_read_at_start(old, resource))
     }
     while True:
@@ -203,6 +204,11 @@ def group_workload(cluster: Cluster, group: Group) -> tuple[Group, Mapping[str, 
     resources = tuple(sorted(group.resources, key=lambda resource: resource.name))
     files = {name: cluster.files[name] for resource in resources for name in _files_read_at_start(cluster, resource)}
     return replace(group, nodes=(), failback="", resources=resources), files
+
+
+def _canonical_workload(cluster: Cluster, group: Group) -> tuple[list[Resource], Mapping[str, str]]:
+    workload, files = group_workload(cluster, group)
+    return [resource.canonical for resource in workload.resources], files
 
 
 def _has_placement_changed(old: Group, new: Group) -> bool:

@@ -101,6 +101,11 @@ class Field(str):
         return str(self)
 
     @property
+    def canonical(self) -> str:
+        """The form that is common to all spellings between which a running resource can switch."""
+        return str(self)
+
+    @property
     def beneath(self) -> tuple[tuple[str, str], ...]:
         """The objects on which this value may reside, nearest first, each as a pair of `exclusive` and `identity`.
 
@@ -146,6 +151,14 @@ class Assignment(Field):
         return self.partition("=")[2]
 
 
+def canonical_value(value: object) -> object:
+    """Return a parameter without its notation. Order counts in a list, but not in a mapping."""
+    if isinstance(value, tuple):
+        is_mapping = all(isinstance(item, Assignment) for item in value)
+        return tuple(map(canonical_value, sorted(value) if is_mapping else value))
+    return value.canonical if isinstance(value, Field) else value
+
+
 class Address(Field):
     """An IPv4 or IPv6 address without prefix."""
 
@@ -174,6 +187,10 @@ class Address(Field):
         import ipaddress
 
         return str(ipaddress.ip_address(str(self)))
+
+    @property
+    def canonical(self) -> str:
+        return self.identity
 
 
 class Cidr(Field):
@@ -218,6 +235,10 @@ class Cidr(Field):
         import ipaddress
 
         return str(ipaddress.ip_address(self.address))
+
+    @property
+    def canonical(self) -> str:
+        return f"{self.identity}/{self.prefix}"
 
 
 class Network(Field):
@@ -422,6 +443,10 @@ class UnitName(Field):
     def identity(self) -> str:
         return str(self) if self.endswith(self.supported_suffixes) else f"{self}.service"
 
+    @property
+    def canonical(self) -> str:
+        return self.identity
+
 
 class Command(Field):
     """A command line for /sbin/sh -c. The program must be an absolute path, because no search path is used."""
@@ -497,6 +522,10 @@ class Duration(Quantity):
         number, unit = self.split_unit(self)
         return float(number) * SECONDS[unit]
 
+    @property
+    def canonical(self) -> str:
+        return f"{self.seconds:.6f}s"
+
 
 class Size(Quantity):
     """An amount of memory or disk space. Units are powers of 1024."""
@@ -509,6 +538,10 @@ class Size(Quantity):
     def bytes(self) -> int:
         number, unit = self.split_unit(self)
         return int(float(number) * BYTES[unit])
+
+    @property
+    def canonical(self) -> str:
+        return str(self.bytes)
 
 
 class Word(Field):

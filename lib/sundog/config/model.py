@@ -8,6 +8,7 @@ from dataclasses import field, replace
 from functools import cached_property
 from typing import Any, ClassVar, Mapping, Optional, Union
 
+from sundog.config.fields import canonical_value
 from sundog.records import dataclass
 from sundog.units import Unit
 
@@ -284,6 +285,14 @@ class Resource:
     def at_site(self, site: str) -> "Resource":
         params = self.site_params.get(site, next(iter(self.site_params.values()), self.params))
         return self if params is self.params else replace(self, params=params)
+
+    @cached_property
+    def canonical(self) -> "Resource":
+        """A copy for comparisons only, which depends neither on notation nor on whether defaults are written out."""
+        values = self.params._asdict() if hasattr(self.params, "_asdict") else vars(self.params)
+        defaults = self.params.defaults() if callable(getattr(self.params, "defaults", None)) else {}
+        params = {key: canonical_value(defaults.get(key) if value is None else value) for key, value in values.items()}
+        return replace(self, needs=tuple(sorted(self.needs)), params=params)
 
     @property
     def param_values(self) -> tuple[Any, ...]:

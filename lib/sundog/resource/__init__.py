@@ -58,9 +58,10 @@ The other optional hooks take part in starting, stopping and cleaning up:
 * `in_smf(params)`: extra properties of the SMF instance, as {"GROUP TYPE": {"PROPERTY": "TYPE: VALUE"}}.
 * `upgrade_lines(params, property_groups)`: svccfg subcommands to run before an existing instance is rewritten.
 
-`Params` may have four methods. `complete(group, resource)` returns the parameters with the defaults that depend on
+`Params` may have five methods. `complete(group, resource)` returns the parameters with the defaults that depend on
 these names. `review()` returns what `sundog check` finds by asking this host (config/host_review.py). The static method
 `one_of()` returns keys of which exactly one must be set, and `site_keys()` those that may have a value for each site.
+`defaults()` returns the values that keys have while they are None, so that writing one out restarts nothing.
 
 Every function may raise SundogError. The traits that a type may set are listed below, with their defaults.
 """

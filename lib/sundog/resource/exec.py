@@ -154,6 +154,15 @@ class Params(NamedTuple):
         "a drill leaves the resource out",
     ] = None
 
+    def defaults(self) -> Mapping[str, str]:
+        return {
+            "timeout": CommandTimeout(f"{command_timeout_s('start', self)}s"),
+            "user": "root",
+            "oneshot": "true" if is_oneshot(self) else "false",
+            "background": "false",
+            "environment": "sundog",
+        }
+
 
 def is_oneshot(params: Params) -> bool:
     if params.oneshot is None and params.environment == CLUSTERPRO:

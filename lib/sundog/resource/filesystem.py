@@ -93,6 +93,9 @@ class Params(NamedTuple):
         Optional[RepairMode], "the repairs that fsck makes unattended: `safe` (lossless, as at boot) or `all`", "`safe`"
     ] = None
 
+    def defaults(self) -> Mapping[str, str]:
+        return {"fstype": "ufs", "repair": "safe"}
+
 
 def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
     """The device may be an iSCSI disk."""

@@ -109,6 +109,9 @@ class Params(NamedTuple):
         "`always`",
     ] = None
 
+    def defaults(self) -> Mapping[str, str]:
+        return {"sync": "always"}
+
 
 class ViewEntry(NamedTuple):
     """The host group, target group and LUN of a view, as list-view prints them."""

@@ -86,6 +86,9 @@ class Params(NamedTuple):
         "`.nfs-clients` in the shared directory",
     ] = None
 
+    def defaults(self) -> Mapping[str, str]:
+        return {"clients": f"{self.path}/{CLIENTS_DIR_NAME}"}
+
 
 def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
     """The stop of the server removes all shares, which clients must not see while their address is up."""
@@ -164,7 +167,7 @@ def restore_clients(host: Host, params: Params) -> bool:
 
 
 def clients_directory(params: Params) -> str:
-    return params.clients or f"{params.path}/{CLIENTS_DIR_NAME}"
+    return params.clients or params.defaults()["clients"]
 
 
 def has_v4_clients() -> bool:

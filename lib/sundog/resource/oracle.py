@@ -102,6 +102,9 @@ class Params(NamedTuple):
     timeout: StartTimeoutKey = ApplicationTimeout("10m")
     stop_timeout: StopTimeoutKey = ApplicationTimeout("10m")
 
+    def defaults(self) -> Mapping[str, str]:
+        return {"end_backup": "false"}
+
 
 class OracleServer(Application):
     TYPE = "oracle"

@@ -70,6 +70,10 @@ class MacAddress(Field):
     def identity(self) -> str:
         return ":".join(f"{int(part, 16):x}" for part in self.split(":"))
 
+    @property
+    def canonical(self) -> str:
+        return self.identity
+
 
 class VlanId(Field):
     """A VLAN ID."""

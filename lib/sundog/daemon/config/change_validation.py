@@ -10,7 +10,7 @@ from sundog.config.smf_values import length_problem
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.config.heartbeat_change_checks import LinkStates, check_heartbeat_change
-from sundog.daemon.config.version_compatibility import check_readable_by_all_nodes
+from sundog.daemon.config.version_compatibility import check_notation_is_kept, check_readable_by_all_nodes
 from sundog.errors import ConfigProblem, SundogError
 from sundog.messages import msg
 
@@ -59,6 +59,7 @@ def validate_change(
     _check_smf_value_lengths(new, active)
     check_size_limits(new, active, ledger)
     check_readable_by_all_nodes(new, ledger, active)
+    check_notation_is_kept(new, ledger, active)
     shared_pools.check_change(active, new)
     check_heartbeat_change(active, new, change, ledger, link_states)
     _check_quorum_device_names(active, new, ledger)

@@ -1,14 +1,15 @@
-"""Refuses a configuration that a member with an earlier version of Sundog could not read.
+"""Refuses a configuration that a member with an earlier version of Sundog could not read, or would misjudge.
 
 The schema declares the format of each setting, and the parser collects them in `Cluster.setting_formats`.
 """
 
 from typing import Any, Iterator, Optional
 
+from sundog.config.diff import resources_to_stop
 from sundog.config.model import Cluster
 from sundog.core.lead.maintenance import VERSION_REFUSAL
 from sundog.core.ledger import formats
-from sundog.core.ledger.ledger import Ledger
+from sundog.core.ledger.ledger import OFFLINE, Ledger
 from sundog.errors import ConfigProblem
 from sundog.kinds import ALERTS, MONITORS, Family
 from sundog.messages import msg
@@ -32,6 +33,26 @@ def check_readable_by_all_nodes(new: Cluster, ledger: Ledger, active: Optional[C
             raise ConfigProblem(
                 msg("{key}: not every node is known to run a version that has this", key=setting), VERSION_REFUSAL[1]
             )
+
+
+def check_notation_is_kept(new: Cluster, ledger: Ledger, active: Cluster) -> None:
+    """Raise ConfigProblem if an earlier version would restart a resource only because it is written differently."""
+    if ledger.format >= formats.FIFTH:
+        return
+    for name, entry in ledger.groups.items():
+        if entry.state == OFFLINE or name not in active.groups or name not in new.groups:
+            continue
+        node = entry.owner or ""
+        after = new.group_at_node(name, node).resources
+        for resource in active.group_at_node(name, node).resources:
+            if resource not in after and resource.name not in resources_to_stop(active, new, name, node):
+                raise ConfigProblem(
+                    msg(
+                        "{key}: only its notation changes, but a node with an earlier version would restart it",
+                        key=f"groups.{name}.resources.{resource.name}",
+                    ),
+                    msg("keep the present notation until every node has joined with the new version"),
+                )
 
 
 def _list_settings(cluster: Cluster) -> Iterator[tuple[str, int]]:

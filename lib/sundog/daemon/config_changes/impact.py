@@ -4,7 +4,7 @@ from dataclasses import replace
 from typing import Collection, Iterator, Mapping, NamedTuple, Optional
 
 from sundog.config.diff import ConfigDiff, resources_to_stop
-from sundog.config.model import Cluster, Group
+from sundog.config.model import Cluster, Group, Resource
 from sundog.config.text_diff import unified_diff
 from sundog.core.lead import cluster_stop, failback, maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Ledger
@@ -196,13 +196,17 @@ def changed_resources(old: Cluster, new: Cluster, group: Group) -> list[str]:
     """Return the resources of a group in `new` that are added, have other parameters, or name a file that
     has changed.
     """
-    before = old.groups[group.name].resources if group.name in old.groups else ()
+    before = [one.canonical for one in old.groups[group.name].resources] if group.name in old.groups else []
     files = [name for name, text in new.files.items() if old.files.get(name) != text]
     return [
         resource.name
         for resource in group.resources
-        if resource not in before or any(argument in files for argument in resource.param_values)
+        if resource.canonical not in before or any(argument in files for argument in resource.param_values)
     ]
+
+
+def _canonical_by_site(resource: Resource) -> dict[str, Resource]:
+    return {site: resource.at_site(site).canonical for site in resource.site_params}
 
 
 def _describe_differences(old: Cluster, new: Cluster, before: Group, after: Group) -> Iterator[str]:
@@ -213,7 +217,7 @@ def _describe_differences(old: Cluster, new: Cluster, before: Group, after: Grou
     changed += [
         name
         for name, resource in new_resources.items()
-        if name not in changed and resource.site_params != old_resources[name].site_params
+        if name not in changed and _canonical_by_site(resource) != _canonical_by_site(old_resources[name])
     ]
     yield from (
         msg("{name} changes", name=name) if name in old_resources else msg("{name} is added", name=name)
