@@ -3,8 +3,8 @@
 A stop leaves the record in place. A client that looked the name up between a stop and the next start would cache "no
 such name" for the zone's negative TTL, which is longer than a switchover.
 
-If the server does not answer a start at once, the update stays pending (parts/pending_update.py). The health check then
-warns, and `keep` retries the update after each check, until it succeeds or the resource stops.
+If the server does not apply a start's update at once, the update stays pending (parts/pending_update.py). The health
+check then warns, and `keep` retries the update after each check, until it succeeds or the resource stops.
 """
 
 import os
@@ -23,6 +23,7 @@ from sundog.resource.parts import host_dependencies
 from sundog.resource.parts.pending_update import PendingUpdate
 from sundog.solaris.host import Host
 from sundog.system.log import log
+from sundog.system.run import CommandResult
 
 TITLE = "DNS name"
 EXAMPLE = "{type: hostname, name: shop.example.com, server: 10.0.0.53, key_file: /etc/sundog/dns.key}"
@@ -42,6 +43,7 @@ TRIES = 2
 #: How long a start waits for the answer to a query, and then for the update, before it leaves the update pending.
 START_ANSWER_S = 0.2
 START_UPDATE_S = 2.0
+DEFAULT_TTL = Duration("30s")
 PORT = 53
 A = 1
 AAAA = 28
@@ -50,8 +52,8 @@ COPY_KEY_REMEDY = msg(
     "copy it from a host that has it; the cluster distributes only files that 'sundog secret set' has written"
 )
 
-#: By server and name: the problems that a standby's last query has found.
-_standby_problems: dict[tuple[str, str], list[Problem]] = {}
+#: The problems that a standby's last test of each resource has found.
+_standby_problems: dict["Params", list[Problem]] = {}
 
 
 class NameNotChanged(SundogError):
@@ -81,6 +83,10 @@ class DnsName(Field):
     def identity(self) -> str:
         return self.rstrip(".").lower()
 
+    @property
+    def canonical(self) -> str:
+        return self.identity
+
 
 class Params(NamedTuple):
     name: Annotated[DnsName, "the fully qualified name"]
@@ -95,6 +101,9 @@ class Params(NamedTuple):
         Optional[AbsPath], "the TSIG key for updates (tsig-keygen), with mode 0600 and a copy on each node", "none"
     ] = None
     ttl: Annotated[Optional[Duration], "the time to live of the record", "`30s`"] = None
+
+    def defaults(self) -> Mapping[str, str]:
+        return {"ttl": DEFAULT_TTL}
 
     @staticmethod
     def site_keys() -> tuple[str, ...]:
@@ -117,9 +126,9 @@ def start(host: Host, params: Params, permit: Permit) -> None:
     try:
         _look_up(params, is_urgent=True)
         _update(host, params, is_urgent=True)
-    except DnsQueryFailed as error:
-        pending.create(error.what)
-        log(f"sundog: {_describe_pending(params, error.what)}")
+    except (DnsQueryFailed, NameNotChanged) as error:
+        pending.create(str(error))
+        log(f"sundog: {_describe_pending(params, str(error))}")
 
 
 def keep(host: Host, params: Params) -> None:
@@ -138,7 +147,8 @@ def keep(host: Host, params: Params) -> None:
 
 def _pending_update(params: Params) -> PendingUpdate:
     # A retry that began before a configuration change must not find the record of the new parameters.
-    return PendingUpdate(f"{params.name.identity[:200]}.{crc32(repr(params[:3]).encode()):08x}")
+    values = tuple(value and value.canonical for value in params[:3])
+    return PendingUpdate(f"{params.name.identity[:200]}.{crc32(repr(values).encode()):08x}")
 
 
 def _describe_pending(params: Params, reason: str) -> str:
@@ -152,17 +162,10 @@ def _update(host: Host, params: Params, is_urgent: bool = False, guard: Sequence
     """
     address = target_address(params)
     record_type = "AAAA" if ":" in address else "A"
-    ttl_s = max(1, int(params.ttl.seconds)) if params.ttl is not None else 30
+    ttl_s = max(1, int((params.ttl or DEFAULT_TTL).seconds))
     name = params.name.rstrip(".") + "."
-    update = (
-        f"server {params.server}\nupdate delete {name} {record_type}\nupdate add {name} {ttl_s} {record_type} "
-        f"{address}\nsend\n"
-    )
-    result = host.run(
-        [*guard, find_nsupdate(), "-t", str(NSUPDATE_TIMEOUT_S), *(["-k", params.key_file] if params.key_file else [])],
-        input=update,
-        timeout_s=START_UPDATE_S if is_urgent else UPDATE_TIMEOUT_S,
-    )
+    update = f"update delete {name} {record_type}\nupdate add {name} {ttl_s} {record_type} {address}"
+    result = _run_nsupdate(host, params, update, START_UPDATE_S if is_urgent else UPDATE_TIMEOUT_S, guard)
     try:
         state = _look_up(params, is_urgent)
     except DnsQueryFailed:
@@ -193,9 +196,39 @@ def _update(host: Host, params: Params, is_urgent: bool = False, guard: Sequence
                 name=params.name,
                 address=address,
             ),
-            msg("allow the update in the server's named.conf, with update-policy or allow-update and the key"),
+            _advise_on_refusal(params),
             result.last_line or None,
         )
+
+
+def _run_nsupdate(
+    host: Host, params: Params, update: str, timeout_s: float, guard: Sequence[str] = ()
+) -> CommandResult:
+    return host.run(
+        [*guard, find_nsupdate(), "-t", str(NSUPDATE_TIMEOUT_S), *(["-k", params.key_file] if params.key_file else [])],
+        input=f"server {params.server}\n{update}\nsend\n",
+        timeout_s=timeout_s,
+    )
+
+
+def _advise_on_refusal(params: Params) -> str:
+    from sundog.config.install import DIRECTORY
+
+    allow = msg("allow the update in the server's named.conf, with update-policy or allow-update and the key")
+    if params.key_file is None:
+        return allow
+    directory, name = os.path.split(params.key_file)
+    if directory == DIRECTORY:
+        return msg(
+            "if the server has a new key, run 'sundog secret set {name} --file FILE', or else {allow}",
+            name=name,
+            allow=allow,
+        )
+    return msg(
+        "if the server has a new key, copy it to {path} on every node, or else {allow}",
+        path=params.key_file,
+        allow=allow,
+    )
 
 
 def find_nsupdate() -> str:
@@ -344,17 +377,39 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
 
 
 def standby_warnings(host: Host, params: Params, known: Mapping[str, str]) -> list[Problem]:
-    """Return what the previous query has found, and begin another. Waiting for it would delay the preflights."""
-    key = (str(params.server), str(params.name))
+    """Return what the previous test has found, and begin another. Waiting for it would delay the preflights."""
 
-    def query() -> None:
-        try:
-            _look_up(params)
-        except DnsQueryFailed as error:
-            remedy = f"ping {params.server}; dig @{params.server} {params.name}"
-            _standby_problems[key] = [Problem(msg("{what}, when queried from this host", what=error.what), remedy)]
-        else:
-            _standby_problems.pop(key, None)
+    def test() -> None:
+        _standby_problems[params] = _test_update(host, params)
 
-    runtime.current().start_thread(query, "dns")
-    return _standby_problems.get(key, [])
+    runtime.current().start_thread(test, "dns")
+    return _standby_problems.get(params, [])
+
+
+def _test_update(host: Host, params: Params) -> list[Problem]:
+    """Send an update that changes nothing, and return the reasons why a real one would fail.
+
+    The update deletes the unspecified address, which the name does not have. Unlike an empty update, that needs the
+    permission for this name and record type, as well as a valid key.
+    """
+    try:
+        _look_up(params)
+        record = "AAAA ::" if ":" in target_address(params) else "A 0.0.0.0"
+        result = _run_nsupdate(host, params, f"update delete {params.name.identity}. {record}", NSUPDATE_TIMEOUT_S)
+    except DnsQueryFailed as error:
+        remedy = f"ping {params.server}; dig @{params.server} {params.name}"
+        return [Problem(msg("{what}, when queried from this host", what=error.what), remedy)]
+    except SundogError as error:
+        return [Problem(error.what, error.remedy)]
+    if result.ok:
+        return []
+    if result.timed_out:
+        what = msg("{host} does not respond to updates of {name}", host=params.server, name=params.name)
+    else:
+        what = msg(
+            "{host} refused a test update of {name}, so the name would not follow a failover: {output}",
+            host=params.server,
+            name=params.name,
+            output=result.last_line,
+        )
+    return [Problem(what, _advise_on_refusal(params))]

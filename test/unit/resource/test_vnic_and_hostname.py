@@ -12,6 +12,7 @@ import pytest
 from sundog.config.fields import AbsPath, Address, BadValue, Duration
 from sundog.errors import ConfigProblem
 from sundog.kinds import MOVE, Condition, Permit
+from sundog.polling import wait_until
 from sundog.resource import hostname, vnic
 from sundog.resource.floating_ip import InterfaceName, address_label
 from sundog.resource.parts import pending_update
@@ -339,3 +340,23 @@ def test_retry_that_a_stop_overtakes_sends_nothing(names: NameServer, hanging_ns
     leave_pending(names)
     hostname.keep(Host(stop_and_run), SHOP)
     assert not hanging_nsupdate.exists()
+
+
+def test_refused_update_stays_pending_until_the_server_accepts_it(names: NameServer) -> None:
+    here, _ = host(true=(2, "", "update failed: NOTAUTH(BADSIG)\n"))
+    hostname.start(here, SHOP, PERMIT._replace(may_finish_later=True))
+    state = hostname.probe(here, SHOP)
+    assert state.condition is Condition.ONLINE and "BADSIG" in state.warning
+    names.addresses = ["10.0.0.7"]
+    hostname.keep(Host(), SHOP)
+    assert not hostname.probe(here, SHOP).warning
+
+
+def test_standby_warns_while_the_server_refuses_its_key(names: NameServer) -> None:
+    params = SHOP._replace(key_file=AbsPath("/etc/sundog/dns.key"))
+    here, script = host(true=(2, "", "update failed: NOTAUTH(BADSIG)\n"))
+    assert wait_until(lambda: hostname.standby_warnings(here, params, {}), 20, 0.05)
+    (problem,) = hostname.standby_warnings(here, params, {})
+    assert "BADSIG" in problem.what and "sundog secret set dns.key" in problem.remedy
+    script.answers["true"] = NOTHING
+    assert wait_until(lambda: not hostname.standby_warnings(here, params, {}), 20, 0.05)
