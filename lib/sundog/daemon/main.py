@@ -512,6 +512,7 @@ class DaemonRun:
         daemon.secrets = SecretReplicator(
             loop, SecretStore(paths.etc, paths.var), daemon.peers, lambda: self.node.ledger.members, daemon.log
         )
+        daemon.secrets.on_changed = self.readiness.start_preflight
         output = FailureOutputRecorder(daemon, daemon.execution.manager, daemon.history_recorder, daemon.defects)
         daemon.journal.follow(output.on_journal_entry)
         daemon.history = HistorySync(

@@ -16,6 +16,7 @@ from sundog.core.lead import vote_handover
 from sundog.core.messages.events import PreflightChecked
 from sundog.daemon.config.node_name_and_key import NodeIdentity
 from sundog.daemon.config.rollout import ConfigRollout
+from sundog.daemon.config.secret_replication import SecretReplicator
 from sundog.daemon.config.unit_setup import MAX_REASON
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups.execution import GroupExecutor
@@ -49,6 +50,7 @@ class ReadinessContext(Coordinator, Protocol):
     identity_problem: str
     network_watch: NetworkWatch
     rollout: ConfigRollout
+    secrets: SecretReplicator
     strays: StrayScanner
 
 
@@ -141,7 +143,9 @@ class Readiness:
             self.daemon.execution.active(),
             identities,
         )
-        self.not_ready = self._without_active_groups({**self._network_problems, **not_ready})
+        await self.daemon.secrets.check_files()
+        without_secrets = self.daemon.secrets.find_unready_groups(self.daemon.rollout.cluster)
+        self.not_ready = self._without_active_groups({**self._network_problems, **without_secrets, **not_ready})
         self._standby.record_check(self.not_ready, self.daemon.rollout.cluster.groups)
         self.report()
         if self._preflight_timer is not None:
@@ -269,6 +273,13 @@ class Readiness:
             for name, cause in self.daemon.rollout.layout_errors.items()
             if name not in active
         }
+        outdated = {
+            name: msg("this node does not have the active configuration")
+            for name in self.daemon.rollout.outdated_groups
+            if name not in active
+        }
         self.daemon.submit(
-            PreflightChecked({**self.not_ready, **self._service_objections, **refused, **blocked, **shutdown_mark})
+            PreflightChecked(
+                {**self.not_ready, **self._service_objections, **outdated, **refused, **blocked, **shutdown_mark}
+            )
         )

@@ -1,7 +1,8 @@
 """Finds the credential files that a configuration refers to: passwords, keys and certificates."""
 
+import re
 from dataclasses import fields, is_dataclass
-from typing import Any, Iterator, Mapping, Optional
+from typing import Any, Iterable, Iterator, Mapping, Optional
 
 from sundog.config.fields import Assignment
 from sundog.config.install import DIRECTORY
@@ -41,6 +42,13 @@ def credential_files_of(settings: Any) -> list[str]:
     return list(dict.fromkeys(str(text) for key, text, _ in walk_settings(settings) if is_credential(key, text)))
 
 
+def find_named_paths(paths: Iterable[str], settings: Any, files: Mapping[str, str]) -> list[str]:
+    """Return the paths that a part of the configuration names: as a value, in a command, or in one of its files."""
+    values = "\n".join(text for key, text, _ in walk_settings(settings) if key != "source")  # that has comments
+    text = "\n".join([values, *(content for name, content in files.items() if name in values)])
+    return [path for path in paths if re.search(rf"{re.escape(path)}(?![\w./-])", text)]
+
+
 def check_against(cluster: Optional[Cluster], name: str, removes: bool, force: bool) -> None:
     """Raise ConfigProblem if setting or removing the secret would damage the configuration."""
     if cluster is None:
@@ -50,7 +58,7 @@ def check_against(cluster: Optional[Cluster], name: str, removes: bool, force: b
         raise ConfigProblem(msg("{path} is the cluster key", path=path), msg("to change it, use 'sundog key change'"))
     if not removes and name in {file.partition("/")[0] for file in cluster.files}:
         raise ConfigProblem(msg("{path} is part of the configuration", path=path), msg("choose another name"))
-    if removes and not force and path in credential_files(cluster):
+    if removes and not force and find_named_paths([path], cluster, cluster.files):
         raise ConfigProblem(
             msg("secret {name} is in use: the configuration names {path}", name=name, path=path),
             msg("apply a configuration without it first, or use --force"),

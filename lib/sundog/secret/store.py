@@ -2,9 +2,13 @@
 
 The newest version of a secret wins on every node. A removal is a version too, so that a node that was down cannot bring
 the secret back. The index has a salted digest of each value, which reveals a file that was changed by hand. Such a file
-is neither overwritten by the same version nor passed to other nodes. All calls block.
+is neither overwritten by the same version nor passed to other nodes.
+
+Another boot environment has its own /etc/sundog, but may share /var/sundog. The digests of replaced values are
+kept too. A file that has such a value again is outdated, and is replaced like a lost one. All calls block.
 """
 
+import contextlib
 import hashlib
 import json
 import os
@@ -27,10 +31,12 @@ from sundog.secret.validation import MAX_BYTES, is_name
 
 VAR = "/var/sundog"
 MAX_SECRETS = 200
+_MAX_EARLIER_VALUES = 100  # of each secret
 #: The states of a secret's file on one host.
 OK = "ok"
 MISSING = "missing"
 MODIFIED = "modified"
+OUTDATED = "outdated"
 REMOVED = "removed"
 
 
@@ -70,6 +76,10 @@ def _digest(salt: str, value: str) -> str:
     return hashlib.sha256(f"{salt}{value}".encode(errors="replace")).hexdigest()
 
 
+def _is_among(text: str, values: list[tuple[str, str]]) -> bool:
+    return any(_digest(salt, text) == digest for salt, digest in values)
+
+
 def parse_versions(plain: Any) -> dict[str, SecretVersion]:
     """Parse versions by name from their JSON form. Raises SundogError."""
     if not isinstance(plain, dict):
@@ -100,6 +110,7 @@ class SecretStore:
         self.etc = etc
         self.var = var
         self._index = os.path.join(var, "secrets")
+        self._earlier_directory = os.path.join(var, "secrets.earlier")
         self._lock = threading.RLock()
 
     def path(self, name: str) -> str:
@@ -125,20 +136,50 @@ class SecretStore:
         with self._lock:
             return {name: (version, self._inspect(name, version)[0]) for name, version in self.versions().items()}
 
+    def find_wrong_values(self) -> dict[str, str]:
+        """Return the state of each secret whose file lacks its value. Another owner or mode does not count."""
+        with self._lock:
+            found = {name: self._inspect(name, version) for name, version in self.versions().items() if version.digest}
+        return {name: state for name, (state, text) in found.items() if text is None}
+
+    def _read_file(self, name: str) -> tuple[str, os.stat_result]:
+        with open(self.path(name), "rb") as file:
+            return file.read(MAX_BYTES + 2).decode(errors="replace"), os.fstat(file.fileno())
+
+    def _read_earlier_values(self, name: str) -> list[tuple[str, str]]:
+        """Return the salt and digest of each replaced value. Without this record, an outdated file counts as edited."""
+        try:
+            with open(os.path.join(self._earlier_directory, name), "rb") as file:
+                return [(salt, digest) for salt, digest in json.load(file)]
+        except (OSError, ValueError, TypeError):
+            return []
+
+    def _record_earlier_values(self, name: str, previous: Optional[SecretVersion], salt: str) -> None:
+        """Record the version that is about to be replaced, and the file's text, which may have been written by hand."""
+        values = self._read_earlier_values(name)
+        if previous is not None and previous.digest:
+            values.append((previous.salt, previous.digest))
+        with contextlib.suppress(OSError):
+            text = self._read_file(name)[0]
+            if not _is_among(text, values):
+                values.append((salt, _digest(salt, text)))
+        if values:
+            make_directory(self._earlier_directory, 0o700)
+            newest = list(dict.fromkeys(values))[-_MAX_EARLIER_VALUES:]
+            write_atomically(os.path.join(self._earlier_directory, name), json.dumps(newest).encode(), PRIVATE_MODE)
+
     def _inspect(self, name: str, version: SecretVersion) -> tuple[str, Optional[str]]:
         """Return the state of the file, and its text if that matches the version."""
         if not version.digest:
             return REMOVED, None
         try:
-            with open(self.path(name), "rb") as file:
-                status = os.fstat(file.fileno())
-                text = file.read(MAX_BYTES + 2).decode(errors="replace")
+            text, status = self._read_file(name)
         except FileNotFoundError:
             return MISSING, None
         except OSError:
             return MODIFIED, None
         if not version.matches(text):
-            return MODIFIED, None
+            return OUTDATED if _is_among(text, self._read_earlier_values(name)) else MODIFIED, None
         is_private = status.st_uid == os.geteuid() and not stat.S_IMODE(status.st_mode) & 0o077
         return OK if is_private else MODIFIED, text
 
@@ -152,12 +193,14 @@ class SecretStore:
         return {name: update for name, update in updates.items() if update.value or not update.version.digest}
 
     def wanted(self, offered: Mapping[str, SecretVersion]) -> list[str]:
-        """Return the offered secrets that are newer than this host's, or whose file this host has lost."""
+        """Return the offered secrets that are newer than this host's, or whose file here is lost or outdated."""
         states = self.states()
         return [
             name
             for name, version in offered.items()
-            if name not in states or version > states[name][0] or states[name] == (version, MISSING)
+            if name not in states
+            or version > states[name][0]
+            or states[name] in ((version, MISSING), (version, OUTDATED))
         ]
 
     def apply(self, updates: Mapping[str, SecretUpdate]) -> list[str]:
@@ -168,6 +211,7 @@ class SecretStore:
             try:
                 for name in names:
                     make_directory(self.var, 0o700)
+                    self._record_earlier_values(name, versions.get(name), updates[name].version.salt)
                     self._write(name, updates[name].value, versions.get(name))
                     versions[name] = updates[name].version
                     write_atomically(self._index, json.dumps(versions).encode())

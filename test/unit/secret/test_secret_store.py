@@ -5,7 +5,8 @@ import json
 import pytest
 
 from sundog.errors import ConfigProblem, SundogError
-from sundog.secret.store import MISSING, MODIFIED, OK, SecretStore, SecretVersion, parse_updates
+from sundog.secret.credential_files import find_named_paths
+from sundog.secret.store import MISSING, MODIFIED, OK, OUTDATED, SecretStore, SecretVersion, parse_updates
 from sundog.secret.validation import normalise, parse_name
 
 
@@ -116,3 +117,27 @@ def test_a_lost_file_comes_back_and_an_edited_one_does_not_spread(stores, tmp_pa
 def test_malformed_updates_are_refused(plain):
     with pytest.raises(SundogError):
         parse_updates(plain)
+
+
+@pytest.mark.parametrize("earlier", ["copied by hand", "first\n", "second\n"])
+def test_a_file_from_an_earlier_boot_environment_is_replaced(stores, tmp_path, earlier):
+    one, two = stores
+    file = tmp_path / "n2/etc/bmc"
+    file.parent.mkdir(parents=True)
+    file.write_text("copied by hand")
+    for value in ("first", "second", "third"):
+        one.change("bmc", value, "ann")
+        send(one, two)
+    file.write_text(earlier)
+    rebooted = SecretStore(two.etc, two.var)
+    assert (rebooted.find_wrong_values(), rebooted.updates()) == ({"bmc": OUTDATED}, {})
+    assert (send(one, rebooted), file.read_text()) == (["bmc"], "third\n")
+    file.chmod(0o640)
+    assert rebooted.find_wrong_values() == {}
+
+
+def test_a_secret_is_in_use_if_a_command_or_its_script_names_it():
+    paths = [f"/etc/sundog/{name}" for name in ("db", "db-password", "mail", "other")]
+    commands = ("/opt/db --password=$(cat /etc/sundog/db-password)", "scripts/stop.sh now")
+    files = {"scripts/stop.sh": "login </etc/sundog/mail\n", "scripts/other.sh": "cat /etc/sundog/other"}
+    assert find_named_paths(paths, commands, files) == paths[1:3]

@@ -124,6 +124,10 @@ class ConfigHistory:
                 return number < version and record["source"] == cluster.source
         return False
 
+    def has_installed(self, cluster: Cluster, newest: int) -> bool:
+        """Return whether `cluster` is one of the stored versions up to `newest`."""
+        return any(summary["digest"] == cluster.digest for summary in self.versions(newest))
+
     def versions(self, newest: int) -> list[VersionRecord]:
         """Return the summaries, oldest first.
 

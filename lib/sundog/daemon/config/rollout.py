@@ -104,6 +104,8 @@ class ConfigRollout:
             named not in ("", cluster.digest) and shelf.get(named) and not self.history.is_behind(version, cluster)
         )
         self._replaced_version = version if is_edited else 0
+        #: The groups that this node would start with the resources or scripts of a version that it cannot leave.
+        self.outdated_groups: tuple[str, ...] = ()
         self._tasks = TaskSet(loop, msg("a new configuration"))
         self._order: Optional[FetchConfig] = None
         self._task: "Optional[asyncio.Task[None]]" = None
@@ -331,6 +333,8 @@ class ConfigRollout:
         heartbeats_may_change = self.ledger().timeouts is not None and order.version != self._replaced_version
         fixed = change.fixed if heartbeats_may_change else change.fixed + change.heartbeat_sections
         if fixed:
+            if self.history.has_installed(self.cluster, order.version):  # as in an earlier boot environment
+                self._set_outdated_groups(tuple(new.groups) if "scripts" in change.live else change.changed)
             raise ConfigProblem(
                 msg("{fixed}: differs from what this node was started with", fixed=", ".join(fixed)),
                 msg("copy /etc/sundog from another node, and restart the coordinator"),
@@ -367,6 +371,11 @@ class ConfigRollout:
             raise
         return bundle, new, change, refused
 
+    def _set_outdated_groups(self, groups: tuple[str, ...]) -> None:
+        if groups != self.outdated_groups:
+            self.outdated_groups = groups
+            self.on_failures_changed()
+
     def _activate(
         self, order: FetchConfig, bundle: Bundle, new: Cluster, change: ConfigDiff, refused: Mapping[str, str]
     ) -> None:
@@ -387,6 +396,7 @@ class ConfigRollout:
         if refused:
             work = self._units.catch_up(partial(self.define_units, new), _MAX_START_DELAY_S)
             self._catch_up_task = self._tasks.start_task(work)
+        self._set_outdated_groups(())
         self.submit(Configured(new, order.version))
         self.on_groups_changed(set(change.changed))
 

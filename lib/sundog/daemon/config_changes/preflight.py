@@ -10,6 +10,7 @@ from typing import Any, Mapping, Protocol, Sequence
 
 from sundog import platforms, runtime
 from sundog.config.model import Group
+from sundog.daemon.config.secret_replication import SecretReplicator
 from sundog.daemon.config_changes.impact import owner
 from sundog.daemon.config_changes.node_checks import NodeCheckContext, dry_start
 from sundog.daemon.fencing import Fencer
@@ -35,6 +36,7 @@ class PreflightContext(NodeCheckContext, Protocol):
     fencer: Fencer
     host_health: HostHealth
     identity_problem: str
+    secrets: SecretReplicator
     strays: StrayScanner
 
 
@@ -56,10 +58,12 @@ async def run_local_preflight(daemon: PreflightContext, names: Sequence[str]) ->
         )
     except SundogError as error:
         return [make_row(group.name, daemon.name, UNKNOWN, [str(error)]) for group in local_groups]
+    await daemon.secrets.check_files()
     active.update(daemon.execution.active())  # a group that began to start in the meantime looked like a leftover
     node_problems = [
         daemon.host_health.unready_reason,
         daemon.identity_problem,
+        *daemon.secrets.problems(),
         "" if daemon.rollout.version is not None else msg("this node does not have the active configuration"),
     ]
 

@@ -16,6 +16,7 @@ from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import ONLINE
 from sundog.core.vote import voters
 from sundog.daemon.config.rollout import ConfigRollout
+from sundog.daemon.config.secret_replication import SecretReplicator
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.drills.controller import DrillController
 from sundog.daemon.fencing import Fencer
@@ -64,6 +65,7 @@ class LocalReportContext(Coordinator, Protocol):
     pinger: Pinger
     reservations: ScsiReservations
     rollout: ConfigRollout
+    secrets: SecretReplicator
     shutdown_wait_reason: str
 
     def find_verdict(self, group: str) -> Optional[Verdict]: ...
@@ -246,6 +248,7 @@ class LocalReportBuilder:
         reasons = [
             *(problem.text for problem in daemon.host_health.problems.values()),
             daemon.identity_problem,
+            *daemon.secrets.problems(),
             daemon.shutdown_wait_reason,
             *daemon.reservations.start_problems(),
         ]

@@ -8,10 +8,9 @@ from sundog.control.operation_table import BadRequest
 from sundog.daemon.operations import Answer, ClientCall, one_line
 from sundog.messages import msg
 from sundog.secret import credential_files, validation
-from sundog.secret.store import MISSING, REMOVED, SecretVersion, parse_updates, parse_versions
+from sundog.secret.store import MISSING, OUTDATED, REMOVED, SecretVersion, parse_updates, parse_versions
 
-#: The state of a secret on a node that has an older version of it, and on a node that does not respond.
-OUTDATED = "outdated"
+#: The state of a secret on a node that does not respond.
 UNKNOWN = "unknown"
 
 States = dict[str, tuple[SecretVersion, str]]
@@ -44,6 +43,7 @@ async def _change_secret(
         newest = max((node_states[name][0] for node_states in states.values() if name in node_states), default=None)
         changed = await secrets.call(secrets.store.change, name, value, one_line(by) or msg("a program"), newest)
         errors = await secrets.send_to_all()
+        secrets.on_changed()
     up = daemon.members()
     hosts = {node: {"error": error, "up": node in up} for node, error in errors.items()}
     hosts[daemon.name] = {"error": "", "up": True}
@@ -74,8 +74,9 @@ async def list_secrets(call: ClientCall) -> Answer:
     states, unreached = await _gather_states(call)
     cluster = call.daemon.rollout.cluster
     store = call.daemon.secrets.store
-    in_use = credential_files.credential_files(cluster)
     rows = []
+    paths = {store.path(name) for node_states in states.values() for name in node_states}
+    in_use = await call.daemon.secrets.call(credential_files.find_named_paths, paths, cluster, cluster.files)
     for name in sorted({name for node_states in states.values() for name in node_states}):
         newest = max(node_states[name][0] for node_states in states.values() if name in node_states)
         if newest.digest:

@@ -1,5 +1,6 @@
 """`sundog secret`, run against three complete daemons."""
 
+import asyncio
 import shutil
 from pathlib import Path
 
@@ -40,5 +41,38 @@ def test_a_secret_is_set_listed_sent_to_a_node_that_lost_it_and_removed(play, tm
         assert (await operator.run_json("secret", "remove", "bmc"))["changed"] is True
         assert not any(file.exists() for file in files)
         assert (await operator.run_json("secret", "list"))["secrets"] == []
+
+    play(scene)
+
+
+def test_a_wrong_value_is_reported_and_an_outdated_one_keeps_its_groups_away(play, tmp_path):  # noqa: F811
+    async def scene(cluster, operator):
+        async def set_secret(value):
+            (tmp_path / "typed").write_text(value)
+            assert (await operator.run_json("secret", "set", "db", "--file", tmp_path / "typed"))["ok"]
+
+        async def list_problems():
+            await asyncio.sleep(50)
+            return [(one["code"], one["node"]) for one in (await operator.run_json("health"))["problems"]]
+
+        files = [Path(machine.paths.etc, "db") for machine in cluster.machines]
+        standby = cluster["n1"].run
+        await set_secret("first")
+        await set_secret("second")
+        text = standby.daemon.rollout.cluster.source.replace("start: second", f"start: login {files[0]}")
+        assert (await operator.run_json("apply", "--yes", operator.file(text)))["ok"]
+        assert (await operator.run_json("secret", "list", on="n1"))["secrets"][0]["in_use"]
+
+        files[0].write_text("edited\n")
+        assert ("host-unhealthy", "n1") in await list_problems()
+        assert "sundog secret set db" in " ".join((await operator.run_command("preflight"))[1].split())
+        assert not standby.readiness.not_ready
+
+        for file in files:
+            file.write_text("first\n")
+        await cluster.until(lambda: list(standby.readiness.not_ready) == ["web2"], 40)
+        await set_secret("second")
+        await cluster.until(lambda: not standby.readiness.not_ready, 2)
+        assert ("host-unhealthy", "n1") not in await list_problems()
 
     play(scene)

@@ -28,6 +28,7 @@ def mock_daemon_on_n2(configured):
     daemon = Mock(loop=asyncio.get_running_loop(), forecast_lock=asyncio.Lock(), identity_problem="")
     daemon.name = "n2"
     daemon.host_health.unready_reason = ""
+    daemon.secrets = Mock(check_files=AsyncMock(), problems=list)
     daemon.journal.path = "journal"
     daemon.rollout.cluster = configured
     daemon.node.ledger = stable_ledger(configured)
