@@ -77,14 +77,14 @@ def run_import(argv: list[str]) -> int:
     opts, operands = parsed
     if "c" in opts and "d" in opts:
         return usage("import", "-c is incompatible with -d")
-    unsupported = [letter for letter in "CElmrtTVX" if letter in opts]
+    unsupported = [letter for letter in "CElrtTVX" if letter in opts]
     if unsupported:
         sys.stderr.write(f"zpool: sunlab: import -{unsupported[0]}: not modelled in this lab\n")
         return 1
     forwarded = [
         arg
         for letter in opts
-        if letter != "N"
+        if letter not in "mN"
         for value in opts[letter]
         for arg in ([f"-{letter}", value] if letter in "cdoR" else [f"-{letter}"])
     ]
@@ -109,7 +109,7 @@ def import_one(name: str, rest: list[str], forwarded: list[str], opts: dict[str,
     if multihost.needs_activity_check(record) and not is_imported(name) and multihost.is_active(record):
         sys.stderr.write(multihost.refusal_message(name, record, "f" in opts))
         return 1
-    result = run("import", *forwarded, name, *rest, variables=WITHOUT_MOUNTS if "N" in opts else None)
+    result = import_checking_logs([name, *rest], forwarded, opts)
     if result.status and "cannot mount" not in result.err and "exportfs" not in result.err:
         result.err = zpool_output.convert_import_error(result.err, here.multihost)
         return result.print_output()
@@ -132,6 +132,39 @@ def import_one(name: str, rest: list[str], forwarded: list[str], opts: dict[str,
         multihost.write_records(pool, record["guid"], True, False, disks)
         multihost.start(pool, disks)
     return result.print_output()
+
+
+def import_checking_logs(names: list[str], forwarded: list[str], opts: dict[str, list[str]]) -> ZpoolResult:
+    """Run the import of zfs-fuse. If logs are missing, name them, or with -m import the pool without them."""
+    variables = WITHOUT_MOUNTS if "N" in opts else None
+    result = run("import", *forwarded, *names, variables=variables)
+    if "devices is currently unavailable" not in result.err:
+        return result
+    from sunlab.storage import missing_logs  # imported late: few pools have a log
+
+    logs = missing_logs.find_missing(names[0], search_directories(forwarded))
+    if not logs:
+        return result
+    if "m" not in opts:
+        return ZpoolResult(result.status, missing_logs.format_refusal(logs), result.err)
+    missing_logs.create_stand_ins(logs)
+    return run("import", "-d", missing_logs.STAND_INS, *forwarded, *names, variables=variables)
+
+
+def search_directories(forwarded: list[str]) -> list[str]:
+    return [value for option, value in zip(forwarded, forwarded[1:]) if option == "-d"]
+
+
+def record_logs(argv: list[str]) -> None:
+    """Record the logs of the pool whose devices a subcommand has changed."""
+    from sunlab.storage import missing_logs
+
+    for line in run("list", "-H", "-o", "name,guid").out.splitlines():
+        pool, _, guid = line.partition("\t")
+        if pool in argv:
+            status = run("status", pool).out
+            if "\n\tlogs" in status or argv[0] == "remove":
+                missing_logs.record_logs(pool, guid, status)
 
 
 def pool_name(pool: str) -> str:
@@ -167,6 +200,10 @@ def list_importable(forwarded: list[str]) -> int:
         sys.stderr.write("no pools available to import\n")
         return 0
     text = zpool_output.convert_import_listing(result.out, here.messages, here.multihost)
+    if "  missing device" in text:
+        from sunlab.storage import missing_logs
+
+        text = missing_logs.add_to_listing(text, search_directories(forwarded))
     if here.multihost:
         text = "".join(mark_if_active_elsewhere(block) for block in split_pool_blocks(text))
     return ZpoolResult(result.status, text, result.err).print_output()
@@ -385,6 +422,10 @@ def run_status(argv: list[str]) -> int:
     result = run("status", *argv)
     here = platform.here()
     result.out = zpool_output.convert_status(result.out, here.messages, here.tells_suspended)
+    if "\n\tlogs" in result.out:
+        from sunlab.storage import missing_logs
+
+        result.out = missing_logs.mark_stand_ins(result.out)
     return result.print_output()
 
 
@@ -418,6 +459,8 @@ def run_with_devices(argv: list[str]) -> ZpoolResult:
     result = run(argv[0], *devices.expand_device_names(argv[1:]))
     if not result.status and argv[0] in ("create", "add", "attach", "replace"):
         devices.relabel(argv[1:])
+    if not result.status and ("log" in argv or argv[0] in ("attach", "detach", "replace", "remove")):
+        record_logs(argv)
     result.out, result.err = (
         devices.shorten_device_names(result.out, argv),
         devices.shorten_device_names(result.err, argv),

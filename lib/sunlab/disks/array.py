@@ -105,6 +105,12 @@ def start(spec: Spec, places: LabPaths, array: str) -> None:
     _run_tgtadm(directory, "--op", "bind", "--mode", "target", "--tid", "1", "-I", "ALL")
 
 
+def delete_lun(spec: Spec, places: LabPaths, array: str, disk: str) -> None:
+    """Delete a disk's logical unit. The array then answers its commands with ILLEGAL REQUEST. Raises ArrayFailed."""
+    lun = str(disks_of(spec, array).index(disk) + 1)
+    _run_tgtadm(_directory(places, array), "--op", "delete", "--mode", "logicalunit", "--tid", "1", "--lun", lun)
+
+
 def _directory(places: LabPaths, array: str) -> Path:
     return places.top / "arrays" / array
 

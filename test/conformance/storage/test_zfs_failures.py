@@ -223,3 +223,27 @@ def test_stale_mirror_half_imports_silently_and_the_missing_half_is_detached_by_
         assert host.do(f"zpool list -H -o health {POOL}") == "ONLINE\n"
     finally:
         host.run(f"zpool destroy -f {POOL}; rm -r {DIRECTORY}")
+
+
+# ---- a missing log
+
+
+@illumos
+@row("ZPOOL-LOG-01", "spa.c, spa_check_for_missing_logs; libzfs_pool.c, zpool_import_props")
+def test_a_pool_without_its_log_is_imported_only_with_m(host: Target) -> None:
+    folder = f"{DIRECTORY}-log"
+    host.do(f"mkdir {folder}")
+    try:
+        for name in ("data", "slog"):
+            host.do(f"dd if=/dev/zero of={folder}/{name} bs=1024k seek=79 count=1 2>&1")
+        host.do(f"zpool create {POOL} {folder}/data log {folder}/slog && echo paid > /{POOL}/order")
+        host.do(f"zpool export {POOL} && rm {folder}/slog")
+        assert re.search(rf"\tlogs\s+{folder}/slog +UNAVAIL +cannot open", host.do(f"zpool import -d {folder}"))
+        assert f"{folder}/slog [log]" in host.do(f"! zpool import -d {folder} {POOL} 2>&1")
+        assert host.do(f"zpool import -m -d {folder} {POOL} && cat /{POOL}/order") == "paid\n"
+        status = host.do(f"zpool status {POOL}")
+        dead = re.search(r"\tlogs\s+(\S+) +UNAVAIL", status)
+        assert dead, status
+        host.do(f"zpool remove {POOL} {dead[1]} && zpool export {POOL} && zpool import -d {folder} {POOL}")
+    finally:
+        host.run(f"zpool destroy -f {POOL}; rm -r {folder}")
