@@ -144,7 +144,7 @@ def list_groups(session: Session, groups: Sequence[str]) -> None:
 @click.option(
     "--accept-loss",
     is_flag=True,
-    help="Start one group on the stale half of a mirror, or on an outdated replica. All newer data is lost.",
+    help="Start one group on a stale mirror half or an outdated replica, or without a dead log. Newer data is lost.",
 )
 @click.option(
     "--yes", is_flag=True, expose_value=False, help="Has no effect: --accept-loss is itself the confirmation."
@@ -159,6 +159,8 @@ def online(
 
     If only an outdated (stale) half of a mirrored pool is available, the group does not start. --accept-loss starts it
     once on that half, and detaches the missing half. Add --dry-run to see the stale devices and their age first.
+
+    A pool whose log device is missing does not start either. --accept-loss gives up the writes in that log.
 
     Likewise, a replicated group does not start on a standby that is further behind than its max_loss. --accept-loss
     starts it on the newest copy, or on that of --node. With --dry-run, it only states how much would be lost at most.
@@ -179,16 +181,18 @@ def online(
 
 
 def start_with_loss(session: Session, group: str, node: str, dry_run: bool, timeout: Optional[float]) -> bool:
-    """Start a group on stale devices or an outdated replica. Return False if a normal start loses nothing.
+    """Start a group with a loss of data. Return False if a normal start loses nothing.
 
     Raises Failed, TimedOut.
     """
     before = session.control.status()["groups"].get(group)
     loss = accept_loss_option.accept(session, group, node, dry_run)
-    if not (loss.stale or loss.replica) or before is None:
+    if not (loss.stale or loss.replica or loss.missing_logs) or before is None:
         return False
     session.record_change(not dry_run)
     session.facts.update(group=group, node=loss.node, stale=loss.stale)
+    if loss.missing_logs:
+        session.facts["missing_logs"] = loss.missing_logs
     if loss.replica:
         session.facts["replica"] = loss.replica
     lines = accept_loss_option.describe(group, loss, dry_run)

@@ -7,6 +7,11 @@ from sundog.messages import msg
 MAX_DATASET_LENGTH = 150
 
 
+def set_aside_command(dataset: str) -> str:
+    """Return the command that frees a dataset's name and mount points. A rename alone keeps explicit mount points."""
+    return f"zfs rename {dataset} {dataset}-old && zfs inherit -r mountpoint {dataset}-old"
+
+
 class ReplicatedDataset(Field):
     """The top of a replicated dataset tree. Each node of the group has a pool of its own under the same name."""
 

@@ -468,6 +468,11 @@ class DaemonRun:
             lambda: arbiter.absent or loop.time() >= arbiter.silent_from(),
             execution.active,
         )
+
+        def handle_disk_change() -> None:
+            fencer.test_soon()
+            self.readiness.report()
+
         reservations = ScsiReservations(
             loop,
             self.name,
@@ -477,7 +482,7 @@ class DaemonRun:
             lambda: {*daemon.members(), *self.node.ledger.detached},
             execution.active,
             reset_if_fenced,
-            fencer.test_soon,
+            handle_disk_change,
             daemon.log,
         )
         daemon.attach(

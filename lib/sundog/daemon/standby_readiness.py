@@ -27,6 +27,7 @@ from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.daemon.protection.host_health import HostHealth
 from sundog.daemon.reachability.network_watch import NetworkWatch
+from sundog.daemon.scsi_reservations import ScsiReservations
 from sundog.daemon.strays.local_scan import StrayScanner
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
@@ -49,6 +50,7 @@ class ReadinessContext(Coordinator, Protocol):
     host_health: HostHealth
     identity_problem: str
     network_watch: NetworkWatch
+    reservations: ScsiReservations
     rollout: ConfigRollout
     secrets: SecretReplicator
     strays: StrayScanner
@@ -250,10 +252,10 @@ class Readiness:
     def report(self) -> None:
         """Report to the core which groups this node cannot run.
 
-        The report has the preflight's results. If the host is unhealthy, it also has every group that is not active
-        here.
+        The report has the preflight's results. If the host is unhealthy, or its fence disks would refuse a start, it
+        also has every group that is not active here.
         """
-        host_problem = self.daemon.host_health.unready_reason
+        host_problem = self.daemon.host_health.unready_reason or join("; ", self.daemon.reservations.start_problems())
         active = self.daemon.execution.active()
         shutdown_mark = {}
         if self.handed_over:

@@ -6,6 +6,7 @@ so lags are rounded down to one significant digit.
 
 from typing import Any, Iterable, Iterator, Mapping, Optional
 
+from sundog.config.replica_fields import set_aside_command
 from sundog.core.lead import cluster_stop
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, Ledger
@@ -201,7 +202,7 @@ def _foreign_data_problem(replica: Replica, node: str) -> Problem:
             node=node,
             dataset=replica["dataset"],
         ),
-        msg("rename that dataset on {node} with 'zfs rename'", node=node),
+        msg("rename that dataset on {node} with '{command}'", node=node, command=set_aside_command(replica["dataset"])),
         replica["group"],
     )
 

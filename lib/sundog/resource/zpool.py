@@ -15,7 +15,13 @@ from sundog.config.fields import PoolName
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import RESET, Activity, Condition, Permit, Problem, State, accept
 from sundog.messages import join, msg, msg_in
-from sundog.resource.parts import first_import_after_restore, host_dependencies, pool_mount_check, pool_mounting
+from sundog.resource.parts import (
+    first_import_after_restore,
+    host_dependencies,
+    pool_logs,
+    pool_mount_check,
+    pool_mounting,
+)
 from sundog.solaris.host import Host
 from sundog.solaris.storage import pool_disk_cache, zfs, zpool
 from sundog.system import host_speed
@@ -81,7 +87,8 @@ def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
 def start(host: Host, params: Params, permit: Permit) -> None:
     """Import the pool and verify that its file systems are mounted, which the import's exit status does not show.
 
-    Raises PoolInUse, PoolNotFound, PoolForeign, PoolSuspended, PoolStale, PoolDiverged, PlaceTaken, CommandFailed.
+    Raises PoolInUse, PoolNotFound, PoolForeign, PoolSuspended, PoolStale, PoolDiverged, PoolLogMissing, PlaceTaken,
+    CommandFailed.
     """
     permit = first_import_after_restore.checked_permit(host, params.pool, permit)
     check = make_device_check(host, params, permit.known)
@@ -94,6 +101,13 @@ def start(host: Host, params: Params, permit: Permit) -> None:
         lambda run: zfs.list_configured_shares(run, params.pool),
     ) as prefetched:
         verify_and_mount(prefetched, params, permit)
+    if may_lose_log(params, permit):
+        pool_logs.remove_dead_logs(host.run, params.pool)
+
+
+def may_lose_log(params: Params, permit: Permit) -> bool:
+    """Return whether an operator has given up the pool's missing logs for this start (core/ledger/pool_devices.py)."""
+    return f"without log {identity_key(params)}" in permit.known
 
 
 def list_replicas(params: Params, permit: Permit) -> list[str]:
@@ -146,7 +160,9 @@ def import_from_known_disks(host: Host, params: Params, permit: Permit, guid: st
     check = make_device_check(host, params, permit.known)
     pool_disk_cache.forget_raw_devices(params.pool)
     mounts = not list_replicas(params, permit)
-    if known_disks and (check is None or check.is_complete_in(known_disks)):
+    without_log = may_lose_log(params, permit)
+    # A log is given up only after a search of all disks.
+    if known_disks and not without_log and (check is None or check.is_complete_in(known_disks)):
         try:
             zpool.import_pool(
                 host.run,
@@ -159,7 +175,7 @@ def import_from_known_disks(host: Host, params: Params, permit: Permit, guid: st
             )
             pool_disk_cache.mark_imported(guid)
             return
-        except zpool.PoolNotFound:
+        except (zpool.PoolNotFound, zpool.PoolLogMissing):
             pass
         except CommandFailed as failed:
             if failed.done.timed_out:
@@ -167,10 +183,18 @@ def import_from_known_disks(host: Host, params: Params, permit: Permit, guid: st
     try:
         if check is None:
             zpool.import_pool(
-                host.run, params.pool, force=permit.force, timeout_s=IMPORT_TIMEOUT_S, guid=guid, mounts=mounts
+                host.run,
+                params.pool,
+                force=permit.force,
+                timeout_s=IMPORT_TIMEOUT_S,
+                guid=guid,
+                mounts=mounts,
+                without_log=without_log,
             )
         else:
-            check.import_pool(permit.force, IMPORT_TIMEOUT_S, mounts)
+            check.import_pool(permit.force, IMPORT_TIMEOUT_S, mounts, without_log)
+    except zpool.PoolLogMissing as missing:
+        raise pool_logs.consent_error(params.pool, missing.devices) from None
     except zpool.PoolNotFound:
         other = (
             next((entry for entry in zpool.list_importable(host.run) if entry.name == params.pool), None)
@@ -549,6 +573,9 @@ def listing_problems(params: Params, listed: Sequence[zpool.ImportablePool], gui
                 msg("update this host; 'zpool import' lists the missing features"),
             )
         ]
+    if matches[0].missing_logs:
+        missing = pool_logs.consent_error(params.pool, matches[0].missing_logs)
+        return [Problem(missing.what, missing.remedy)]
     if matches[0].state not in WORKING and not matches[0].is_imported_elsewhere:
         return [
             Problem(
@@ -566,8 +593,11 @@ def listing_problems(params: Params, listed: Sequence[zpool.ImportablePool], gui
 
 def mountpoint_problems(host: Host, params: Params, guid: str) -> list[Problem]:
     """Check that the mount points that the pool last had on this host are free."""
-    problems = []
-    for mountpoint in pool_disk_cache.recorded_mounts(guid):
+    mountpoints = pool_disk_cache.recorded_mounts(guid)
+    problems = pool_mounting.find_mount_conflicts(host.run, params.pool, mountpoints)
+    if problems:
+        return problems
+    for mountpoint in mountpoints:
         try:
             pool_mounting.refuse_occupied(host.run, params.pool, mountpoint)
         except pool_mounting.MountpointNotEmpty as error:

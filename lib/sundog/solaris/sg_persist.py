@@ -28,6 +28,9 @@ _UNIT_ATTENTION = 6
 _INVALID_OPCODE = 9
 _FILE_ERROR = 15
 _CONFLICT = 24
+#: The statuses of a failing disk or path: not ready (2), medium or hardware error (3, 18), aborted (11, 29),
+#: busy (26, 27), timeout (33), and other errors of the disk or the transport (98, 99).
+_DISK_FAULTS = (2, 3, 11, 18, 26, 27, 29, 33, 98, 99)
 #: An error of the host is reported as 50 plus its errno. Older versions report 15.
 _ERRNO = range(51, 97)
 #: illumos returns EACCES if a reservation command meets a conflict (sd.c).
@@ -55,7 +58,7 @@ class ReservationConflict(ReservationFailed):
 
 
 class DiskNotResponding(ReservationFailed):
-    """The disk cannot be opened, or does not respond in time."""
+    """The disk cannot be opened, does not respond in time, is failing, or was deleted from its array."""
 
 
 class Reservation(NamedTuple):
@@ -155,6 +158,14 @@ class ScsiDisk:
         if result.rc == _CONFLICT or result.rc == _CONFLICT_ON_ILLUMOS and opened:
             return ReservationConflict(
                 msg("disk {path} refuses the command: reservation conflict", path=self.path), remedy, last_line
+            )
+        # Every disk that knows the opcode can read keys, so this refusal comes from an array that lacks the LUN.
+        is_deleted = result.rc == _ILLEGAL_REQUEST and "--read-keys" in result.argv
+        if is_deleted or result.rc in _DISK_FAULTS:
+            return DiskNotResponding(
+                msg("disk {path} has failed, or is no longer on its array", path=self.path),
+                msg("reconnect or replace it; see 'iostat -En'"),
+                last_line,
             )
         if result.rc in (_ILLEGAL_REQUEST, _INVALID_OPCODE):
             return ReservationsNotSupported(

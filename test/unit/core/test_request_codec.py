@@ -38,6 +38,10 @@ WIRE = [
         b'j["Ask",["n1:1","accept-loss","web","n2","3",[],"old",{"pool tank":["a","b"]}]]',
     ),
     (
+        requests.AcceptDataLoss("web", "n2", 3, {}, without_logs=("pool tank",)),
+        b'j["Ask",["n1:1","accept-loss","web","n2","3",[],"old",{"logs":["pool tank"]}]]',
+    ),
+    (
         requests.AcceptDataLoss("web", "n2", 3, {}, replica=True),
         b'j["Ask",["n1:1","accept-replica-loss","web","n2","3",[],"old"]]',
     ),

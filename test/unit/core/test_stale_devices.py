@@ -208,3 +208,16 @@ def test_accepted_loss_is_bound_to_its_epoch_and_node_and_ends_when_the_group_is
         tags([A]), 0, tags([B])
     )
     assert ledger.with_group(group.name, replace(entry, wanted="offline")).groups[group.name].devices == ENTRY.devices
+
+
+def test_consent_to_a_missing_log_needs_format_5_and_leaves_no_record():
+    group = next(iter(large_cluster.cluster().groups.values()))
+    ledger = Ledger(groups={group.name: replace(ENTRY, state="offline", devices={})}, format=5)
+    ask = AcceptDataLoss(group.name, "n2", 3, {}, without_logs=("pool tank",))
+    nodes = NodeConditions(not_ready={"n2": {group.name: "no log"}})
+    assert not data_loss_consent.accept_data_loss(ask, replace(ledger, format=4), group, nodes).ok
+    entry = data_loss_consent.accept_data_loss(ask, ledger, group, nodes).ledger.groups[group.name]
+    assert pool_devices.to_identities(entry.devices) == {"without log pool tank": "yes"}
+    starting = ledger.with_group(group.name, replace(entry, state="starting"))
+    for state in ("online", "offline"):
+        assert starting.with_group(group.name, replace(entry, state=state)).groups[group.name].devices == {}

@@ -11,6 +11,8 @@ from sundog.config.sections.scsi_fencing import Scsi, reservation_key
 from sundog.daemon import scsi_reservations
 from sundog.daemon.scsi_reservations import ScsiReservations
 from sundog.errors import NotPermitted
+from sundog.fence.parts.device import FenceFailed
+from sundog.fence.scsi import ScsiDevice
 from sundog.solaris import sg_persist
 from unit.fence.fake_disk_array import FakeDiskArray
 from virtual.process import Process, run_in_virtual_time
@@ -251,6 +253,30 @@ def test_unreachable_disk_blocks_no_start_but_foreign_key_does() -> None:
         with pytest.raises(NotPermitted, match="0xabc, which does not belong to this cluster"):
             await ensure_registered(one, "db")
         assert "0xabc" in "".join(one.start_problems()), "the node's health report has it"
+
+    run(scenario)
+
+
+@pytest.mark.parametrize("status", [2, 3, 5, 11, 99], ids=["not-ready", "hardware", "deleted", "aborted", "transport"])
+def test_dead_disk_blocks_no_start_and_proves_no_fencing(status: int) -> None:
+    async def scenario() -> None:
+        one = await start_web(world)
+        assert one.start_problems() == [] and "n1" in world.array.disks[A]
+
+    world = World()
+    world.array.broken = {B: status}
+    run(scenario)
+    del world.array.disks[A]["n2"]
+    with pytest.raises(FenceFailed, match=B):
+        ScsiDevice(world.cluster.fence["n2"][0], "n2", "n1", world.array.run_on("n1")).status(30)
+
+
+def test_disk_without_reservations_blocks_starts() -> None:
+    async def scenario() -> None:
+        world = World()
+        world.array.broken = {B: 9}
+        with pytest.raises(NotPermitted, match="does not support"):
+            await start_web(world)
 
     run(scenario)
 

@@ -22,6 +22,7 @@ class FakeDiskArray:
         self.held: dict[str, Any] = {}
         self.types: dict[str, str] = {}
         self.silent: list[str] = []  # disks that cannot be opened
+        self.broken: dict[str, int] = {}  # disk -> the exit status of every command
         self.attentions = 0  # the number of unit attentions that precede the next result
         self.knows_abort = True
         self.lasting = False
@@ -43,6 +44,8 @@ class FakeDiskArray:
         options = dict(word.partition("=")[::2] for word in words[:-1])
         if path in self.silent or path not in self.disks:
             return NO_DEVICE, "", f"sg_persist: error opening file {path} (rw): No such device or address\n"
+        if path in self.broken:
+            return self.broken[path], "", "sg_persist failed\n"
         if self.attentions:
             self.attentions -= 1
             return ATTENTION, "", "PR in (Read keys): Unit attention\n"

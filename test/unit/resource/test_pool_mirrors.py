@@ -218,3 +218,28 @@ def test_a_detached_device_is_no_part_of_the_pool(disks):
     """`zpool detach` leaves a label with transaction group 0 (vdev_label_init), which `zpool import` ignores."""
     write_label(disks / "c0t2d0s0", B, (A, B), txg=0)
     assert label_reader.read_device(str(disks / "c0t2d0s0")) is None
+
+
+def listing(section, *rows):
+    config = "".join(f"\t  {row}\n" for row in rows)
+    head = f"   pool: tank\n     id: {POOL_GUID}\n  state: DEGRADED\n config:\n\n\ttank  DEGRADED\n\t  c0t1d0  ONLINE\n"
+    return command.parse_pools(f"{head}\t{section}\t\n{config}")
+
+
+@pytest.mark.parametrize(
+    ("section", "rows", "missing"),
+    [
+        ("logs", ["c0t3d0  UNAVAIL  cannot open", "c0t4d0  ONLINE"], ("c0t3d0",)),
+        ("logs", ["c0t3d0  FAULTED  corrupted data"], ("c0t3d0",)),
+        ("logs", ["mirror-1  UNAVAIL", "  c0t3d0  UNAVAIL", "  c0t4d0  UNAVAIL"], ("c0t3d0", "c0t4d0")),
+        ("logs", ["mirror-1  DEGRADED", "  c0t3d0  UNAVAIL", "  c0t4d0  ONLINE"], ()),
+        ("logs", ["c0t3d0  OFFLINE"], ()),
+        ("special", ["mirror-1  DEGRADED", "  c0t3d0  UNAVAIL", "  c0t4d0  ONLINE"], ()),
+        ("cache", ["c0t3d0"], ()),
+    ],
+)
+def test_only_a_log_without_any_device_needs_consent(disks, section, rows, missing):
+    (pool,) = listing(section, *rows)
+    assert pool.missing_logs == missing and "c0t3d0" not in pool.working_disks
+    problems = zpool.listing_problems(POOL, [pool], str(POOL_GUID))
+    assert ["--accept-loss" in problem.remedy for problem in problems] == ([True] if missing else [])

@@ -174,6 +174,27 @@ def test_a_pool_with_other_data_stays_in_the_cache_file_and_is_reported():
     assert "zpool set cachefile=none tank" in problem.remedy and "tank/home" in problem.remedy
 
 
+@pytest.mark.parametrize(
+    ("other", "is_ready"),
+    [
+        ("tank/shop-old no on off /shop", False),
+        ("tank/shop-old yes on off /shop", False),
+        ("tank/shop-old no on off /shop/logs", False),
+        ("tank/shop-old no on off /shop-old", True),
+        ("tank/shop-old no noauto off /shop", True),
+        ("tank/shop-old yes on on /shop", True),
+        ("tank/shop.sundog/kept no on off /shop", True),
+    ],
+)
+def test_a_standby_is_not_ready_while_another_dataset_would_take_a_mount_point(other, is_ready):
+    listing = "zfs list -H -r -t filesystem -o name,mounted,canmount,zoned,mountpoint"
+    own = "tank/shop\tno\ton\toff\t/shop\n"
+    everything = own + other.replace(" ", "\t")
+    here, _ = scripted({f"{listing} tank/shop": (0, own, ""), f"{listing} tank": (0, everything, "")})
+    remedies = [problem.remedy for problem in zfs_replica.preflight(here, SHOP)]
+    assert remedies == ([] if is_ready else ["zfs set mountpoint=none tank/shop-old"])
+
+
 def test_preflight_reports_files_in_the_mount_point(tmp_path):
     (tmp_path / "shop").mkdir()
     (tmp_path / "shop/old").write_text("")

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from datetime import datetime
-from typing import TYPE_CHECKING, NamedTuple, Optional
+from typing import TYPE_CHECKING, Mapping, NamedTuple, Optional
 
 from sundog import runtime
 from sundog.cli.parts.command_context import Session
@@ -21,11 +21,12 @@ REPLY_TIMEOUT_S = 180.0
 
 
 class DataLoss(NamedTuple):
-    """The pools of which `node` sees only stale devices, and its outdated replica. Both are empty without a loss."""
+    """The stale devices, the outdated replica and the missing logs of `node`. All are empty without a loss."""
 
     node: str
     stale: list[StaleDevices]
     replica: Optional[ReplicaLoss] = None
+    missing_logs: Mapping[str, list[str]] = {}
 
 
 def accept(session: Session, group: str, node: str, dry_run: bool) -> DataLoss:
@@ -33,7 +34,7 @@ def accept(session: Session, group: str, node: str, dry_run: bool) -> DataLoss:
     answer = Control(session.path, REPLY_TIMEOUT_S, message_ids=True).ask(
         op="accept-loss", group=group, node=node, dry_run=dry_run, by=current_user_label()
     )
-    return DataLoss(answer["node"] or "", answer["stale"], answer.get("replica"))
+    return DataLoss(answer["node"] or "", answer["stale"], answer.get("replica"), answer.get("missing_logs", {}))
 
 
 def describe(group: str, loss: DataLoss, dry_run: bool) -> list[str]:
@@ -43,12 +44,20 @@ def describe(group: str, loss: DataLoss, dry_run: bool) -> list[str]:
             "({age} ago); newer data would be given up"
         )
         on_copy = msg("{group} would start on {node} with its copy of {replica}")
+        on_log = msg(
+            "{group} would start on {node} without log device {devices} of pool {pool}; writes that are only in "
+            "the log would be given up"
+        )
     else:
         on_pool = msg(
             "{group} starts on {node} with pool {pool} on stale {devices}, last written {time} "
             "({age} ago); newer data is given up"
         )
         on_copy = msg("{group} starts on {node} with its copy of {replica}")
+        on_log = msg(
+            "{group} starts on {node} without log device {devices} of pool {pool}; writes that are only in "
+            "the log are given up"
+        )
     lines = [
         on_pool.format(
             group=group,
@@ -60,6 +69,8 @@ def describe(group: str, loss: DataLoss, dry_run: bool) -> list[str]:
         )
         for pool in loss.stale
     ]
+    for name, devices in loss.missing_logs.items():
+        lines.append(on_log.format(group=group, node=loss.node, pool=name, devices=", ".join(devices)))
     if loss.replica is not None:
         lines.append(on_copy.format(group=group, node=loss.node, replica=_describe_replica(loss.replica)))
         if loss.replica["source"]:

@@ -308,6 +308,7 @@ class AcceptLossReply(Reply):
 
     node: Annotated[Optional[str], "The node on which the group starts; null if there is no loss to accept."]
     stale: Annotated[
-        list[StaleDevices], "The devices on which it starts. If empty, and without `replica`, nothing was changed."
+        list[StaleDevices], "The devices on which it starts. Without these or another loss, nothing was changed."
     ]
     replica: NotRequired[Annotated[ReplicaLoss, "Only if it starts on a replica that is not in step: the loss."]]
+    missing_logs: NotRequired[Annotated[dict[str, list[str]], "Only if logs are given up: their devices, by pool."]]

@@ -84,7 +84,8 @@ class StaleDevicesReply(Reply):
     """The stale devices that this node sees, for `accept-loss`."""
 
     stale: Annotated[list[TaggedStaleDevices], "The devices by pool."]
-    usable: Annotated[bool, "True if this node sees devices of every recorded pool."]
+    usable: Annotated[bool, "True if this node sees devices of every pool."]
+    missing_logs: NotRequired[Annotated[dict[str, list[str]], "By pool, the devices of the logs that this node lacks."]]
 
 
 class HealthExchangeReply(Reply):

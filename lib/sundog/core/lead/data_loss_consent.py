@@ -1,4 +1,4 @@
-"""Records an operator's consent to start a group on stale devices, with loss of data (rule 15).
+"""Records an operator's consent to start a group on stale devices or without a log, with loss of data (rule 15).
 
 The consent names the devices and is valid for one start. `Ledger.with_groups` removes it when that start ends, whatever
 the result, or when the group is taken offline.
@@ -11,7 +11,9 @@ from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.lead.operator_requests import RequestOutcome
+from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, Ledger
+from sundog.core.ledger.pool_devices import PoolDevices
 from sundog.core.messages.requests import AcceptDataLoss
 from sundog.core.placement import group_placement, manual_standbys
 from sundog.core.recovery import failure_records
@@ -37,9 +39,19 @@ def accept_data_loss(
             ),
             msg("see 'sundog explain {group}', and repeat the command if necessary", group=request.group),
         )
+    if request.without_logs and ledger.format < formats.FIFTH:
+        return RequestOutcome(
+            ledger,
+            False,
+            msg("a missing log can be given up only when every node runs version 0.4.0 or later"),
+            msg("import the pool by hand with 'zpool import -m', remove its log, and export it"),
+        )
+    pools = {**dict.fromkeys(request.without_logs, PoolDevices(())), **entry.devices}
     records = {
-        resource: replace(record, accepted=request.device_tags.get(resource, ()))
-        for resource, record in entry.devices.items()
+        resource: replace(
+            record, accepted=request.device_tags.get(resource, ()), without_log=resource in request.without_logs
+        )
+        for resource, record in pools.items()
     }
     wanted = replace(
         failure_records.clear_failures(entry, request.node), devices=records, wanted=ONLINE, target=request.node
@@ -65,13 +77,13 @@ def accept_data_loss(
 def without_preflight(nodes: group_placement.NodeConditions, ledger: Ledger) -> group_placement.NodeConditions:
     """Return `nodes` without the preflight failure of the node where a loss was accepted.
 
-    That preflight has failed because of the same stale devices. The start itself finds any other problem, so no consent
+    That preflight has failed because of the same devices. The start itself finds any other problem, so no consent
     is left over for a later situation.
     """
     accepted = {
         (entry.target, name)
         for name, entry in ledger.groups.items()
-        if entry.target and any(record.accepted for record in entry.devices.values())
+        if entry.target and any(record.accepted or record.without_log for record in entry.devices.values())
     }
     if not accepted:
         return nodes

@@ -17,6 +17,9 @@ class PoolDevices:
     stale_since: int = field(default=0, metadata=formats.IN_THIRD)
     # The devices that an operator has accepted in place of `current`, for the group's next start only.
     accepted: Tags = field(default=(), metadata=formats.IN_THIRD)
+    # An operator has given up the pool's missing logs, for the next start only. A pool without redundancy has a record
+    # only during that time, with no `current`.
+    without_log: bool = field(default=False, metadata=formats.IN_FIFTH)
 
     @property
     def count(self) -> int:
@@ -24,16 +27,17 @@ class PoolDevices:
 
 
 def without_accepted(records: Mapping[str, PoolDevices]) -> dict[str, PoolDevices]:
-    """Return the records without the stale devices that an operator has accepted."""
-    return {pool: replace(record, accepted=()) for pool, record in records.items()}
+    """Return the records without the losses that an operator has accepted."""
+    return {pool: replace(record, accepted=(), without_log=False) for pool, record in records.items() if record.current}
 
 
 def to_identities(records: Mapping[str, PoolDevices]) -> dict[str, str]:
     """Encode the records as entries of a permit's `identities`, which start methods and preflight checks receive."""
-    identities = {f"current {pool}": ",".join(record.current) for pool, record in records.items()}
+    identities = {f"current {pool}": ",".join(record.current) for pool, record in records.items() if record.current}
     identities.update(
         {f"accepted {pool}": ",".join(record.accepted) for pool, record in records.items() if record.accepted}
     )
+    identities.update({f"without log {pool}": "yes" for pool, record in records.items() if record.without_log})
     return identities
 
 
@@ -41,4 +45,6 @@ def from_identities(identities: Mapping[str, str], pool: str) -> PoolDevices:
     """Decode the record of one pool from the result of `to_identities`. `current` is empty if the pool has no
     record.
     """
-    return PoolDevices(current_tags(identities, pool), 0, accepted_tags(identities, pool))
+    return PoolDevices(
+        current_tags(identities, pool), 0, accepted_tags(identities, pool), f"without log {pool}" in identities
+    )

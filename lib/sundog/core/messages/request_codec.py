@@ -194,7 +194,7 @@ _ENCODERS: Mapping[type, Callable[[Any], Ask]] = {
         request.group,
         request.node,
         str(request.epoch),
-        extends=request.device_tags,
+        extends={**request.device_tags, "logs": request.without_logs} if request.without_logs else request.device_tags,
     ),
     requests.PauseReplica: lambda request: Ask(
         "", "replica-pause" if request.paused else "replica-resume", request.group
@@ -281,7 +281,13 @@ _DECODERS: Mapping[str, Callable[[Ask], LeaderRequest]] = {
     "restart": lambda ask: requests.RestartGroup(ask.group),
     "clear": lambda ask: requests.ClearFailures(ask.group, ask.node),
     "accept": lambda ask: requests.AcceptIdentity(ask.group),
-    "accept-loss": lambda ask: requests.AcceptDataLoss(ask.group, ask.node, _decode_number(ask.digest), ask.extends),
+    "accept-loss": lambda ask: requests.AcceptDataLoss(
+        ask.group,
+        ask.node,
+        _decode_number(ask.digest),
+        {pool: tags for pool, tags in ask.extends.items() if pool != "logs"},
+        without_logs=ask.extends.get("logs", ()),
+    ),
     "accept-replica-loss": lambda ask: requests.AcceptDataLoss(
         ask.group, ask.node, _decode_number(ask.digest), ask.extends, replica=True
     ),

@@ -76,13 +76,14 @@ class AcceptIdentity:
 
 @dataclass(frozen=True)
 class AcceptDataLoss:
-    """Start a group once on stale devices, or on a replica that may lack more than `max_loss`."""
+    """Start a group once on stale devices, without a pool's log, or on a replica that may lack more than `max_loss`."""
 
     group: str
     node: str  # the node that sees the devices
     epoch: int  # the group's epoch at which they were found stale
     device_tags: Mapping[str, tuple[str, ...]]  # "pool NAME" -> the tags of the accepted devices
     replica: bool = False  # the consent covers the node's copy of the replicated dataset
+    without_logs: tuple[str, ...] = ()  # each "pool NAME" whose missing logs are given up
 
 
 @dataclass(frozen=True)

@@ -9,6 +9,7 @@ from dataclasses import replace
 from typing import Container, Iterable, Optional, Sequence
 
 from sundog.config.model import Group
+from sundog.config.replica_fields import set_aside_command
 from sundog.core.cause import codes
 from sundog.core.cause.utc_times import format_utc
 from sundog.core.ledger.ledger import OFFLINE, GroupEntry
@@ -302,7 +303,11 @@ def _describe_unknown_source(group: Group, entry: GroupEntry, record: ReplicaRec
                 dataset=record.dataset,
             )
             + "; "
-            + msg("run 'zfs rename' on all but one of them; or {remedy}", remedy=_consent_remedy(group.name, node))
+            + msg(
+                "run '{command}' on all but one of them; or {remedy}",
+                command=set_aside_command(record.dataset),
+                remedy=_consent_remedy(group.name, node),
+            )
         )
     newest = find_source(group, entry, copies)
     if newest is not None:

@@ -15,6 +15,7 @@ from sundog.daemon.config_changes.impact import owner
 from sundog.daemon.config_changes.node_checks import NodeCheckContext, dry_start
 from sundog.daemon.fencing import Fencer
 from sundog.daemon.protection.host_health import HostHealth
+from sundog.daemon.scsi_reservations import ScsiReservations
 from sundog.daemon.strays.local_scan import StrayScanner
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
@@ -37,6 +38,7 @@ class PreflightContext(NodeCheckContext, Protocol):
     host_health: HostHealth
     identity_problem: str
     secrets: SecretReplicator
+    reservations: ScsiReservations
     strays: StrayScanner
 
 
@@ -64,6 +66,7 @@ async def run_local_preflight(daemon: PreflightContext, names: Sequence[str]) ->
         daemon.host_health.unready_reason,
         daemon.identity_problem,
         *daemon.secrets.problems(),
+        *daemon.reservations.start_problems(),
         "" if daemon.rollout.version is not None else msg("this node does not have the active configuration"),
     ]
 

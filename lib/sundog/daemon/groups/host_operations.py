@@ -372,7 +372,7 @@ def _find_unfenced_disks(
             )
         return problems
     for group, one, pool in pools:
-        disks = scsi_fencing.unfenced_disks(cluster, node, listed[pool].disks if pool in listed else ())
+        disks = scsi_fencing.unfenced_disks(cluster, node, listed[pool].working_disks if pool in listed else ())
         if disks:
             problems[group].append(
                 (

@@ -20,9 +20,13 @@ from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.resource.parts import pool_labels, pool_stale_check
 from sundog.resource.parts.preflight import cache_commands
-from sundog.system.run import Run
+from sundog.solaris.storage import zpool
+from sundog.system.run import CommandFailed, Run
 
 _SETTLE_TIMEOUT_S = 10.0
+#: An automatic retry of the group voids the check of its devices, which is repeated when that start has failed.
+_ATTEMPTS = 3
+_RETRY_TIMEOUT_S = 30.0
 _POLL_S = 0.05
 
 StalePoolInfo = dict[str, Any]
@@ -34,19 +38,20 @@ async def find_stale_devices(call: ClientCall, group: str) -> Answer:
     entry = _ledger_entry(daemon, group)
     run = daemon.pools.run
     survey = {} if run is None else await in_thread(daemon.loop, partial(_survey_pools, cache_commands(run), entry))
-    return {"ok": True, "stale": [], "usable": False, **survey}
+    return {"ok": True, "stale": [], "missing_logs": {}, "usable": False, **survey}
 
 
 def _survey_pools(run: Run, entry: GroupEntry) -> Answer:
-    """Return the stale pools of a group.
+    """Return the stale pools and the missing logs of a group.
 
-    `usable` says whether this host sees devices of every recorded pool, stale or not.
+    `usable` says whether this host sees devices of every pool, stale or not.
     """
     verdicts = {
         identity_key: pool_stale_check.StaleDeviceCheck(
             run, identity_key.removeprefix("pool "), pool_device_records.identities_with_devices(entry)
         ).assess_all_devices()
-        for identity_key in entry.devices
+        for identity_key, record in entry.devices.items()
+        if record.current
     }
     stale = [
         {
@@ -58,7 +63,37 @@ def _survey_pools(run: Run, entry: GroupEntry) -> Answer:
         for identity_key, verdict in verdicts.items()
         if verdict.stale
     ]
-    return {"stale": stale, "usable": all(verdict.usable for verdict in verdicts.values())}
+    listed = _find_importable(run, entry)
+    is_unrecorded_visible = all(key in listed or key in verdicts for key in _list_pools(entry))
+    missing_logs = {
+        key.removeprefix("pool "): list(pool.missing_logs) for key, pool in listed.items() if pool.missing_logs
+    }
+    return {
+        "stale": stale,
+        "missing_logs": missing_logs,
+        "usable": is_unrecorded_visible and all(verdict.usable for verdict in verdicts.values()),
+    }
+
+
+def _list_pools(entry: GroupEntry) -> list[str]:
+    return [key for key in entry.exclusive_resources if key.startswith("pool ")]
+
+
+def _find_importable(run: Run, entry: GroupEntry) -> dict[str, zpool.ImportablePool]:
+    """Return the group's pools that `zpool import` lists, by their identity keys. Raises CommandFailed."""
+    try:
+        listed = zpool.list_importable(run)
+    except CommandFailed as failed:
+        # With multihost=on a listing may time out, which must not prevent the consent to stale devices.
+        if failed.done.timed_out:
+            return {}
+        raise
+    return {
+        key: pool
+        for key in _list_pools(entry)
+        for pool in listed
+        if (pool.guid == entry.identities[key] if key in entry.identities else key == f"pool {pool.name}")
+    }
 
 
 async def accept_loss(call: ClientCall, group: str, node: str, dry_run: bool, by: str) -> Answer:
@@ -71,8 +106,25 @@ async def accept_loss(call: ClientCall, group: str, node: str, dry_run: bool, by
         )
     if not dry_run:
         call.log_request(by, describe_request("accept-loss", group, node), group)
-    await _wait_until(daemon, lambda: _ledger_entry(daemon, group).state in (OFFLINE, ONLINE))
-    entry = _ledger_entry(daemon, group)
+    attempts_left = _ATTEMPTS
+    while True:
+        await polling.wait_until_async(
+            lambda: _ledger_entry(daemon, group).state in (OFFLINE, ONLINE), _RETRY_TIMEOUT_S, _POLL_S
+        )
+        entry = _ledger_entry(daemon, group)
+        attempts_left -= 1
+        try:
+            return await _accept_in_epoch(call, group, entry, node, dry_run, by)
+        except SundogError:
+            if not attempts_left or _ledger_entry(daemon, group).epoch == entry.epoch:
+                raise
+
+
+async def _accept_in_epoch(
+    call: ClientCall, group: str, entry: GroupEntry, node: str, dry_run: bool, by: str
+) -> Answer:
+    """Find the loss, and record the consent. The leader refuses it if the group has been started since `entry`."""
+    daemon = call.daemon
     can_fail_over = entry.is_unhealthy and entry.replica is not None and node != entry.owner
     if entry.state != OFFLINE and not can_fail_over:
         return {"ok": True, "node": None, "stale": []}
@@ -80,14 +132,35 @@ async def accept_loss(call: ClientCall, group: str, node: str, dry_run: bool, by
         daemon.replication, _require_group(daemon, group), entry, node
     )
     stale: list[StalePoolInfo] = []
+    logs: dict[str, list[str]] = {}
     chosen = ""
-    if entry.devices and entry.state == OFFLINE:
+    may_lack_log = replica_loss is None and bool(_list_pools(entry))
+    if (entry.devices or may_lack_log) and entry.state == OFFLINE:
         automatic = tuple(manual_standbys.automatic_nodes(_require_group(daemon, group), entry))
-        chosen, stale = _choose_least_loss(await _ask_nodes(call, group, (node,) if node else automatic))
+        replies = await _ask_nodes(call, group, (node,) if node else automatic)
+        chosen, stale = _choose_least_loss(replies)
+        if chosen and may_lack_log:
+            logs = replies[chosen].get("missing_logs", {})
     node = chosen if replica_loss is None else node
-    if (stale or replica_loss) and not dry_run:
+    if (stale or logs or replica_loss) and not dry_run:
         tags = {f"pool {pool['pool']}": tuple(pool["tags"]) for pool in stale}
-        await daemon.request(AcceptDataLoss(group, node, entry.epoch, tags, replica=replica_loss is not None))
+        without_logs = tuple(f"pool {name}" for name in logs)
+        await daemon.request(AcceptDataLoss(group, node, entry.epoch, tags, replica_loss is not None, without_logs))
+        for name, devices in logs.items():
+            daemon.log(
+                "LOSS-ACCEPTED",
+                "warning",
+                msg(
+                    "{user} accepts the loss of data: group {group} starts on {node} without log device {devices} "
+                    "of pool {pool}",
+                    user=one_line(by) or msg("a program"),
+                    group=group,
+                    node=node,
+                    pool=name,
+                    devices=", ".join(devices),
+                ),
+                group,
+            )
         if replica_loss is not None:
             daemon.log(
                 "LOSS-ACCEPTED",
@@ -122,6 +195,7 @@ async def accept_loss(call: ClientCall, group: str, node: str, dry_run: bool, by
         "ok": True,
         "node": node or None,
         "stale": [{key: value for key, value in pool.items() if key != "tags"} for pool in stale],
+        **({"missing_logs": logs} if logs else {}),
         **({} if replica_loss is None else {"replica": replica_loss}),
     }
 
@@ -135,7 +209,7 @@ async def _ask_nodes(call: ClientCall, group: str, nodes: tuple[str, ...]) -> di
     replies = await daemon.peers.ask_all(
         {"op": "stale-devices", "group": group},
         [node for node in daemon.peers.up() if node in nodes],
-        pool_labels.ALL_DISKS_TIMEOUT_S + _SETTLE_TIMEOUT_S,
+        pool_labels.ALL_DISKS_TIMEOUT_S + zpool.QUERY_TIMEOUT_S + _SETTLE_TIMEOUT_S,
     )
     if daemon.name in nodes:
         replies[daemon.name] = await find_stale_devices(call, group)
@@ -153,14 +227,20 @@ async def _ask_nodes(call: ClientCall, group: str, nodes: tuple[str, ...]) -> di
 
 
 def _choose_least_loss(replies: Mapping[str, Answer]) -> tuple[str, list[StalePoolInfo]]:
-    """Return the node with the newest stale devices, and its stale pools.
+    """Return the node with the newest devices and the fewest missing logs, and its stale pools.
 
-    Return no node if any node sees current devices.
+    Return no node if any node sees current devices and every log.
     """
-    usable = {node: reply["stale"] for node, reply in replies.items() if reply["usable"]}
-    if not usable or not all(usable.values()):
+    usable = {node: reply for node, reply in replies.items() if reply["usable"]}
+    if not usable or not all(reply["stale"] or reply.get("missing_logs") for reply in usable.values()):
         return "", []
-    return max(usable.items(), key=lambda item: min(pool["last_written"] for pool in item[1]))
+
+    def rank(node: str) -> tuple[bool, str, int]:
+        written = [pool["last_written"] for pool in usable[node]["stale"]]
+        return not written, min(written, default=""), -sum(map(len, usable[node].get("missing_logs", {}).values()))
+
+    best = max(usable, key=rank)
+    return best, usable[best]["stale"]
 
 
 def _require_group(daemon: Daemon, name: str) -> Group:

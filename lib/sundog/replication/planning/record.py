@@ -112,7 +112,8 @@ def read_record(view: PoolView) -> Optional[CompletionRecord]:
                 error=error,
             ),
             msg(
-                "if another node has the data, rename {root} and {store} here to get a full copy",
+                "if another node has the data, rename {root} and {store} here to get a full copy, "
+                "and run 'zfs inherit -r mountpoint' on both new names",
                 root=view.live.root,
                 store=view.store.root,
             ),

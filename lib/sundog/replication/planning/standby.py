@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Collection
 
+from sundog.config.replica_fields import set_aside_command
 from sundog.messages import msg
 from sundog.replication.model import (
     DestroySnapshots,
@@ -45,7 +46,7 @@ def plan_round(view: PoolView, manifest: Manifest, modified: Collection[str] = (
             raise PlanRefused(
                 RefusalCode.FOREIGN_DATA,
                 msg("{root} already exists on the standby, and is not a copy that Sundog has made", root=root),
-                msg("move it away there with 'zfs rename {root} {root}-old'", root=root),
+                msg("move it away there with '{command}'", command=set_aside_command(root)),
             )
         return Plan(tuple(write_record(view, CompletionRecord())))
     inventory = PoolInventory(view)
@@ -114,7 +115,7 @@ def _demote(inventory: PoolInventory, start: Round, manifest: Manifest) -> list[
     view = inventory.view
     if not view.live.datasets:
         return write_record(view, CompletionRecord())
-    require_anchor(view, msg("move it away there with 'zfs rename {root} {root}-old'", root=inventory.root))
+    require_anchor(view, msg("move it away there with '{command}'", command=set_aside_command(inventory.root)))
     mounted = [each.name for each in reversed(inventory.subtree(inventory.root)) if each.is_mounted]
     if mounted:
         return [UnmountDataset(name) for name in mounted]

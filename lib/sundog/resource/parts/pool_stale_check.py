@@ -123,7 +123,7 @@ class StaleDeviceCheck:
             )
         return DeviceSelection(assessment.usable, len(assessment.usable) < len(labels), bool(assessment.stale))
 
-    def import_pool(self, force: bool, timeout_s: float, mounts: bool = True) -> None:
+    def import_pool(self, force: bool, timeout_s: float, mounts: bool = True, without_log: bool = False) -> None:
         """Import from the selected devices. Raises OSError, and the errors of `select` and `zpool.import_pool`."""
         selection = self.select_devices(with_age=True)
         if self._guid and not selection.labels:
@@ -138,6 +138,7 @@ class StaleDeviceCheck:
             guid=self._guid,
             folder=directory,
             mounts=mounts,
+            without_log=without_log,
         )
         if directory:
             pool_disk_cache.mark_imported(selection.labels[0].pool_guid)

@@ -70,8 +70,12 @@ def pool_problems(host: Host, dataset: ReplicatedDataset) -> Iterator[Problem]:
     pool = dataset.pool
     health = zpool.read_effective_health(host.run, pool)
     if health is None:
+        listed = zpool.importable_by_name(host.run).get(pool)
+        if listed is not None and listed.missing_logs:
+            missing = zpool.PoolLogMissing(pool, listed.missing_logs)
+            yield Problem(missing.what, missing.remedy)
         # The replication service may have imported the pool between the two listings.
-        if pool not in zpool.importable_by_name(host.run) and not zfs.has_dataset(host.run, pool):
+        if listed is None and not zfs.has_dataset(host.run, pool):
             yield Problem(
                 msg("this host has no pool {pool} for its copy of {dataset}", pool=pool, dataset=dataset),
                 msg("create one on its local disks: zpool create {pool} DISK", pool=pool),
@@ -128,9 +132,15 @@ def damage_problems(run: Run, dataset: str) -> Iterator[Problem]:
 
 def mountpoint_problems(host: Host, dataset: str) -> list[Problem]:
     """Check that the mount points of this host's copy are free. Raises CommandFailed."""
-    systems = [system for system in zfs.list_file_systems(host.run, dataset) if system.wanted]
+    systems = [
+        system
+        for system in zfs.list_file_systems(host.run, dataset)
+        if system.wanted or (system.name == dataset and system.noauto and system.mountpoint.startswith("/"))
+    ]
     places = [system.mountpoint for system in systems]
-    problems = []
+    problems = pool_mounting.find_mount_conflicts(host.run, dataset, places)
+    if problems:
+        return problems
     for system in systems:
         is_nested = any(place != system.mountpoint and is_below(system.mountpoint, place) for place in places)
         if not system.mounted and not is_nested:

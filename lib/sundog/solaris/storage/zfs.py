@@ -38,10 +38,21 @@ class ConfiguredShare(NamedTuple):
     protocol: str  # nfs, smb
 
 
-def list_file_systems(run: Run, pool: str) -> list[ZfsFileSystem]:
-    """Return the file systems of an imported pool, parents first. Raises CommandFailed."""
+def list_file_systems(run: Run, pool: str, *more_pools: str) -> list[ZfsFileSystem]:
+    """Return the file systems of imported pools, parents first. Raises CommandFailed."""
     result = run(
-        [ZFS, "list", "-H", "-r", "-t", "filesystem", "-o", "name,mounted,canmount,zoned,mountpoint", pool],
+        [
+            ZFS,
+            "list",
+            "-H",
+            "-r",
+            "-t",
+            "filesystem",
+            "-o",
+            "name,mounted,canmount,zoned,mountpoint",
+            pool,
+            *more_pools,
+        ],
         timeout_s=QUERY_TIMEOUT_S,
     )
     if not result.ok:

@@ -1,7 +1,7 @@
 """Imports, exports and queries ZFS pools through zpool(8). Parses the output of both OpenZFS and older versions."""
 
 import re
-from typing import NamedTuple, Optional
+from typing import NamedTuple, Optional, Sequence
 
 from sundog.errors import ConfigProblem, SundogError
 from sundog.messages import msg
@@ -18,6 +18,9 @@ WORKING_STATES = ("ONLINE", "DEGRADED")
 _DISK_ROW = re.compile(r"(?:/\S*/)?c\d+(?:t[0-9A-Fa-f]+)?d\d+(?:[sp]\d+)?\s+[A-Z]+")
 #: The row of a file, or of a missing disk, which is listed by its GUID.
 _OTHER_DEVICE_ROW = re.compile(r"\t *(?:/\S+|\d+)\s+[A-Z]+")
+#: The state of a vdev that cannot be opened. A log that is offline, or faulted for its errors, prevents no import.
+_CANNOT_OPEN = re.compile(r"\sUNAVAIL\b|\sFAULTED\b.*corrupted data")
+_INTERIOR_VDEV = re.compile(r"(?:mirror|replacing|spare)(?:-\d+)?$")
 _NO_POOL = re.compile("no such pool|no pools available")
 
 #: Phrases in the first status line of a pool from a later ZFS version (zpool_main.c, show_import).
@@ -55,6 +58,21 @@ class PoolForeign(ConfigProblem):
     """A different pool of the same name is present on this host."""
 
 
+class PoolLogMissing(ConfigProblem):
+    """No device of one of the pool's logs can be opened. The default remedy is that for a local pool."""
+
+    def __init__(self, pool: str, devices: Sequence[str], remedy: str = "") -> None:
+        remedy = remedy or msg(
+            "reconnect it; or, to give up the writes in the log, run '{command}', and remove the log with "
+            "'zpool remove'",
+            command=f"zpool import -m -N -o cachefile=none {pool}",
+        )
+        super().__init__(
+            msg("pool {pool} lacks its log device {devices}", pool=pool, devices=", ".join(devices)), remedy
+        )
+        self.devices = devices
+
+
 class ImportedPool(NamedTuple):
     """A pool that is imported on this host. `health` is ONLINE, DEGRADED, FAULTED, UNAVAIL, SUSPENDED or
     similar.
@@ -84,6 +102,12 @@ class ImportablePool(NamedTuple):
     guid: str = ""
     other_devices: tuple[str, ...] = ()  # files, and the GUIDs of missing disks
     spares: tuple[str, ...] = ()
+    dead_disks: tuple[str, ...] = ()  # those of `disks` that ZFS would not use
+    missing_logs: tuple[str, ...] = ()  # the devices of the logs that cannot be opened at all
+
+    @property
+    def working_disks(self) -> tuple[str, ...]:
+        return tuple(disk for disk in self.disks if disk not in self.dead_disks)
 
     @property
     def is_imported_elsewhere(self) -> bool:
@@ -153,22 +177,31 @@ def read_effective_health(run: Run, pool: str) -> Optional[str]:
 
 
 def import_pool(
-    run: Run, pool: str, *, force: bool, timeout_s: float, guid: str = "", folder: str = "", mounts: bool = True
+    run: Run,
+    pool: str,
+    *,
+    force: bool,
+    timeout_s: float,
+    guid: str = "",
+    folder: str = "",
+    mounts: bool = True,
+    without_log: bool = False,
 ) -> bool:
     """Import a pool without recording it in the host's cache file, so that a reboot does not import it again.
 
     `force` passes -f, and requires proof that the previous owner can no longer write (`Permit.force`). `guid` selects
     one of several pools of the same name. `folder` limits the search to the devices in that directory (-d). A pool that
-    is already imported is not an error.
+    is already imported is not an error. `without_log` passes -m, which discards the writes in a missing log.
 
     Returns False if the pool is imported but zpool reports that something is not mounted or shared. True does not prove
     that everything is mounted: on illumos a failed mount does not change the exit status (libzfs_mount.c,
     zpool_enable_datasets).
 
-    Raises PoolInUse, PoolNotFound, PoolForeign, CommandFailed.
+    Raises PoolInUse, PoolNotFound, PoolForeign, PoolLogMissing, CommandFailed.
     """
     options = ["-o", "cachefile=none", *(["-d", folder] if folder else []), *(["-f"] if force else [])]
     options += [] if mounts else ["-N"]
+    options += ["-m"] if without_log else []
     # Pass the name too, so that the pool gets this name even if it was renamed in the meantime.
     result = run([ZPOOL, "import", *options, *([guid] if guid else []), pool], timeout_s=timeout_s)
     incomplete = "cannot mount" in result.said or "cannot share" in result.said
@@ -229,6 +262,21 @@ def retire_device(run: Run, pool: str, guid: int) -> str:
     return "offline"
 
 
+def list_dead_logs(run: Run, pool: str) -> list[str]:
+    """Return the top-level log vdevs of an imported pool that cannot be opened. Raises CommandFailed."""
+    result = run([ZPOOL, "status", pool], timeout_s=QUERY_TIMEOUT_S)
+    if not result.ok:
+        raise CommandFailed(result)
+    return [names[0] for names in _parse_dead_logs(result.out)]
+
+
+def remove_device(run: Run, pool: str, vdev: str) -> None:
+    """Remove a top-level vdev from a pool. Raises CommandFailed."""
+    result = run([ZPOOL, "remove", pool, vdev], timeout_s=QUERY_TIMEOUT_S)
+    if not result.ok:
+        raise CommandFailed(result)
+
+
 def import_error(pool: str, result: CommandResult, force: bool) -> SundogError:
     """Return the error that describes a failed import."""
     message = next((line.strip() for line in result.said.splitlines() if "cannot import" in line), result.last_line)
@@ -252,6 +300,8 @@ def import_error(pool: str, result: CommandResult, force: bool) -> SundogError:
             ),
             message,
         )
+    if "use '-m'" in result.said:
+        return PoolLogMissing(pool, _select_devices(re.findall(r"^\t +(\S+)", result.said, re.MULTILINE)))
     if "more than one matching pool" in result.said:
         return PoolForeign(
             msg("there are several pools named {pool}, and the GUID of the group's pool is not known yet", pool=pool),
@@ -343,10 +393,29 @@ def parse_pools(text: str) -> list[ImportablePool]:
             # Spares have no state here, and the logs section may follow them (zpool_main.c, show_import).
             pools[-1] = pool._replace(spares=(*pool.spares, key.split()[0].rpartition("/")[2]))
         elif _DISK_ROW.match(key):
-            pools[-1] = pool._replace(disks=(*pool.disks, key.split()[0].rpartition("/")[2]))
+            path, state = key.split()[:2]
+            disk = path.rpartition("/")[2]
+            dead_disks = pool.dead_disks if state in WORKING_STATES else (*pool.dead_disks, disk)
+            pools[-1] = pool._replace(disks=(*pool.disks, disk), dead_disks=dead_disks)
         elif _OTHER_DEVICE_ROW.match(line):
             pools[-1] = pool._replace(other_devices=(*pool.other_devices, key.split()[0]))
-    return pools
+    blocks = re.split(r"^\s*pool: ", text, flags=re.MULTILINE)[1:]
+    return [
+        pool._replace(missing_logs=_select_devices([name for names in _parse_dead_logs(block) for name in names]))
+        for pool, block in zip(pools, blocks)
+    ]
+
+
+def _parse_dead_logs(block: str) -> list[list[str]]:
+    """Return, for each log of one pool that cannot be opened, the names of its top-level vdev and of all below it."""
+    section = re.search(r"^\tlogs\b.*((?:\n\t +\S.*)+)", block, re.MULTILINE)
+    vdevs = [vdev.splitlines() for vdev in re.split(r"\n\t  (?=\S)", section[1])[1:]] if section else []
+    return [[row.split()[0] for row in rows] for rows in vdevs if _CANNOT_OPEN.search(rows[0])]
+
+
+def _select_devices(vdevs: Sequence[str]) -> tuple[str, ...]:
+    """Return the names of the leaves among these vdevs, without their directories."""
+    return tuple(name.rpartition("/")[2] for name in vdevs if not _INTERIOR_VDEV.match(name))
 
 
 def parse_working_disks(text: str) -> list[str]:

@@ -107,6 +107,7 @@ def test_standby_is_not_ready_if_no_fence_device_of_owner_is_reachable(node, err
         db = daemon.rollout.cluster.groups["db"]
         daemon.execution.host.dry_start.return_value = {}
         daemon.strays.register.problems.return_value = []
+        daemon.reservations.start_problems.return_value = []
         daemon.execution.manager.states.return_value = dict.fromkeys(
             (db.unit, db.resources[0].unit("db")), UnitStatus(STOPPED)
         )
