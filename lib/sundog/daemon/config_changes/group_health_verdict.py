@@ -101,12 +101,13 @@ def _read_outage(status: OwnerStatus) -> str:
 def _effective_checks(status: OwnerStatus) -> Iterator[tuple[str, OwnerStatus]]:
     """Yield the name and status row of each health check, and of each monitor that can trigger recovery.
 
-    A check that finds that clients cannot work counts as bad.
+    A check that finds that clients cannot work counts as bad. Errors that its settings tolerate get their retries.
     """
     for name, row in {**status.get("watch", {}), **status.get("monitors", {})}.items():
         if row.get("acts", True):
             blocked = row.get("unavailable")
-            yield name, {**row, "state": BAD, "said": blocked["detail"]} if blocked else row
+            is_bad = blocked and blocked["code"] != "failing"
+            yield name, {**row, "state": BAD, "said": blocked["detail"]} if is_bad else row
 
 
 def _evaluate_check(group: Group, name: str, row: OwnerStatus, online_s: float, has_started: bool) -> GroupHealth:
