@@ -65,6 +65,7 @@ def test_restarted_coordinator_does_not_stop_a_partly_active_group(tmp_path, own
         host.resource("web", "app").stop_s = 30.0
         restart = asyncio.ensure_future(host.sundog("resource", "restart", "web.app"))
         await cluster.until(lambda: host.resource("web", "app").runs[-1][0] == "stop")
+        await asyncio.sleep(1.0)  # the instance of the group itself has stopped by then
         host.kill()
         await pause_until_failover(cluster, host)
         await expect_one_reset_and_no_method(cluster, host)
