@@ -188,13 +188,13 @@ class Fencer:
         try:
             await self.guests.check_before_fencing(node, level)
             is_distrusted = self._trust.is_distrusted(node, level)
-            result: PowerOffResult
-            result, sightings = await self._access.call(
+            reply: tuple[PowerOffResult, list[GuestSighting]] = await self._access.call(
                 node, level, LoginPurpose.FENCING, switch, has_logged_in=lambda: has_answered
             )
         except LoginRefused as error:
             self._tester.record_refusal(node, level, error)
             raise
+        result, sightings = reply
         self._trust.check_off(node, level, sightings)
         return result
 
