@@ -60,7 +60,8 @@ class HealthJudge:
             return ""
         if statement.health == "ok":
             return "health"
-        has_started = not self._client.stopped[outage.group].seconds_within(statement.at, statement.at + POLL_S)
+        stops = self._client.stopped[outage.group].spans
+        has_started = not any(begin + REPORT_DELAY_S < statement.at < end for begin, end in stops)
         if has_started and not self._has_heard(statement.node, [outage.failed_check], statement.at):
             return ""  # the failure is repaired, and the first check is awaited
         if self._may_lack_news(statement):
