@@ -342,9 +342,11 @@ def test_retry_that_a_stop_overtakes_sends_nothing(names: NameServer, hanging_ns
     assert not hanging_nsupdate.exists()
 
 
-def test_refused_update_stays_pending_until_the_server_accepts_it(names: NameServer) -> None:
+def test_refused_update_fails_a_switchover_and_stays_pending_in_a_takeover(names: NameServer) -> None:
     here, _ = host(true=(2, "", "update failed: NOTAUTH(BADSIG)\n"))
-    hostname.start(here, SHOP, PERMIT._replace(may_finish_later=True))
+    with pytest.raises(hostname.NameNotChanged):
+        hostname.start(here, SHOP, PERMIT._replace(may_finish_later=True))
+    hostname.start(here, SHOP, PERMIT._replace(may_finish_later=True, force=True))
     state = hostname.probe(here, SHOP)
     assert state.condition is Condition.ONLINE and "BADSIG" in state.warning
     names.addresses = ["10.0.0.7"]
