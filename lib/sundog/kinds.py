@@ -20,10 +20,11 @@ SMF methods import this module at every start, so rarely needed modules are impo
 import os
 import sys
 from enum import Enum
-from typing import Any, Callable, Iterable, Iterator, Literal, Mapping, NamedTuple, Optional, TypeVar, get_args
+from typing import Any, Callable, Iterable, Iterator, Mapping, NamedTuple, Optional, TypeVar, get_args
 
 from sundog.errors import ConfigProblem, SundogError
 from sundog.messages import join, msg
+from sundog.unavailability import Unavailability, UnavailableCode
 
 #: The directory in which the coordinator installs the files that the configuration names.
 CARRIED = "/etc/sundog/files"
@@ -89,27 +90,6 @@ class RecoveryAction(str, Enum):
 RESTART = RecoveryAction.RESTART
 MOVE = RecoveryAction.MOVE
 RESET = RecoveryAction.RESET
-
-
-#: The reasons why clients cannot work, which docs/reference/unavailable.md describes.
-UnavailableCode = Literal[
-    "no-commit",
-    "no-connection",
-    "read-only",
-    "no-space",
-    "not-ready",
-    "certificate",
-    "not-listening",
-    "failing",
-    "reported",
-]
-
-
-class Unavailability(NamedTuple):
-    """A check's finding that clients cannot work. It counts as an outage, and starts no recovery."""
-
-    code: UnavailableCode
-    detail: str
 
 
 class State(NamedTuple):

@@ -151,14 +151,6 @@ class Assignment(Field):
         return self.partition("=")[2]
 
 
-def canonical_value(value: object) -> object:
-    """Return a parameter without its notation. Order counts in a list, but not in a mapping."""
-    if isinstance(value, tuple):
-        is_mapping = all(isinstance(item, Assignment) for item in value)
-        return tuple(map(canonical_value, sorted(value) if is_mapping else value))
-    return value.canonical if isinstance(value, Field) else value
-
-
 class Address(Field):
     """An IPv4 or IPv6 address without prefix."""
 

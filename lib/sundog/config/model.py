@@ -8,7 +8,7 @@ from dataclasses import field, replace
 from functools import cached_property
 from typing import Any, ClassVar, Mapping, Optional, Union
 
-from sundog.config.fields import canonical_value
+from sundog.config.fields import Assignment, Field
 from sundog.records import dataclass
 from sundog.units import Unit
 
@@ -269,6 +269,14 @@ class Protection:
     is_shutdown_given: bool = field(default=False, compare=False)
 
 
+def _canonical_value(value: object) -> object:
+    """Return a parameter without its notation. Order counts in a list, but not in a mapping."""
+    if isinstance(value, tuple):
+        is_mapping = all(isinstance(item, Assignment) for item in value)
+        return tuple(map(_canonical_value, sorted(value) if is_mapping else value))
+    return value.canonical if isinstance(value, Field) else value
+
+
 @dataclass(frozen=True)
 class Resource:
     name: str
@@ -291,7 +299,7 @@ class Resource:
         """A copy for comparisons only, which depends neither on notation nor on whether defaults are written out."""
         values = self.params._asdict() if hasattr(self.params, "_asdict") else vars(self.params)
         defaults = self.params.defaults() if callable(getattr(self.params, "defaults", None)) else {}
-        params = {key: canonical_value(defaults.get(key) if value is None else value) for key, value in values.items()}
+        params = {key: _canonical_value(defaults.get(key) if value is None else value) for key, value in values.items()}
         return replace(self, needs=tuple(sorted(self.needs)), params=params)
 
     @property

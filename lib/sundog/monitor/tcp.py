@@ -12,7 +12,7 @@ from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, qu
 from sundog.monitor.parts.connection import CheckContext
 
 if TYPE_CHECKING:
-    from sundog.kinds import UnavailableCode
+    from sundog.unavailability import UnavailableCode
 
 TITLE = "any TCP server"
 EXAMPLE = "{type: tcp, port: 6379, say: PING, expect: PONG}"

@@ -7,8 +7,8 @@ long are such a finding too: more tries delay the recovery, and must not hide th
 
 from typing import NamedTuple, Optional
 
-from sundog.kinds import Unavailability
 from sundog.monitord.health_state import BAD, GOOD, ProbeResult
+from sundog.unavailability import Unavailability
 
 TOLERATED_S = 30.0
 

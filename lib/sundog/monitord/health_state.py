@@ -10,9 +10,10 @@ processes that stay stopped.
 from typing import NamedTuple, Optional
 
 from sundog.core.messages import check_result
-from sundog.kinds import RESTART, Unavailability
+from sundog.kinds import RESTART
 from sundog.messages import msg
 from sundog.text import clean, shorten_message
+from sundog.unavailability import Unavailability
 
 GOOD = check_result.GOOD
 BAD = check_result.BAD

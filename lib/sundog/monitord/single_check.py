@@ -5,11 +5,12 @@ from typing import Any, Mapping
 
 from sundog.config.model import Monitor
 from sundog.json_types import Plain
-from sundog.kinds import Condition, Unavailability
+from sundog.kinds import Condition
 from sundog.messages import join, msg
 from sundog.monitor import ask
 from sundog.monitor.parts.any_all_results import combine_results, combine_unavailability
 from sundog.monitord.health_state import clean_text
+from sundog.unavailability import Unavailability
 
 STATES = {Condition.ONLINE: "good", Condition.FAILED: "bad", Condition.UNKNOWN: "unknown"}
 

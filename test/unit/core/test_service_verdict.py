@@ -7,7 +7,7 @@ from sundog.core.cause.codes import Cause
 from sundog.core.group.service_verdict import CheckEvidence, Stoppage, assess_service
 from sundog.core.messages.check_result import GOOD, UNKNOWN, CheckResult, failed_check
 from sundog.core.messages.service_assessment import ServiceAssessment
-from sundog.kinds import Unavailability
+from sundog.unavailability import Unavailability
 
 PASSES = CheckEvidence("db", "sql", CheckResult(GOOD, ""))
 FAILS = PASSES._replace(result=failed_check("refused"), is_confirmed_bad=True)

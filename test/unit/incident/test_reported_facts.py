@@ -5,8 +5,8 @@ from asyncio import sleep
 import pytest
 
 from sundog.incident.timestamps import parse_timestamp
-from sundog.kinds import Unavailability
 from sundog.monitord.health_state import GOOD, UNKNOWN, ProbeResult
+from sundog.unavailability import Unavailability
 from unit.daemon.reachability.test_cut_off_owner import SITES
 from unit.incident.test_lost_quorum import list_incidents
 from unit.incident.test_outages import BROKEN, expect_outage, run

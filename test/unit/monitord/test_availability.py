@@ -4,8 +4,8 @@ import pytest
 
 from sundog.control.operation_table import parse_request
 from sundog.core.messages.check_result import from_request
-from sundog.kinds import Unavailability
 from sundog.monitord.health_state import BAD, GOOD, UNKNOWN, ProbeResult
+from sundog.unavailability import Unavailability
 from unit.monitord.test_scheduler import WELL, World, resource
 
 NO_COMMIT = ProbeResult(GOOD, "read", warning="commits wait", unavailable=Unavailability("no-commit", "commits wait"))

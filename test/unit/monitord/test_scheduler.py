@@ -4,11 +4,11 @@ from typing import Any, Callable, Optional
 
 import pytest
 
-from sundog.kinds import Unavailability
 from sundog.monitord import result_history, result_replay
 from sundog.monitord.check_order import CheckOrder
 from sundog.monitord.health_state import BAD, GOOD, PROBE, SECONDARY, UNKNOWN, ProbeResult
 from sundog.monitord.scheduler import CheckScheduler
+from sundog.unavailability import Unavailability
 
 Answer = Callable[[CheckOrder], Optional[ProbeResult]]
 WELL = ProbeResult(GOOD, "fine")

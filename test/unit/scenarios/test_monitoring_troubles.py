@@ -4,8 +4,8 @@ from asyncio import sleep
 
 import pytest
 
-from sundog.kinds import Unavailability
 from sundog.monitord.health_state import GOOD, ProbeResult
+from sundog.unavailability import Unavailability
 from unit.scenarios.test_outage_alerts import await_all_resolved, await_mail, run_with_alerts
 
 pytestmark = pytest.mark.slow

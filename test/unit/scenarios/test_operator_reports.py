@@ -4,8 +4,8 @@ from asyncio import sleep
 
 import pytest
 
-from sundog.kinds import Unavailability
 from sundog.monitord.health_state import GOOD, ProbeResult
+from sundog.unavailability import Unavailability
 from unit.scenarios.test_output_agreement import wait_for
 from virtual import threads
 from virtual.alerts import ALERTS

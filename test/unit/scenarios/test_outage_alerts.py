@@ -4,8 +4,8 @@ import asyncio
 
 import pytest
 
-from sundog.kinds import Unavailability
 from sundog.monitord.health_state import GOOD, ProbeResult
+from sundog.unavailability import Unavailability
 from virtual import two_sites
 from virtual.alerts import ALERTS
 from virtual.availability.service import SHAPES, Service

@@ -7,8 +7,8 @@ import pytest
 from sundog.clusterpro.commands.states import ClusterStates
 from sundog.console.metrics import ScrapeCollector
 from sundog.incident.timestamps import parse_timestamp
-from sundog.kinds import Unavailability
 from sundog.monitord.health_state import GOOD, ProbeResult
+from sundog.unavailability import Unavailability
 from virtual.retry_scenes import NO_ANSWER, NO_START, play
 
 pytestmark = pytest.mark.slow

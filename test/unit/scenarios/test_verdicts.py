@@ -7,8 +7,8 @@ import pytest
 
 from sundog.core.cause import codes
 from sundog.core.ledger import formats
-from sundog.kinds import Unavailability
 from sundog.monitord.health_state import BAD, GOOD, UNKNOWN, ProbeResult
+from sundog.unavailability import Unavailability
 from virtual.cluster import run_cluster
 from virtual.shapes import build_source
 

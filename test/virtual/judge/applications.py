@@ -3,8 +3,8 @@
 from functools import partial
 
 from sundog.errors import SundogError
-from sundog.kinds import Unavailability
 from sundog.monitord.health_state import BAD, GOOD, SECONDARY, UNKNOWN, ProbeResult
+from sundog.unavailability import Unavailability
 from virtual import threads
 
 #: The resources that a request to each group needs. The last one is the application.

@@ -7,8 +7,9 @@ upgrade, so the keys of that request are fixed.
 from dataclasses import field
 from typing import Any, Mapping, Optional
 
-from sundog.kinds import RESTART, RecoveryAction, Unavailability
+from sundog.kinds import RESTART, RecoveryAction
 from sundog.records import dataclass
+from sundog.unavailability import Unavailability
 
 GOOD = "good"
 BAD = "bad"

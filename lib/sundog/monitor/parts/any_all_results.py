@@ -3,8 +3,9 @@
 from typing import Mapping, Optional
 
 from sundog.config.model import Monitor
-from sundog.kinds import MONITORS, Unavailability
+from sundog.kinds import MONITORS
 from sundog.messages import join, msg
+from sundog.unavailability import Unavailability
 
 MemberResult = tuple[str, str]  # state and summary
 

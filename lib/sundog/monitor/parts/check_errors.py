@@ -7,7 +7,7 @@ from sundog.messages import msg
 from sundog.text import masked, printable, shorten
 
 if TYPE_CHECKING:
-    from sundog.kinds import UnavailableCode
+    from sundog.unavailability import UnavailableCode
 
 MAX_QUOTE_LENGTH = 120
 _MAX_SCANNED_LENGTH = 4096

@@ -12,7 +12,7 @@ from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, qu
 from sundog.monitor.parts.connection import CheckContext, ServerConnection
 
 if TYPE_CHECKING:
-    from sundog.kinds import UnavailableCode
+    from sundog.unavailability import UnavailableCode
 
 Prefixes = tuple[bytes, ...]
 #: A refusal of one client: a locked mailbox, a policy (RFC 3463), or a limit for each address or user.

@@ -7,7 +7,7 @@ from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, TargetMissing
 
 if TYPE_CHECKING:
-    from sundog.kinds import UnavailableCode
+    from sundog.unavailability import UnavailableCode
 
 TEST_FILE = "sundog-monitor.tmp"
 FAILURES = {

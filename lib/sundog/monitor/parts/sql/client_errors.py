@@ -8,7 +8,7 @@ import re
 from typing import TYPE_CHECKING, Optional
 
 if TYPE_CHECKING:
-    from sundog.kinds import UnavailableCode
+    from sundog.unavailability import UnavailableCode
 
 #: True if PostgreSQL has no connection left for an ordinary user. A superuser still gets a reserved one, and no error.
 #: The detour through JSON avoids an error before version 10, which lacks the column.
