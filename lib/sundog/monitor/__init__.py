@@ -42,6 +42,7 @@ from sundog.monitor.parts.check_errors import (
 )
 from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.connection_pool import ConnectionPool
+from sundog.unavailability import Unavailability
 
 if TYPE_CHECKING:
     from sundog.config.model import Monitor
@@ -104,7 +105,7 @@ def ask(
         if again and (error.silent or overdue and isinstance(error, ResponseStalled)):
             return State(Condition.FAILED, error.what, warning=call.warning)
         if error.unavailable is not None:
-            call.unavailable = call.unavailable or kinds.Unavailability(error.unavailable, error.what)
+            call.unavailable = call.unavailable or Unavailability(error.unavailable, error.what)
         if error.tells:
             call.warn(str(error))
         code = TIMED_OUT if call.is_time_up() and not error.tells else ""

@@ -12,7 +12,6 @@ from contextlib import suppress
 from functools import lru_cache
 from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
-from sundog import kinds
 from sundog.messages import join, msg, strerror
 from sundog.monitor.parts import name_lookup, zone_shell
 from sundog.monitor.parts.check_errors import (
@@ -26,6 +25,7 @@ from sundog.monitor.parts.check_errors import (
 from sundog.monitor.parts.connection_file_adapter import MAX_TOTAL_BYTES, DriverFile, RawReader
 from sundog.monitor.parts.connection_pool import ConnectionPool
 from sundog.system.run import CommandResult, run
+from sundog.unavailability import Unavailability, UnavailableCode
 
 MAX_LINE_BYTES = 8192
 MAX_REPLY_BYTES = 256 * 1024
@@ -52,7 +52,7 @@ class CheckContext:
         self._clock = clock
         self._deadline = clock() + within_s
         self._warnings: list[str] = []
-        self.unavailable: "Optional[kinds.Unavailability]" = None
+        self.unavailable: Optional[Unavailability] = None
         self.reserve: Optional[ConnectionPool] = None
         self.verified = False  # whether the same check has been good before
         self.variables: Mapping[str, str] = {}  # for an operator's command
@@ -67,10 +67,10 @@ class CheckContext:
     def warn(self, text: str) -> None:
         self._warnings.append(text)
 
-    def report_unavailable(self, code: "kinds.UnavailableCode", text: str) -> None:
+    def report_unavailable(self, code: UnavailableCode, text: str) -> None:
         """Warn that clients cannot work, for a reason that no restart removes. The first reason counts."""
         self.warn(text)
-        self.unavailable = self.unavailable or kinds.Unavailability(code, text)
+        self.unavailable = self.unavailable or Unavailability(code, text)
 
     def left_s(self, where: str, heard: bool) -> float:
         """Return the remaining time. Raises `CheckInconclusive` if none is left."""

@@ -3,7 +3,7 @@
 from enum import IntEnum
 from typing import NamedTuple, Sequence
 
-from sundog import kinds
+from sundog.unavailability import UnavailableCode
 
 
 class PathRole(IntEnum):
@@ -34,7 +34,7 @@ class ServerFacts(NamedTuple):
     paths: Sequence[ServerPath] = ()
     listeners: Sequence[ServerListener] = ()  # empty if they are unknown
     restriction: str = ""  # why clients lack the access that the configuration promises, with the remedy
-    restriction_code: "kinds.UnavailableCode" = "read-only"
+    restriction_code: UnavailableCode = "read-only"
 
 
 #: Stands for a server without a TCP port.

@@ -7,7 +7,6 @@ from abc import ABC, abstractmethod
 from enum import Enum, auto
 from typing import Any, ClassVar, Collection, Mapping, NamedTuple, Optional, Sequence
 
-from sundog import kinds
 from sundog.errors import ConfigProblem
 from sundog.messages import msg
 from sundog.resource.parts.application import processes
@@ -15,6 +14,7 @@ from sundog.resource.parts.application.facts import ServerFacts
 from sundog.resource.parts.application.processes import ServerProcess
 from sundog.resource.parts.application.shell import SH, ServerAccount, ServerShell
 from sundog.system.run import CommandResult
+from sundog.unavailability import UnavailableCode
 
 RUN_DIRECTORY = "/var/run"
 LOG_DIRECTORY = "/var/log"
@@ -65,7 +65,7 @@ class ServerReply(NamedTuple):
     kind: ReplyKind
     text: str
     warning: str = ""
-    unavailable: "Optional[kinds.UnavailableCode]" = None  # set if clients cannot work; `warning` or `text` says why
+    unavailable: Optional[UnavailableCode] = None  # set if clients cannot work; `warning` or `text` says why
     access: str = ""  # the settings that may restrict clients; a change makes the survey due
 
 

@@ -3,7 +3,6 @@
 import time
 from typing import Iterator, Mapping, NamedTuple, Optional, Sequence
 
-from sundog import kinds
 from sundog.errors import SundogError
 from sundog.messages import join, msg
 from sundog.resource.parts.application.facts import PathRole, ServerPath
@@ -16,6 +15,7 @@ from sundog.resource.parts.application.survey.storage import StorageMap, Storage
 from sundog.resource.parts.group_surroundings import GroupSurroundings
 from sundog.solaris.host import Host
 from sundog.system.run import CommandFailed, CommandResult
+from sundog.unavailability import Unavailability
 
 #: A start or the system creates what a server needs below these directories.
 _VOLATILE = ("/var/run", "/run", "/system/volatile", "/dev", "/proc", "/tmp/.nginx")
@@ -26,7 +26,7 @@ class ServerSurvey(NamedTuple):
     warning: str = ""
     record: Mapping[str, str] = {}  # entries of the group's resource identities
     has_timed_out: bool = False
-    unavailable: "Optional[kinds.Unavailability]" = None
+    unavailable: Optional[Unavailability] = None
 
 
 class DeadlineShell(ServerShell):
@@ -68,9 +68,9 @@ def _survey(host: Host, server: Application, setup: ServerSetup, surroundings: G
     warnings = [facts.restriction, *_find_lost_paths(server, paths, traces), *closed_addresses]
     unavailable = None
     if facts.restriction:
-        unavailable = kinds.Unavailability(facts.restriction_code, facts.restriction)
+        unavailable = Unavailability(facts.restriction_code, facts.restriction)
     elif closed_addresses and is_closed_to_clients(server, facts.listeners, surroundings):
-        unavailable = kinds.Unavailability("not-listening", closed_addresses[0])
+        unavailable = Unavailability("not-listening", closed_addresses[0])
     record = {}
     if surroundings.has_standbys:
         places = StorageMap(storage.read_mounts(host), surroundings, storage.read_root(host, server.shell.zone))
