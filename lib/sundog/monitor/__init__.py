@@ -28,7 +28,7 @@ A type that only some platforms have names them in PLATFORMS. One that reads oth
 
 from typing import TYPE_CHECKING, Any, Callable, Mapping, Optional, Sequence
 
-from sundog import kinds, platforms
+from sundog import platforms
 from sundog.config.monitor_fields import PasswordFile
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import MONITORS, Condition, Problem, State
