@@ -297,7 +297,10 @@ class Resource:
     @cached_property
     def canonical(self) -> "Resource":
         """A copy for comparisons only, which depends neither on notation nor on whether defaults are written out."""
-        values = self.params._asdict() if hasattr(self.params, "_asdict") else vars(self.params)
+        if isinstance(self.params, tuple):
+            values = dict(zip(getattr(self.params, "_fields", range(len(self.params))), self.params))
+        else:
+            values = vars(self.params)
         defaults = self.params.defaults() if callable(getattr(self.params, "defaults", None)) else {}
         params = {key: _canonical_value(defaults.get(key) if value is None else value) for key, value in values.items()}
         return replace(self, needs=tuple(sorted(self.needs)), params=params)
