@@ -412,6 +412,7 @@ class DaemonRun:
             loop, self.manager_pool, self.host, cluster, daemon.submit, daemon.log, self._stop_resource_directly
         )
         execution.variables = ScriptVariables(self.name, lambda: rollout.cluster, lambda: self.node.ledger)
+        execution.has_leader = lambda: self.node.leader is not None
         self.host.use_variables(execution.command_variables, execution.variables.for_probe)
         rollout = ConfigRollout(
             loop,

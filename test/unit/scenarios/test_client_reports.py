@@ -195,10 +195,27 @@ async def stay_blocked_beyond_a_suspension(sequence):
     await blockage
 
 
+async def disable_a_group_without_a_leader(sequence):
+    cluster = sequence.cluster
+    owner = cluster["n1"]
+    cluster["n2"].power_off()
+    await asyncio.sleep(20)  # n1 gets a long lease
+    loss = asyncio.ensure_future(sequence.faults.lose_quorum(None, 25))
+    await cluster.until(lambda: owner.run.node.leader is None)
+    ordered_at = cluster.scheduler.now
+    owner.smf.stop([owner.smf.find_unit("web")])
+    await loss
+    await cluster.until(lambda: cluster.entry("n1", "web").state == "offline")
+    sequence.faults.commands.append((["group", "offline", "web"], None, ordered_at, cluster.scheduler.now))
+    await run_command(sequence, "group online web")
+    cluster["n2"].power_on()
+
+
 @pytest.mark.full
 @pytest.mark.parametrize(
     ("script", "shape"),
     [
+        (disable_a_group_without_a_leader, "after"),
         (stay_blocked_beyond_a_suspension, TWO_NODES),
         (reboot_the_second_owner_of_a_hung_group, TWO_NODES),
         (lose_the_owner_during_a_restart, TWO_NODES),

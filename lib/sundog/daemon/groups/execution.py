@@ -12,6 +12,7 @@ from sundog import platforms
 from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes
 from sundog.core.ledger.ledger import Ledger
+from sundog.core.member.pending_operator_requests import GIVE_UP_AFTER_S
 from sundog.core.messages.effects import Activate, Deactivate, Restart
 from sundog.core.messages.events import Activated, Deactivated, Event, OperatorDisabled, OperatorEnabled, Restarted
 from sundog.daemon.groups import recovery_script
@@ -113,6 +114,7 @@ class GroupExecutor:
         self.log = log
         self.tracks = {name: GroupStateMachine(group, self._wording) for name, group in cluster.groups.items()}
         self.variables = ScriptVariables("", lambda: cluster, Ledger)  # the daemon replaces it with that of its node
+        self.has_leader: Callable[[], bool] = lambda: True  # the daemon replaces this too
         self.shutting_down = asyncio.Event()  # set when the host shuts down or this daemon is disabled
         self._shutdown_query = ShutdownQuery(loop, pool, self.manager)
         self._tasks = TaskSet(loop, msg("carrying out an order"))
@@ -560,11 +562,17 @@ class GroupExecutor:
         try:
             if not await self.loop.run_in_executor(self.pool, self.manager.is_coordinator_disabled):
                 self._submit_operator_request(finding, "offline", finding.group)
+                self.loop.call_later(GIVE_UP_AFTER_S, self._repeat_unheard_disable, track)
                 return
             self.shutting_down.set()
         except SundogError as error:
             self.log("SVCS-FAILED", "error", str(error))
         track.forget_operator_disable()
+
+    def _repeat_unheard_disable(self, track: GroupStateMachine) -> None:
+        """Have the next poll repeat a request that has expired without a leader, if the unit is still disabled."""
+        if not self.has_leader():
+            track.forget_operator_disable()
 
     async def _run_direct_stops(self, track: GroupStateMachine, order: DirectStop) -> None:
         reason, resource, final = await self.direct_stopper.stop_resources(track.group, order)
