@@ -517,7 +517,7 @@ def _describe_broken_restarts(before: Ledger, after: Ledger, leaving: Collection
         if not old.restarter or old.owner is None or old.owner not in after.members or not _is_owner_lost(old, after):
             continue
         entry = after.groups.get(name, NEW_ENTRY)
-        if entry.force and entry.wanted == ONLINE and entry.cause.code in codes.PLANNED:
+        if entry.force and _is_due_to_run(entry) and entry.cause.code in codes.PLANNED:
             cause = Cause(codes.NODE_REBOOTED, old.owner)
             if not after.members[old.owner].joined:
                 cause = Cause(codes.OTHER, detail=_describe_node_down(old.owner, before, after, leaving).text)

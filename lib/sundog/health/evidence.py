@@ -86,6 +86,7 @@ class Evidence(NamedTuple):
     older: tuple[str, ...] = ()
     layout_failures: Sequence[Mapping[str, Any]] = ()  # as in the status
     virtual_machines: Mapping[str, VirtualMachine] = {}  # by node, from its last report, however old that is
+    rebooted: frozenset[str] = frozenset()  # the members whose reboot is not in the ledger yet
 
     def is_up(self, node: str) -> bool:
         """Return whether the node sends heartbeats and, if there is quorum to admit it, has joined the cluster."""

@@ -152,6 +152,8 @@ def _read_transition(group: str, entry: GroupEntry, evidence: Evidence) -> Servi
     service = read_ledger_entry(entry, evidence.ledger)
     if service.state != INTERRUPTED:
         return service
+    if entry.state != OFFLINE and entry.owner in evidence.rebooted:
+        return read_verdict(Verdict(FAILED, codes.Cause(codes.NODE_REBOOTED, entry.owner or ""), entry.epoch))
     reported = _read_owners_report(group, entry, evidence)
     return reported._replace(label=service.label) if reported.state == FAILED else service
 
@@ -161,6 +163,9 @@ def _is_planned(entry: GroupEntry, ledger: Ledger) -> bool:
     if entry.cause.code in (codes.DEPENDENCY_OFFLINE, codes.FOLLOWS_PARTNER):
         other = ledger.groups.get(entry.cause.group, NEW_ENTRY)
         return other.state == ONLINE or other.cause.code in _PLANNED_IN_LEDGER
+    has_lost_owner = entry.force and not ledger.chosen_alone_by  # a node that is alone forces every start
+    if has_lost_owner and entry.cause.code in (codes.RESTART_REQUESTED, codes.NODE_REQUESTED):
+        return False
     return entry.graceful or entry.cause.code in _PLANNED_IN_LEDGER
 
 

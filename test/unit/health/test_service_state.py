@@ -1,6 +1,7 @@
 """The state of a service whose owner's report is late, missing or of another release."""
 
 import json
+from dataclasses import replace
 
 import pytest
 
@@ -61,3 +62,20 @@ def test_an_election_makes_the_state_unknown_but_ends_no_problem():
     evidence = build_evidence(report_verdict("failed", codes.RESOURCE_FAILED))._replace(leader=None)
     assert read_service("web", evidence).state == "unknown"
     assert [problem.code for problem in group_problems.find_group_problems(evidence)] == ["group-unhealthy"]
+
+
+@pytest.mark.parametrize(
+    ("entry", "cause", "rebooted", "alone", "state"),
+    [
+        (GroupEntry("stopping", "n1", EPOCH), codes.RESTART_REQUESTED, (), "", "interrupted"),
+        (GroupEntry("stopping", "n1", EPOCH), codes.RESTART_REQUESTED, ("n1",), "", "failed"),
+        (GroupEntry("offline", "n1", EPOCH), codes.RESTART_REQUESTED, ("n1",), "", "interrupted"),
+        (GroupEntry("offline", "n1", EPOCH, force=True), codes.RESTART_REQUESTED, (), "", "failed"),
+        (GroupEntry("starting", "n1", EPOCH, force=True), codes.NODE_REQUESTED, (), "", "failed"),
+        (GroupEntry("starting", "n1", EPOCH, force=True), codes.NODE_REQUESTED, (), "n1", "interrupted"),
+    ],
+)
+def test_a_restart_is_planned_until_its_owner_is_lost(entry, cause, rebooted, alone, state):
+    evidence = build_evidence(None)
+    ledger = replace(evidence.ledger, groups={"web": entry.with_causes(Cause(cause, "n1"))}, chosen_alone_by=alone)
+    assert read_service("web", evidence._replace(ledger=ledger, rebooted=frozenset(rebooted))).state == state

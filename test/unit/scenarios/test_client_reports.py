@@ -211,10 +211,24 @@ async def disable_a_group_without_a_leader(sequence):
     cluster["n2"].power_on()
 
 
+async def lose_the_owner_during_a_change(sequence):
+    cluster = sequence.cluster
+    path = cluster.tmp_path / "changed.yaml"
+    path.write_text(cluster["n1"].run.node.cluster.source.replace("/opt/db ", "/opt/db 7"))
+    change = asyncio.ensure_future(run_command(sequence, f"apply {path} --yes"))
+    await cluster.until(lambda: cluster.entry("n1", "db").state == "stopping")
+    cluster["n2"].reboot_s = 2
+    cluster["n2"].reset()
+    await change
+    (outage,) = (await cluster["n1"].ask(op="timeline", group="db"))["outages"]
+    assert not outage["planned"]
+
+
 @pytest.mark.full
 @pytest.mark.parametrize(
     ("script", "shape"),
     [
+        (lose_the_owner_during_a_change, "after"),
         (disable_a_group_without_a_leader, "after"),
         (stay_blocked_beyond_a_suspension, TWO_NODES),
         (reboot_the_second_owner_of_a_hung_group, TWO_NODES),

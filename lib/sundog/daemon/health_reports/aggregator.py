@@ -126,9 +126,8 @@ class HealthAggregator:
         now = self._clock()
         self._reports[self._name] = self._own_report(now)
         has_quorum = core_evidence.has_quorum(node, now)
-        doubted = self._follow_unheard_nodes(now, has_quorum)
-        if has_quorum:
-            doubted = doubted | self._find_rebooted_members()
+        rebooted = frozenset(self._find_rebooted_members() if has_quorum else ())
+        doubted = self._follow_unheard_nodes(now, has_quorum) | rebooted
         reports = {name: report for name, report in self.current_reports().items() if name not in doubted}
         evidence = Evidence(
             daemon.rollout.cluster,
@@ -138,6 +137,7 @@ class HealthAggregator:
             None,
             reports,
             older=tuple(sorted(self.older)),
+            rebooted=rebooted,
             virtual_machines={
                 name: VirtualMachine(item.report.hypervisor, item.report.system_uuid)
                 for name, item in self._reports.items()
