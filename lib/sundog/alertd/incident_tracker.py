@@ -151,6 +151,8 @@ class IncidentTracker:
         note = self._notes[incident.id]
         is_new = not note.messages or len(self._failures[incident.id]) > (note.failures or 0)
         is_new = is_new or (note.opened is None and _count_relapses(incident) > note.relapses)
+        if note.opened is not None:  # a further group may have failed and recovered since
+            is_new = is_new or any(one.group not in note.opened["groups"] for one in incident.groups)
         return bool(incident.groups) and (is_new or not set(_list_down(incident)) <= set(note.down))
 
     def has_pending(self) -> bool:

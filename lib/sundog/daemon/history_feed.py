@@ -119,6 +119,8 @@ class HistoryFeed:
         at = self.contacts.last_known_at(owner, entry.boot_id, wait_s)
         if at is None:
             return {"heard_s": round(now - self._node_timestamps.began_at, 3), "unseen": 1}
+        if self.contacts.is_backlog(at):
+            return {"heard_s": round(now - at, 3), "unseen": 1}
         core = self._daemon.node
         decides = core.leader == self._daemon.name or core.ledger.generation != before.generation
         if decides:
@@ -147,7 +149,7 @@ class HistoryFeed:
             owner = entry.owner or ""
             if entry.state != OFFLINE and owner != daemon.name and not ledger.is_detached(owner, entry.boot_id):
                 at = self.contacts.last_known_at(owner, entry.boot_id, wait_s)
-                if at is not None:
+                if at is not None and not self.contacts.is_backlog(at):
                     heard[owner] = round(now - at, 3)
         if heard:
             self._recorder.record_last_heard(heard, wait_s)

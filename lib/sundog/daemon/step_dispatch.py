@@ -77,6 +77,7 @@ class StepDispatcher:
 
     def before_step(self, now: float, event: events.Event) -> None:
         daemon = self._daemon
+        self._history_feed.contacts.record_step(now)
         if isinstance(event, events.FrameReceived):
             daemon.node_timestamps.record_heartbeat(event.sender, now, daemon.node.leader is not None)
             self._history_feed.contacts.record_frame(event.sender, event.boot_id, now)
@@ -107,6 +108,7 @@ class StepDispatcher:
 
     def expect_tick(self, at: float) -> None:
         self._daemon.lan.set_next_tick(at)
+        self._history_feed.contacts.expect_tick(at)
 
     def handle_idle(self) -> None:
         daemon = self._daemon

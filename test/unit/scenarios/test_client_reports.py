@@ -9,7 +9,7 @@ from sundog.cli import explain
 from sundog.core.group.service_verdict import CheckEvidence
 from sundog.core.messages.service_assessment import ServiceAssessment
 from sundog.daemon.service_verdicts import ServiceVerdicts
-from sundog.health import service_state
+from sundog.health import group_problems, service_state
 from virtual.judge.applications import BLOCKED, FAILS
 from virtual.judge.sequence import JudgedSequence
 
@@ -224,10 +224,22 @@ async def lose_the_owner_during_a_change(sequence):
     assert not outage["planned"]
 
 
+async def recover_unchecked_after_a_freeze(sequence):
+    owner = sequence.cluster["n1"]
+    await run_command(sequence, "monitor freeze web.page --for 8s --reason test")
+    breakage = asyncio.ensure_future(sequence.faults.break_for([sequence.client.applications["web"]["n1"]], 9.5))
+    await asyncio.sleep(7)
+    owner.monitord.kill()
+    await breakage
+    await asyncio.sleep(1)
+    owner.start_monitord()
+
+
 @pytest.mark.full
 @pytest.mark.parametrize(
     ("script", "shape"),
     [
+        (recover_unchecked_after_a_freeze, TWO_NODES),
         (lose_the_owner_during_a_change, "after"),
         (disable_a_group_without_a_leader, "after"),
         (stay_blocked_beyond_a_suspension, TWO_NODES),
@@ -307,6 +319,7 @@ def test_client_notices_missing_evidence_that_counts_as_health(tmp_path, monkeyp
 @pytest.mark.full
 def test_client_notices_that_blocked_clients_are_only_a_warning(tmp_path, monkeypatch):
     monkeypatch.setattr(CheckEvidence, "failure", None)
+    monkeypatch.setattr(group_problems, "find_unexplained_doubts", lambda *arguments: ())
     expect_violation(tmp_path, block_clients, "health:")
 
 
@@ -361,3 +374,24 @@ def test_client_notices_a_late_mail(tmp_path):
 def test_client_notices_a_wrong_subject(tmp_path, monkeypatch, subject, kind):
     monkeypatch.setattr(alert.Message, "subject", subject)
     expect_violation(tmp_path, block_clients_beyond_the_first_mail, kind)
+
+
+@pytest.mark.full
+def test_heartbeats_that_waited_for_a_stalled_leader_do_not_shorten_the_downtime(tmp_path, monkeypatch):
+    async def script(sequence):
+        cluster = sequence.cluster
+        cluster["n1"].coordinator.stop()
+        await asyncio.sleep(2)
+        cluster["n2"].reboot_s = 4
+        cluster["n2"].reset()
+        await asyncio.sleep(5)
+        cluster["n1"].coordinator.resume()
+
+    monkeypatch.setattr("virtual.judge.sequence._SCRIPT_TIMEOUT_S", 10.0)
+    judge(tmp_path, script)
+
+
+@pytest.mark.full
+def test_brief_outage_of_a_second_group_in_an_open_incident_is_mailed(tmp_path):
+    """While the clients of db are blocked, the owner of both groups reboots."""
+    JudgedSequence(731554096).run(tmp_path)

@@ -73,7 +73,10 @@ class MailJudge:
         """Return the exemption under which the outage needs no mail, or ""."""
         if self._faults.is_offline_on_request(outage, outage.confirmation.at):
             return exemptions.REQUESTED_STOP
-        if self._faults.find_suspension_end(outage.group, outage.confirmation.at) > outage.ended_at:
+        resumed_at = self._faults.find_suspension_end(outage.group, outage.confirmation.at)
+        if not outage.is_ended_by_start:  # only a check can show that it has outlasted the suspension
+            resumed_at = self._client.unchecked[outage.node].extend_forward(resumed_at, 0.0)
+        if resumed_at > outage.ended_at:
             return exemptions.SUSPENSION
         for required in self._client.cluster.config.groups[outage.group].rules.after:
             cause = self._client.find_outage(required, outage.confirmation.at)

@@ -7,6 +7,10 @@ from typing import Optional
 
 _NEVER = float("-inf")
 _BOOTS_KEPT = 8
+#: A coordinator whose tick is this late has been stalled.
+_STALL_S = 2.0
+#: It then reads the frames that have waited within this time.
+_BACKLOG_S = 0.1
 
 
 class BootContacts:
@@ -15,6 +19,19 @@ class BootContacts:
         self._leader = ""
         self._leader_since = _NEVER
         self._vouched_at = _NEVER  # the last frame of a lost leader that would have noticed any silent node
+        self._tick_at = float("inf")
+        self._resumed_at = _NEVER  # the end of this coordinator's last stall
+
+    def expect_tick(self, at: float) -> None:
+        self._tick_at = at
+
+    def record_step(self, now: float) -> None:
+        if now > self._tick_at + _STALL_S:
+            self._resumed_at = now
+
+    def is_backlog(self, heard_at: float) -> bool:
+        """Return whether a frame was read just after a stall, so that it may be much older than `heard_at`."""
+        return abs(heard_at - self._resumed_at) < _BACKLOG_S
 
     def record_frame(self, node: str, boot_id: str, now: float) -> None:
         boots = self._heard.setdefault(node, {})
