@@ -327,8 +327,9 @@ class _Correlator:
             self._change(incident, name, state, at, entry, reason)
 
     def _add_unregistered_owner(self, name: str, entry: Entry) -> Entry:
-        """Return the entry with `was`, if its group served on a lost owner before the ledger had it online."""
-        outage = self._outages.find(name, self._place) if "heard_s" in entry else None
+        """Return the entry with `was`, if its group leaves an owner that served before the ledger had it online."""
+        is_leaving = "heard_s" in entry or entry["code"] in ("MOVE", "STOPPING")
+        outage = self._outages.find(name, self._place) if is_leaving else None
         if outage is not None and outage.first == self._place and outage.source:
             return {"was": outage.source, **entry}
         return entry

@@ -395,3 +395,9 @@ def test_heartbeats_that_waited_for_a_stalled_leader_do_not_shorten_the_downtime
 def test_brief_outage_of_a_second_group_in_an_open_incident_is_mailed(tmp_path):
     """While the clients of db are blocked, the owner of both groups reboots."""
     JudgedSequence(731554096).run(tmp_path)
+
+
+@pytest.mark.full
+def test_stop_order_after_an_unregistered_start_has_an_incident(tmp_path):
+    """Quorum is lost while web starts. The next leader orders its stop before it finds that the owner has rebooted."""
+    JudgedSequence(731554389).run(tmp_path)
