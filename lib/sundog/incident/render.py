@@ -331,9 +331,12 @@ def _iter_next_steps(incident: Incident) -> Iterator[str]:
         if not incident.finding and (failure := _failure_of_entry(entry))
     ]
     unhealthy = {group: failure for group, failure in failures if failure.code == codes.UNHEALTHY}
+    entries_by_group: dict[str, list[Entry]] = {}
+    for entry in incident.entries:
+        entries_by_group.setdefault(entry.get("group", ""), []).append(entry)
     for outcome in incident.groups:
         if outcome.state not in (SERVES, OFF) and not incident.asked:
-            yield from _advice_for_cause([entry for entry in incident.entries if entry.get("group") == outcome.group])
+            yield from _advice_for_cause(entries_by_group.get(outcome.group, []))
         if outcome.state == NOWHERE:
             yield msg("run 'sundog explain {group}' to see why no node can run it", group=outcome.group)
         elif outcome.state == WAITS:
