@@ -18,6 +18,7 @@ from sundog.messages import join, msg, msg_in
 from sundog.resource.parts import (
     first_import_after_restore,
     host_dependencies,
+    mount_conflicts,
     pool_logs,
     pool_mount_check,
     pool_mounting,
@@ -594,7 +595,7 @@ def listing_problems(params: Params, listed: Sequence[zpool.ImportablePool], gui
 def mountpoint_problems(host: Host, params: Params, guid: str) -> list[Problem]:
     """Check that the mount points that the pool last had on this host are free."""
     mountpoints = pool_disk_cache.recorded_mounts(guid)
-    problems = pool_mounting.find_mount_conflicts(host.run, params.pool, mountpoints)
+    problems = mount_conflicts.find_mount_conflicts(host.run, params.pool, mountpoints)
     if problems:
         return problems
     for mountpoint in mountpoints:

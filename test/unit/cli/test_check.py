@@ -300,7 +300,7 @@ def test_script_removes_no_node_and_moves_no_group_without_yes(
     assert "--yes" in told["remedy"] and "db" not in told["error"].replace(str(file), "")
     assert ("remove n4 from" in told["error"], "move web" in told["error"]) == (bool(gone), interrupts)
     assert command not in [one["op"] for one in coordinator.asked]
-    assert sundog(file, *words, "--yes") == 0 and coordinator.asked[-1]["op"] == command
+    assert sundog(file, *words, "--yes") == 0 and [one["op"] for one in coordinator.asked].count(command) == 1
 
 
 def test_apply_of_an_invalid_file_sends_and_installs_nothing(

@@ -6,19 +6,18 @@ The parameter `pool` may also be the top of a replicated dataset tree.
 from typing import Sequence
 
 from sundog.errors import ConfigProblem, SundogError
-from sundog.kinds import Problem
 from sundog.messages import msg
-from sundog.replication.store import is_in_copy, store_name
+from sundog.replication.store import is_in_copy
 from sundog.resource.parts import pool_mount_check
 from sundog.resource.parts.name_lists import abbreviate_names
-from sundog.solaris.storage import mnttab, zfs, zpool
+from sundog.solaris.storage import mnttab, zfs
 from sundog.solaris.storage.dataset_trees import describe_tree
 from sundog.solaris.storage.mountpoints import ZONE_BOOT_LOG as ZONE_BOOT_LOG
 from sundog.solaris.storage.mountpoints import clear_mountpoint as clear_mountpoint
 from sundog.solaris.storage.mountpoints import list_contents
 from sundog.solaris.storage.pool_disk_cache import is_below
 from sundog.system.log import log
-from sundog.system.run import CommandFailed, Run
+from sundog.system.run import Run
 
 MAX_LISTED = 3
 
@@ -108,43 +107,6 @@ def _is_other_cluster_pool(run: Run, pool: str, mount: mnttab.Mount) -> bool:
 
 def _mountpoint_of(file_system: zfs.ZfsFileSystem) -> str:
     return file_system.mountpoint
-
-
-def find_mount_conflicts(run: Run, pool: str, mountpoints: Sequence[str]) -> list[Problem]:
-    """Report the other datasets that are mounted on these mount points, or that a boot would mount on or below them.
-
-    The copy of another replica is mounted only by its group. `refuse_occupied` reports what is already mounted below.
-    """
-    systems = _list_host_file_systems(run) if mountpoints else []
-    names = {system.name for system in systems}
-    copies = [name for name in names if store_name(name) in names]
-    problems = []
-    for other in systems:
-        if other.mounted:
-            is_in_the_way = other.mountpoint in mountpoints
-        else:
-            is_inside = any(is_below(other.mountpoint, mountpoint) for mountpoint in mountpoints)
-            is_in_the_way = is_inside and not is_in_copy(other.name, copies)
-        if other.wanted and is_in_the_way and not is_in_copy(other.name, [pool]):
-            what = msg(
-                "dataset {other} on this host mounts at {mountpoint}, which {tree} needs",
-                other=other.name,
-                mountpoint=other.mountpoint,
-                tree=describe_tree(pool),
-            )
-            problems.append(Problem(what, f"zfs set mountpoint=none {other.name}"))
-    return problems[:MAX_LISTED]
-
-
-def _list_host_file_systems(run: Run) -> list[zfs.ZfsFileSystem]:
-    """Return the file systems of all working pools, or none if the listing fails, as it may during an export."""
-    try:
-        working = [name for name, pool in zpool.list_imported(run).items() if pool.health in zpool.WORKING_STATES]
-        suspended = zpool.list_suspended(run) if working else ()
-        pools = [name for name in working if name not in suspended]
-        return zfs.list_file_systems(run, *pools) if pools else []
-    except CommandFailed:
-        return []
 
 
 def refuse_occupied(run: Run, pool: str, mountpoint: str, own: Sequence[str] = ()) -> None:

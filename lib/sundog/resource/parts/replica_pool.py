@@ -12,7 +12,7 @@ from sundog.errors import SundogError
 from sundog.kinds import Problem
 from sundog.messages import msg
 from sundog.replication.store import store_name
-from sundog.resource.parts import pool_mounting, stop_blockers
+from sundog.resource.parts import mount_conflicts, pool_mounting, stop_blockers
 from sundog.resource.parts.name_lists import abbreviate_names
 from sundog.solaris.host import Host
 from sundog.solaris.storage import zfs, zpool
@@ -138,7 +138,7 @@ def mountpoint_problems(host: Host, dataset: str) -> list[Problem]:
         if system.wanted or (system.name == dataset and system.noauto and system.mountpoint.startswith("/"))
     ]
     places = [system.mountpoint for system in systems]
-    problems = pool_mounting.find_mount_conflicts(host.run, dataset, places)
+    problems = mount_conflicts.find_mount_conflicts(host.run, dataset, places)
     if problems:
         return problems
     for system in systems:

@@ -1,0 +1,49 @@
+"""Finds the datasets of this host that would take a mount point of a pool or a replicated dataset tree."""
+
+from typing import Sequence
+
+from sundog.kinds import Problem
+from sundog.messages import msg
+from sundog.replication.store import is_in_copy, store_name
+from sundog.resource.parts.pool_mounting import MAX_LISTED
+from sundog.solaris.storage import zfs, zpool
+from sundog.solaris.storage.dataset_trees import describe_tree
+from sundog.solaris.storage.pool_disk_cache import is_below
+from sundog.system.run import CommandFailed, Run
+
+
+def find_mount_conflicts(run: Run, pool: str, mountpoints: Sequence[str]) -> list[Problem]:
+    """Report the other datasets that are mounted on these mount points, or that a boot would mount on or below them.
+
+    The copy of another replica is mounted only by its group. pool_mounting.py reports what is already mounted below.
+    """
+    systems = _list_host_file_systems(run) if mountpoints else []
+    names = {system.name for system in systems}
+    copies = [name for name in names if store_name(name) in names]
+    problems = []
+    for other in systems:
+        if other.mounted:
+            is_in_the_way = other.mountpoint in mountpoints
+        else:
+            is_inside = any(is_below(other.mountpoint, mountpoint) for mountpoint in mountpoints)
+            is_in_the_way = is_inside and not is_in_copy(other.name, copies)
+        if other.wanted and is_in_the_way and not is_in_copy(other.name, [pool]):
+            what = msg(
+                "dataset {other} on this host mounts at {mountpoint}, which {tree} needs",
+                other=other.name,
+                mountpoint=other.mountpoint,
+                tree=describe_tree(pool),
+            )
+            problems.append(Problem(what, f"zfs set mountpoint=none {other.name}"))
+    return problems[:MAX_LISTED]
+
+
+def _list_host_file_systems(run: Run) -> list[zfs.ZfsFileSystem]:
+    """Return the file systems of all working pools, or none if the listing fails, as it may during an export."""
+    try:
+        working = [name for name, pool in zpool.list_imported(run).items() if pool.health in zpool.WORKING_STATES]
+        suspended = zpool.list_suspended(run) if working else ()
+        pools = [name for name in working if name not in suspended]
+        return zfs.list_file_systems(run, *pools) if pools else []
+    except CommandFailed:
+        return []
