@@ -289,7 +289,7 @@ class HealthAggregator:
         now = self._clock()
         message: Plain = {"clock": now, "own": self._reports[self._name].as_plain(now)}
         if self.collector() == self._name and self._view is not None:
-            # A node that has just booted could not tell that these are from before a loss of quorum.
+            # Omit the reports from before a loss of quorum: a node that has just booted would take them as current.
             outdated = self._unheard if self._view.is_of_leader else ()
             message["collected"] = {
                 "reports": {
