@@ -21,6 +21,10 @@ Ballot = tuple[int, str]  # (number, node and store ID); ballots are ordered, an
 NO_BALLOT: Ballot = (0, "")
 #: The key in `Heartbeat.not_ready` with which a node announces that its coordinator shuts down.
 SHUTDOWN_MARK = "/leaves"
+#: Followed by a group's name, the key in `Heartbeat.not_ready` that says that the group merely could not be checked.
+DOUBT_PREFIX = "/doubt/"
+#: Followed by a group's name, the key in `Heartbeat.not_ready` for a problem that prevents only a switchover.
+SWITCHOVER_PREFIX = "/move/"
 #: Followed by a group's name, the key in `Heartbeat.not_ready` for a start that has long waited for a host service.
 STALLED_PREFIX = "/stalled/"
 #: "kept" means that a graceful stop was aborted; the group is online, and the report's `reason` says why.
