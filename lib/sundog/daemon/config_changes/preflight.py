@@ -10,9 +10,11 @@ from typing import Any, Mapping, Protocol, Sequence
 
 from sundog import platforms, runtime
 from sundog.config.model import Group
+from sundog.core.group import readiness
+from sundog.core.group.readiness import Finding
 from sundog.daemon.config.secret_replication import SecretReplicator
 from sundog.daemon.config_changes.impact import owner
-from sundog.daemon.config_changes.node_checks import NodeCheckContext, dry_start
+from sundog.daemon.config_changes.node_checks import CHECK_TIMEOUT_S, NodeCheckContext, dry_start
 from sundog.daemon.fencing import Fencer
 from sundog.daemon.protection.host_health import HostHealth
 from sundog.daemon.scsi_reservations import ScsiReservations
@@ -83,6 +85,24 @@ async def run_local_preflight(daemon: PreflightContext, names: Sequence[str]) ->
         return make_row(group.name, daemon.name, NOT_READY if problems else READY, problems)
 
     return [result_for(group) for group in local_groups]
+
+
+async def check_node(
+    daemon: PreflightContext, node: str, names: Sequence[str], within_s: float = CHECK_TIMEOUT_S
+) -> dict[str, tuple[Finding, ...]]:
+    """Check a node afresh, and return the findings for each named group. A failure to check is a finding too."""
+    reply: ResultRow
+    if node == daemon.name:
+        reply = {"preflight": await run_local_preflight(daemon, names)}
+    else:
+        request = {"op": "preflight", "groups": list(names), "here": True}
+        reply = (await daemon.peers.ask_all(request, [node], within_s))[node]
+    found = {
+        row["group"]: tuple(readiness.read_sentence(text, readiness.UNKNOWN) for text in row["problems"])
+        for row in reply.get("preflight", ())
+    }
+    missing = readiness.not_checked(reply.get("error", msg("it has a different configuration")))
+    return {name: found.get(name, (missing,)) for name in names}
 
 
 def _fence_problems(node: str, fences: Mapping[str, list[ResultRow]]) -> list[str]:

@@ -1,0 +1,72 @@
+"""The answer to "could this group start on that node now?": a list of findings, which is empty if it could.
+
+resource/parts/preflight.py finds those of the resources, and daemon/standby_readiness.py adds those of the node.
+"""
+
+from typing import Any, Iterable, Mapping, NamedTuple
+
+from sundog.messages import join, msg
+
+#: Severities.
+ERROR = "error"  # the start would fail, or would be refused
+UNKNOWN = "unknown"  # a check could not be made
+WARNING = "warning"  # the group would start all the same
+
+#: The starts to which a finding applies.
+ANY_START = "any"
+FAILOVER = "failover"  # the owner is lost, and has not stopped the group
+SWITCHOVER = "switchover"  # the owner has stopped the group
+
+#: The codes on which Sundog itself decides. docs/reference/readiness.md lists all codes.
+ACTIVE_HERE = "active-here"
+ADOPTABLE = "adoptable"
+CANNOT_FENCE = "cannot-fence"
+CONFLICT = "conflict"
+DATA_MISSING = "data-missing"
+LINK_DOWN = "link-down"
+NOT_CHECKED = "not-checked"
+UNSPECIFIED = "unspecified"
+
+
+class Finding(NamedTuple):
+    """One result of a readiness check. `resource` is empty if it concerns the node or the whole group."""
+
+    code: str
+    resource: str
+    severity: str
+    text: str
+    remedy: str = ""
+    applies_to: str = ANY_START
+
+    def prevents(self, start: str = ANY_START) -> bool:
+        """Return whether a start of this kind is certain to fail. By default, whether every start is."""
+        return self.severity == ERROR and self.applies_to in (ANY_START, start)
+
+    @property
+    def advice(self) -> str:
+        """The text with its remedy."""
+        return msg("{what}; {remedy}", what=self.text, remedy=self.remedy) if self.remedy else self.text
+
+    def __str__(self) -> str:
+        return msg("{name}: {text}", name=self.resource, text=self.advice) if self.resource else self.advice
+
+
+def describe_findings(findings: Iterable[Finding]) -> str:
+    return join("; ", map(str, findings))
+
+
+def not_checked(reason: str, remedy: str = "") -> Finding:
+    return Finding(NOT_CHECKED, "", UNKNOWN, reason, remedy)
+
+
+def read_finding(plain: Mapping[str, Any]) -> Finding:
+    """Reverse `Finding._asdict`. Fields of later versions are ignored."""
+    return Finding(*(str(plain[field]) for field in Finding._fields))
+
+
+def read_sentence(sentence: str, severity: str = ERROR, resources: Iterable[str] = ()) -> Finding:
+    """Convert a problem from a node of 0.3.0 or earlier, which sends "RESOURCE: TEXT" for those of `resources`."""
+    name, _, text = sentence.partition(": ")
+    if name in resources:
+        return Finding(UNSPECIFIED, name, severity, text)
+    return Finding(UNSPECIFIED, "", severity, sentence)
