@@ -43,6 +43,8 @@ _LOCAL_CODES = (
     "DOUBLE-OWNER",
     *entry_fields.WARNING_SOURCES,
 )
+#: With these causes, Sundog itself has decided that a group stays offline.
+_FINAL_CAUSES = (codes.FINAL_STOP, codes.SPLIT_BRAIN)
 #: A node was cut off if it hears no leader for this long, and then finds that it has missed ledger versions.
 _ISOLATION_S = 5.0
 
@@ -402,24 +404,21 @@ def describe_changes(before: Ledger, after: Ledger, leaving: Collection[str] = (
     entries = [line for line in journal_entries.describe_changes(before, after) if line.code not in _IGNORED_CODES]
     losses = {line.group: line for line in _describe_broken_restarts(before, after, leaving)}
     entries = [*losses.values(), *(line for line in entries if line.code != "OFFLINE" or line.group not in losses)]
-    yield from entries
-    reported_offline = {line.group for line in entries if line.code == "OFFLINE"}
     cluster_stops = cluster_stop.is_stopped(after) and not cluster_stop.is_stopped(before)
+    # The ledger keeps the cause of a stop that was under way, or of the owner's loss, when an operator's order arrives.
+    unexplained = {
+        name
+        for name, entry in after.groups.items()
+        if entry.state == OFFLINE
+        and entry.cause.code not in codes.WANTED_OFFLINE
+        and (cluster_stops or (_is_off_on_request(entry) and not _is_off_on_request(before.groups.get(name, entry))))
+    }
+    yield from (line for line in entries if line.code != "OFFLINE" or line.group not in unexplained)
     for name, entry in after.groups.items():
         old_entry = before.groups.get(name, NEW_ENTRY)
-        # The wait for fencing replaces the cause of a stop that an operator has ordered.
-        was_down = (
-            _is_due_to_run(old_entry) if old_entry.state == OFFLINE else entry.cause.code == codes.WAITS_FOR_FENCE
-        )
-        if (
-            entry.state == OFFLINE
-            and name not in reported_offline
-            and entry.cause.code not in codes.WANTED_OFFLINE
-            and (cluster_stops or (was_down and not _is_due_to_run(entry)))
-        ):
-            yield _describe_offline(
-                name, entry, Cause(codes.CLUSTER_STOPPED if cluster_stops else codes.OFFLINE_REQUESTED)
-            )
+        if name in unexplained:
+            cause = codes.CLUSTER_STOPPED if cluster_stop.is_stopped(after) else codes.OFFLINE_REQUESTED
+            yield _describe_offline(name, entry, Cause(cause))
         elif (
             old_entry is not entry
             and _serving_node(entry)
@@ -526,6 +525,10 @@ def _describe_broken_restarts(before: Ledger, after: Ledger, leaving: Collection
 
 def _is_due_to_run(entry: GroupEntry) -> bool:
     return entry.wanted == ONLINE or bool(entry.restarter)
+
+
+def _is_off_on_request(entry: GroupEntry) -> bool:
+    return entry.state == OFFLINE and not _is_due_to_run(entry) and entry.cause.code not in _FINAL_CAUSES
 
 
 def _serving_node(entry: GroupEntry) -> str:

@@ -1,4 +1,4 @@
-"""The history says that a lost node is off, if that is why the cluster has given it up."""
+"""The history says why a node was given up, and why a group is offline."""
 
 from dataclasses import replace
 
@@ -20,3 +20,19 @@ def test_node_down_gives_the_proof(version: int, text: str) -> None:
     freed = replace(NEW_ENTRY, owner="n1").with_causes(codes.Cause(codes.NODE_OFF, "n1", detail="it reads off"))
     after = Ledger(version=version, members={"n1": replace(member, joined=False)}, groups={"web": freed})
     assert [line.text for line in describe_changes(before, after) if line.code == "NODE-DOWN"] == [text]
+
+
+@pytest.mark.parametrize("state", ["stopping", "stop-failed", "offline"])
+@pytest.mark.parametrize(
+    ("cause", "recorded"),
+    [
+        (codes.FAILOVER, codes.OFFLINE_REQUESTED),
+        (codes.NODE_SILENT, codes.OFFLINE_REQUESTED),
+        (codes.FINAL_STOP, codes.FINAL_STOP),
+    ],
+)
+def test_offline_order_is_recorded_although_the_ledger_keeps_another_cause(state, cause, recorded) -> None:
+    entry = replace(NEW_ENTRY, owner="n1", state=state, wanted=ONLINE)
+    stopped = replace(entry, state="offline", wanted="offline").with_causes(codes.Cause(cause, "n1"))
+    (line,) = describe_changes(Ledger(groups={"web": entry}), Ledger(groups={"web": stopped}))
+    assert (line.code, line.cause.code) == ("OFFLINE", recorded)
