@@ -70,9 +70,17 @@ class VerdictRecorder:
         return outage if is_awaited else None
 
     def record(
-        self, assessment: ServiceAssessment, checks: Sequence[CheckEvidence], stopped_s: float, is_unseen: bool
+        self,
+        assessment: ServiceAssessment,
+        checks: Sequence[CheckEvidence],
+        stopped_s: float,
+        is_unseen: bool,
+        unchecked_s: float,
     ) -> None:
-        """Record what is new in the assessment. Its stoppage began `stopped_s` ago, or earlier if it `is_unseen`."""
+        """Record what is new in the assessment. Its stoppage began `stopped_s` ago, or earlier if it `is_unseen`.
+
+        If a stoppage has just ended, all resources had already run for `unchecked_s`.
+        """
         for check in checks:
             if check.name in assessment.failures and check.failure and not check.is_ignored:
                 self._record_failed_check(check, assessment.failures[check.name], stopped_s)
@@ -84,6 +92,8 @@ class VerdictRecorder:
             self._record_stoppage(assessment.stoppage, stopped_s, is_unseen)
         elif self._runs_since is None:
             self._runs_since = self._unverified_since = self._daemon.loop.time()
+            if unchecked_s > host_speed.scale(_FIRST_RESULT_S):
+                self._unverified_since -= unchecked_s
             self._daemon.loop.call_later(_LEDGER_DELAY_S, self._examine, self._group)
         if not assessment.is_down:
             self._record_return()

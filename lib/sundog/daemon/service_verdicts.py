@@ -146,7 +146,7 @@ class ServiceVerdicts:
                 has_crashed_unseen = failure is not None and track.phase == ACTIVE and not units.stopped_at
                 is_unseen = has_crashed_unseen or units.is_adopted_in_part(track)
                 with self._defects.suppress(HISTORY):
-                    assignment.recorder.record(assessment, checks, stopped_s, is_unseen)
+                    assignment.recorder.record(assessment, checks, stopped_s, is_unseen, units.unchecked_s)
 
     def _find_assignment(self, group: str) -> Optional[_Assignment]:
         daemon = self._daemon
