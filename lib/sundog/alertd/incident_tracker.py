@@ -10,11 +10,18 @@ only to skip old history when alertd starts.
 import json
 import math
 import os
+from itertools import takewhile
 from typing import Any, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.alertd.group_states import GroupStates, list_recovered_groups
-from sundog.alertd.messages import DueMessage, closing_message, digest, incident_message
-from sundog.alertd.rate_limit import MAX_REPEATS
+from sundog.alertd.messages import (
+    DueMessage,
+    add_omitted_count,
+    closing_message,
+    digest,
+    incident_message,
+    mark_flapping,
+)
 from sundog.alertd.state_files import parse_rows, read_object, write_object
 from sundog.incident import render
 from sundog.incident.failure_keys import identify_failures
@@ -29,11 +36,12 @@ SETTLES_S = 3.0
 OUTAGE_DELAY_S = 10.0
 #: Any other change of an open incident is sent after this long.
 MAX_DELAY_S = 60.0
-#: When a failure's alert was closed FLAPS times within FLAPS_WITHIN_S, the next stays open until FLAP_QUIET_S have
-#: passed without that failure.
+#: When a failure has caused FLAPS outages within FLAPS_WITHIN_S, the next opens an alert, however short it is. That
+#: alert stays open until FLAP_QUIET_S have passed without the failure.
 FLAPS = 3
 FLAPS_WITHIN_S = 3600.0
 FLAP_QUIET_S = 600.0
+_FLAPPING = " flapping"
 #: An incident that ended this long before alertd first saw it is not sent.
 OLD_S = 600.0
 
@@ -81,8 +89,9 @@ class IncidentTracker:
         self._changed: dict[str, Incident] = {}  # incidents whose state differs from their record
         self._quiet_since: dict[str, tuple[Any, float]] = {}  # for each of them: its last entry, and since when
         self._worse_since: dict[str, float] = {}  # for those of them that have bad news
+        self._relapsed_at: dict[str, float] = {}  # for those of them that were reported as flapping, and are down
         self._failures: dict[str, frozenset[str]] = {}  # of each incident
-        self._closings: list[tuple[float, frozenset[str]]] = []  # the recent recoveries from a reported outage
+        self._incidents: Sequence[Incident] = ()
         self._vanished: set[str] = set()
         self._once_resolved: set[str] = set()  # incidents that a message has reported as resolved
         self._groups = GroupStates(None)
@@ -92,6 +101,7 @@ class IncidentTracker:
 
     def follow(self, incidents: Sequence[Incident], now: float, present: CurrentTime) -> None:
         """Update the records from the complete list of incidents."""
+        self._incidents = [one._replace(entries=()) for one in incidents]
         self._failures = {incident.id: identify_failures(incident.entries) for incident in incidents}
         self.states = {incident.id: _state(incident, len(self._failures[incident.id])) for incident in incidents}
         self.late = {incident.id for incident in incidents if incident.late}
@@ -109,6 +119,11 @@ class IncidentTracker:
             name: self._worse_since.get(name, now if self._notes[name].state else self._notes[name].at)
             for name, one in self._changed.items()
             if self._is_worse(one)
+        }
+        self._relapsed_at = {
+            name: self._relapsed_at.get(name, now)
+            for name, one in self._changed.items()
+            if not one.ended and self._notes[name].state.endswith(_FLAPPING)
         }
         self._notes = {name: note for name, note in self._notes.items() if name in self.states or note.opened}
         self._vanished = self._notes.keys() - self.states.keys()
@@ -150,7 +165,7 @@ class IncidentTracker:
         """Return whether the incident has an outage or a failure that no message has reported."""
         note = self._notes[incident.id]
         is_new = not note.messages or len(self._failures[incident.id]) > (note.failures or 0)
-        is_new = is_new or (note.opened is None and _count_relapses(incident) > note.relapses)
+        is_new = is_new or (not note.down and _count_relapses(incident) > note.relapses)
         if note.opened is not None:  # a further group may have failed and recovered since
             is_new = is_new or any(one.group not in note.opened["groups"] for one in incident.groups)
         return bool(incident.groups) and (is_new or not set(_list_down(incident)) <= set(note.down))
@@ -175,8 +190,14 @@ class IncidentTracker:
         name = incident.id
         note = self._notes[name]
         message = incident_message(cluster, incident, note.messages)
-        self._worse_since.pop(name, None)
-        if self._is_unconfirmed(incident):
+        if not note.messages:
+            message = add_omitted_count(message, self._count_omitted(incident))
+        is_recent_outage = now < self._worse_since.pop(name, -math.inf) + MAX_DELAY_S
+        if is_recent_outage and self._is_flapping(incident):
+            message = mark_flapping(message, self._count_recent_outages(incident), FLAP_QUIET_S)
+            self._record(incident, now, note.messages + 1, is_open=True)
+            self._notes[name] = self._notes[name]._replace(state=self.states[name] + _FLAPPING, down=message.groups)
+        elif self._is_unconfirmed(incident):
             message = self._groups.keep_open(message)
             self._record(incident, now, note.messages + 1, is_open=True)
             self._notes[name] = self._notes[name]._replace(state=f"{self.states[name]} unconfirmed")
@@ -185,9 +206,6 @@ class IncidentTracker:
             del self._changed[name]
         if message.resolved:
             self._once_resolved.add(name)
-        if message.resolved and note.down:
-            self._closings = [one for one in self._closings if now - one[0] < FLAPS_WITHIN_S]
-            self._closings.append((now, self._failures[name]))
         self._forget_outages(list_recovered_groups(message))
         return DueMessage(message, self._notes[name].state, note.only, _signature(incident))
 
@@ -224,7 +242,7 @@ class IncidentTracker:
             return min(latest, quiet_since + MAX_DELAY_S)  # its last recovery did not hold
         if is_over:
             return min(latest, quiet_since + SETTLES_S)
-        return latest if name in self._worse_since else self._notes[name].at + MAX_DELAY_S
+        return latest if name in self._worse_since else self._relapsed_at.get(name, self._notes[name].at) + MAX_DELAY_S
 
     def _find_repetitions(self) -> dict[str, list[Incident]]:
         """Return each incident whose alert stays open because it flaps, with the unsent incidents that repeat it."""
@@ -237,15 +255,39 @@ class IncidentTracker:
                 and all(outcome.group in self._notes[name].down for outcome in one.groups)
             ]
             for name, incident in self._changed.items()
-            if self._is_flapping(incident)
+            if self._notes[name].down and name not in self._worse_since and self._is_flapping(incident)
         }
 
     def _is_flapping(self, incident: Incident) -> bool:
-        note = self._notes[incident.id]
-        if not note.down or not incident.ended or incident.nodes or incident.id in self._worse_since:
-            return False
-        recent = [failures for at, failures in self._closings if note.at - at < FLAPS_WITHIN_S]
-        return recent.count(self._failures[incident.id]) >= FLAPS
+        """Return whether the incident has ended with a recovery that is unlikely to last."""
+        has_recovered = bool(incident.ended) and any(one.state == SERVES for one in incident.groups)
+        return has_recovered and self._count_recent_outages(incident) > FLAPS
+
+    def _count_recent_outages(self, incident: Incident) -> int:
+        """Count the incident's outages, and those with the same failures that were reported shortly before it."""
+        earlier = [(one, self._notes[one.id]) for one in self._list_precedents(incident)]
+        since = self._notes[incident.id].at - FLAPS_WITHIN_S
+        recent = [one for one, note in earlier if note.messages and note.at > since]
+        return sum(1 + _count_relapses(one) for one in (incident, *recent))
+
+    def _count_omitted(self, incident: Incident) -> int:
+        """Count the repetitions between the last one that was sent and this one."""
+        sent = [bool(self._notes[one.id].messages) for one in reversed(self._list_precedents(incident))]
+        return sent.index(True) if any(sent) else 0
+
+    def _list_precedents(self, incident: Incident) -> list[Incident]:
+        """Return the earlier incidents with the same groups and failures. The loss of a node is always news."""
+        groups = {one.group for one in incident.groups}
+        if incident.nodes or not groups:
+            return []
+        return [
+            one
+            for one in takewhile(lambda one: one.id != incident.id, self._incidents)
+            if self._failures[one.id] == self._failures[incident.id]
+            and {outcome.group for outcome in one.groups} == groups
+            and one.id in self._notes
+            and not one.late
+        ]
 
     def _close_vanished(self, cluster: str, wall: float) -> Iterator[DueMessage]:
         """Close the open alerts of incidents that were merged into another, or rotated out of the history."""
@@ -272,14 +314,16 @@ def _state(incident: Incident, failures: int) -> str:
     """Return a value that changes when a group goes down or serves, a node leaves or returns, or a failure is added."""
     down = set(_list_down(incident))
     groups = tuple(one._replace(state=DOWN) if one.group in down else one for one in incident.groups)
-    state = digest(_signature(incident._replace(groups=groups))) + "*" * _count_relapses(incident)
+    state = digest(_signature(incident._replace(groups=groups)))
+    if relapses := _count_relapses(incident):
+        state += f"*{relapses}"
     return f"{state}+{failures}" if failures > 1 else state
 
 
 def _count_relapses(incident: Incident) -> int:
-    """Return how many outages have followed the first, up to the rate limit. They count once the incident has ended."""
+    """Return how many outages have followed the first. They count once the incident has ended."""
     outages = max([1, *(one.outages for one in incident.groups)])
-    return min(outages, MAX_REPEATS) - 1 if incident.ended else 0
+    return outages - 1 if incident.ended else 0
 
 
 def _list_down(incident: Incident) -> list[str]:

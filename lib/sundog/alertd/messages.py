@@ -11,6 +11,7 @@ from sundog.alertd.recorded_downtime import Downtime
 from sundog.config.model import Alert
 from sundog.incident import render
 from sundog.incident.model import DOWN, SERVES, GroupOutcome, Incident, NodeFinding
+from sundog.incident.outcome_sentences import join_names
 from sundog.incident.timestamps import format_timestamp
 from sundog.text import clean
 
@@ -63,6 +64,25 @@ def incident_message(cluster: str, incident: Incident, number: int) -> Message:
             render.as_json(incident),
         )
     )
+
+
+def mark_flapping(message: Message, outages: int, quiet_s: float) -> Message:
+    """Turn the message about a recovery into one that opens an alert, which covers the further repetitions."""
+    verb = "is" if len(message.groups) == 1 else "are"
+    summary = f"{join_names(message.groups)} {verb} flapping, with {outages} outages"
+    headline = clean(f"{summary}; {message.headline}", _LONGEST_HEADLINE)
+    text = (
+        f"{summary}. This alert stays open until the failure has been gone for {quiet_s / 60:g} minutes.\n"
+        f"Until then, short repetitions are not sent; 'sundog incident list' has them.\n\n{message.text}"
+    )
+    kinds = sorted({*message.kinds, render.AWAY} - {render.WELL})
+    facts = {**message.facts, "headline": headline, "kinds": kinds, "severity": "error"}
+    return message._replace(kinds=tuple(kinds), severity="error", headline=headline, text=text, facts=facts)
+
+
+def add_omitted_count(message: Message, count: int) -> Message:
+    headline = f"{message.headline} ({count} more times since the last alert)"
+    return message._replace(headline=headline) if count else message
 
 
 def closing_message(cluster: str, incident: str, number: int, opened: Mapping[str, Any], wall: float) -> Message:

@@ -8,7 +8,7 @@ from sundog.alert import Message
 from sundog.alertd import legacy_receipts
 from sundog.alertd.delivery_records import Deliveries
 from sundog.alertd.group_states import GroupStates
-from sundog.alertd.messages import DueMessage, is_urgent, is_wanted_by
+from sundog.alertd.messages import DueMessage, add_omitted_count, is_urgent, is_wanted_by
 from sundog.alertd.queue import MAX_MESSAGES, AlertQueue, QueuedMessage
 from sundog.alertd.rate_limit import RepeatLimiter, can_repeat, subjects
 from sundog.alertd.sender_election import SenderElection
@@ -270,9 +270,7 @@ class AlertChannel:
         if last is not None and not message.problem:
             # Another node may have counted further, and a mail server drops a second mail with the same number.
             message = message._replace(number=max(message.number, last.number + 1))
-        if missed:
-            message = message._replace(headline=f"{message.headline} ({missed} more times since the last alert)")
-        return self._groups.qualify(message)
+        return self._groups.qualify(add_omitted_count(message, missed))
 
     def report(self, now: float) -> dict[str, Any]:
         free_since = [one.free_since for one in self._progress.values() if one.free_since is not None]

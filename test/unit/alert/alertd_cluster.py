@@ -30,6 +30,14 @@ def serves(at, group="db", node="n2"):
     return {**db(at, "GROUP-ONLINE", node, ""), "group": group}
 
 
+def host_monitor_blips(at):
+    entry = {"text": "monitor swap: 99 % used", "group": "", "own": 1}
+    return [
+        {**lost(at, "n2"), **entry, "code": "HOST-MONITOR-BAD"},
+        {**lost(at + 1, "n2"), **entry, "code": "HOST-MONITOR-GOOD"},
+    ]
+
+
 def _build_service(state):
     last_known = {"last_known": {"state": "serving", "node": "n1"}} if state == "unknown" else {}
     return {"state": state, "reason": "its reason", **last_known}

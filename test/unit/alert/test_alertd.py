@@ -13,7 +13,7 @@ from sundog.errors import SundogError
 from sundog.incident.correlate import build_incidents
 from sundog.incident.history_files import FILE
 from sundog.incident.timestamps import ClusterClockReading
-from unit.alert.alertd_cluster import BACK, FALLS, SERVES, Site, away, fails, serves
+from unit.alert.alertd_cluster import BACK, FALLS, SERVES, Site, away, fails, host_monitor_blips, serves
 from unit.alert.mail_server import MailServer
 from unit.alert.test_incident import BEGAN, db, lost
 from unit.fake_servers import fake_server
@@ -103,9 +103,10 @@ def test_mail_server_gets_the_latest_of_each_incident_in_order_after_its_outage(
 
 @pytest.mark.parametrize("clock_error", [0, -HOURS, HOURS])
 def test_a_repetition_is_sent_three_times_an_hour_whatever_the_clock_does(site, clock_error):
-    restart_quickly(site, 10)
-    for at in range(300, 3000, 300):
-        restart_quickly(site, at)
+    for at in (10, *range(300, 3000, 300)):
+        site.until(at, step=100)
+        site.happens(*host_monitor_blips(at))
+        site.until(at + 8)
         site["n2"].restart() if at % 600 else site["n2"].reboot()
     site.clock_error = clock_error
     site.until(3000)
@@ -113,7 +114,9 @@ def test_a_repetition_is_sent_three_times_an_hour_whatever_the_clock_does(site, 
     site.until(REPEAT_INTERVAL_S, step=100)
     assert len(site.sent) == 3 and site["n2"].channel()["held"] == 1
     site.until(REPEAT_INTERVAL_S + 400, step=100)
-    assert site.subjects()[3:] == ["OK: [shop] db recovered on n2 (6 more times since the last alert)"]
+    assert site.subjects()[3:] == [
+        "OK: [shop] monitor swap on n2 recovered from: 99 % used (6 more times since the last alert)"
+    ]
 
 
 @pytest.mark.parametrize("clock_error", [0, -HOURS, HOURS])

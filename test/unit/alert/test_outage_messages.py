@@ -6,7 +6,6 @@ import pytest
 
 from sundog.alertd.incident_tracker import FLAP_QUIET_S, FLAPS
 from sundog.alertd.problem_tracker import MAX_PER_CODE
-from sundog.alertd.rate_limit import MAX_REPEATS
 from sundog.cli.alert import _format_topics
 from sundog.core.cause import codes
 from unit.alert.alertd_cluster import Site, away, fails, serves
@@ -30,7 +29,7 @@ def suffer_outage(site, down_s, then_s=100, **fields):
 
 
 def reach_the_limit(site, pause_s=100):
-    for count in range(MAX_REPEATS):
+    for count in range(FLAPS + 1):
         suffer_outage(site, 1, 20)
         assert len(site.sent) == count + 1
         site.until(site.now + pause_s - 20, step=10)
@@ -49,24 +48,37 @@ def levels(site):
 def test_only_the_same_codes_and_fields_make_a_duplicate(site, pause_s, fields, count):
     reach_the_limit(site, pause_s)
     suffer_outage(site, 1, 29, **fields)
-    assert len(site.sent) == count
+    closings = count > 1 and pause_s == 100  # the OK of another incident also ends the alert about the flapping
+    assert len(site.sent) == count + closings
 
 
-def test_two_failures_that_alternate_share_the_limit(site):
-    for resource in ["db", "ip"] * 4:
+def test_two_failures_that_alternate_cause_no_flood(site):
+    for resource in ["db", "ip"] * 10:
         suffer_outage(site, 1, resource=resource)
         site["n2"].restart()
-    assert len(site.sent) == MAX_REPEATS
+    assert levels(site) == ["ok"] * 2 * FLAPS + ["critical"] * 2
 
 
-def test_a_longer_outage_is_no_duplicate_although_alertd_sees_only_its_end(site):
-    reach_the_limit(site)
-    fields = {"cause": {"code": codes.UNHEALTHY, "resource": "db"}}
-    for at, down_s in (500, 20), (700, 47), (900, 47):
-        site.now = at
-        site.happens(fails(at - down_s) | {"fields": fields}, serves(at))
-        site.until(at + 20)
-    assert len(site.sent) == 4
+@pytest.mark.parametrize("pause_s", [20, 100])
+def test_short_outages_are_omitted_only_while_an_alert_says_that_the_group_flaps(site, pause_s):
+    for _ in range(12):
+        suffer_outage(site, 1, pause_s)
+    assert levels(site) == ["ok"] * FLAPS + ["critical"]
+    assert "db is flapping" in site.subjects()[-1]
+    site.until(site.now + FLAP_QUIET_S + 50, step=50)
+    assert all({message.key: message.resolved for _, message in site.sent}.values())
+    assert pause_s == 20 or "7 more times" in site.subjects()[-1]
+    site.sent.clear()
+    suffer_outage(site, 1, 20)
+    assert levels(site) == ["critical"]
+
+
+@pytest.mark.parametrize("pause_s", [20, 100])
+def test_a_lasting_outage_of_a_flapping_group_is_sent(site, pause_s):
+    reach_the_limit(site, pause_s)
+    fail(site)
+    site.until(site.now + 70, step=5)
+    assert levels(site) == ["critical", "critical"]
 
 
 def test_a_flapping_group_keeps_one_alert_open_which_silences_no_other_failure(site):

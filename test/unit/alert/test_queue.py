@@ -9,7 +9,7 @@ from sundog.alertd import queue
 from sundog.alertd.queue import MAX_MESSAGES, AlertQueue, summarize_queue
 from sundog.incident import render
 from sundog.incident.correlate import build_incidents
-from unit.alert.alertd_cluster import FALLS, SERVES, Site, away, fails, serves
+from unit.alert.alertd_cluster import FALLS, SERVES, Site, away, fails, host_monitor_blips, serves
 from unit.alert.test_incident import BEGAN
 from unit.alert.test_types import DOWN
 
@@ -29,11 +29,11 @@ def test_a_repetition_is_counted_as_held_back(tmp_path, monkeypatch):
     site = Site(tmp_path, monkeypatch)
     for at in (0, 200, 400, 600):
         site.until(at)
-        site.happens(fails(at), serves(at + 1))
+        site.happens(*host_monitor_blips(at))
         site.until(at + 10)
     monkeypatch.setattr(queue.SteadyClock, "now", lambda _: 700.0)
     (row,) = summarize_queue(str(site["n2"].folder / "alerts"), site.cluster.alerts)
-    assert (row["waiting"], row["held"], row["trouble"], row["keys"]) == (1, 1, "", ["700"])
+    assert (row["waiting"], row["held"], row["trouble"], row["keys"]) == (1, 1, "", [f"n2-{BEGAN + 600:.0f}"])
 
 
 def test_full_queue_keeps_the_newest_and_closing_messages_without_rereading_files(tmp_path, monkeypatch):

@@ -181,12 +181,12 @@ def test_the_others_close_the_alert_that_a_node_may_have_sent_while_it_was_cut_o
 
 
 def test_the_next_node_keeps_the_rate_limit(site):
-    for at in (2, 200, 400, 600):
+    for at in (2, 200, 400, 600, 800):
         site.until(at)
         site.happens(fails(at), serves(at + 1))
         site.until(at + 60)
         site["n2"].is_hung = True
-    assert len(site.sent) == 3 and site["n1"].channel()["held"] == 1
+    assert [message.level for _, message in site.sent] == ["ok", "ok", "ok", "critical"]
 
 
 @pytest.mark.parametrize(("waiting", "senders"), [([], []), (["ops"], ["n1"])])
