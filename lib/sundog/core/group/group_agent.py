@@ -19,7 +19,7 @@ from sundog.core.cause import codes, legacy, sentences
 from sundog.core.cause.codes import NO_CAUSE, Cause
 from sundog.core.cause.truncation import truncate_details
 from sundog.core.group import dependencies, permits, pool_device_records
-from sundog.core.group.service_verdict import SERVING
+from sundog.core.group.service_verdict import FAILED, SERVING
 from sundog.core.ledger import failure_causes, formats, lease
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger
 from sundog.core.ledger.maintenance import find_suspension, suspended_parts
@@ -171,10 +171,12 @@ class GroupAgent:
         return event.assessment if event is not None and event.epoch == self.local[group].epoch else None
 
     def _add_verdict(self, report: GroupReport, entry: GroupEntry) -> GroupReport:
-        """Add the verdict if the leader awaits it. While the group is unsettled, repeat the ledger's failure."""
-        if not entry.awaits_recovery or report.state != "online" or report.finding != NO_CAUSE:
+        """Add a verdict that is FAILED or awaited. While the group is unsettled, repeat the ledger's failure."""
+        if report.state != "online" or report.finding != NO_CAUSE:
             return report
         found = self._find_assessment(report.group)
+        if not entry.awaits_recovery:
+            return replace(report, verdict=FAILED) if found is not None and found.state == FAILED else report
         if found is not None and (
             found.state == SERVING or found.cause.code == codes.PART_SUSPENDED or not found.unsettled
         ):

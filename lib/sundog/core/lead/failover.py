@@ -40,9 +40,10 @@ def recover_group(view: LeaderView, draft: PlanDraft, group: Group, nodes: group
     if entry.state != ONLINE or report is None or (report.epoch, report.state) != (entry.epoch, "online"):
         return
     if report.finding.code in (codes.NONE, codes.ADOPTED):  # the first release reports ADOPTED for any group
-        if group.name in view.retries:
-            view.retries[group.name].record_online(view.now, entry)
         verdict = _read_verdict(report, draft.ledger.format)
+        has_no_failure = verdict == SERVING or not (verdict or entry.awaits_recovery)
+        if has_no_failure and group.name in view.retries:
+            view.retries[group.name].record_online(view.now, entry)
         if verdict == SERVING and entry.awaits_recovery:
             draft.put(group.name, entry.with_causes(Cause(codes.RECOVERED)))
         elif verdict and entry.is_unhealthy:  # no check will tell soon, so its dependents stop waiting

@@ -87,7 +87,7 @@ class GroupReport:
     is_interrupted: bool = field(default=False, metadata=formats.IN_FOURTH)  # as in GroupEntry
     outage: str = field(default="", metadata=formats.IN_FIFTH)  # retries.DOWN or IMPAIRED if restarts do not help
     has_served: bool = field(default=False, metadata=formats.IN_FIFTH)  # the failed resource has worked in this epoch
-    # The state of core/group/service_verdict.py. To keep heartbeats short, only sent if the entry awaits recovery.
+    # The state of core/group/service_verdict.py. To keep heartbeats short, only sent if it is FAILED or awaited.
     verdict: str = field(default="", metadata=formats.IN_FIFTH)
 
     @property
