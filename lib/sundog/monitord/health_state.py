@@ -99,8 +99,16 @@ def next_health_state(before: HealthState, kind: str, result: ProbeResult, tries
     unsure = before.unknown_count + 1
     then = SECONDARY if unsure >= UNKNOWN_LIMIT and before.state != BAD else WAIT
     if before.state == BAD:
-        return before._replace(unknown_count=unsure, next_check=then)
+        return _keep_failure(before, result)
     return HealthState(UNKNOWN, result.text, warning=result.warning, unknown_count=unsure, next_check=then)
+
+
+def _keep_failure(before: HealthState, result: ProbeResult) -> HealthState:
+    """Return the state of a failed check after an unknown result. Several other replies outdate the failure's text."""
+    after = before._replace(unknown_count=before.unknown_count + 1, next_check=WAIT)
+    if result.timed_out or result.may_hang or after.unknown_count < UNKNOWN_LIMIT:
+        return after
+    return after._replace(text=msg("it failed earlier, and has no result now: {text}", text=result.text))
 
 
 #: Commands of earlier versions recognise an unverified monitor by this prefix of its warning, so it must not change.

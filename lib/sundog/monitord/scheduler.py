@@ -88,6 +88,7 @@ class ScheduledCheck:
         self.is_new_monitor = (
             False  # a monitor added during this run, which may itself be wrong until its first good result
         )
+        self.follows_start = False  # `since` is a start of the resource, and not of monitord
         self.is_awaited = False  # an outage lasts until it passes
         self.was_bad = False  # its last result, whether confirmed or not
         self.restart_run = 0  # the run number of its last restart by SMF
@@ -232,6 +233,7 @@ class CheckScheduler:
         # The command that added the monitor may be waiting for its first result.
         self._schedule(item, now if item.is_new_monitor and group and not first else item.next_at(now))
         if group and not first:
+            item.follows_start = not item.is_new_monitor
             self._schedule_early_check(item, now)
         return item
 
@@ -413,10 +415,11 @@ class CheckScheduler:
         if not late and self._is_current(item):
             self._report_evidence(item, order, now, probe_result)
         early = order.at == item.early_at
-        if probe_result.state == BAD and order.kind == PROBE:
+        is_blocked = self._is_blocked_by_start(item, now, probe_result)
+        if (probe_result.state == BAD or is_blocked) and order.kind == PROBE:
             pause_s = min((now - item.since) / 2, UNAVAILABLE_FRACTION * item.spec.every_s)
             self._schedule_early_check(item, now + max(EARLY_S, pause_s))
-        if early and probe_result.state != GOOD:
+        if early and (probe_result.state != GOOD or is_blocked):
             return
         if item.spec.is_monitor and self._is_current(item):
             self._record_sample(item, order, now, probe_result)
@@ -490,6 +493,9 @@ class CheckScheduler:
         probe_result = probe_result._replace(
             text=clean_text(probe_result.text), warning=clean_text(probe_result.warning)
         )
+        if self._is_blocked_by_start(item, now, probe_result):
+            text = msg("it is still starting: {text}", text=probe_result.warning or probe_result.text)
+            probe_result = probe_result._replace(state=UNKNOWN, text=text, warning="")
         if probe_result.state == BAD:
             item.bad_at = min(item.bad_at, now)
         elif probe_result.state == GOOD and order.kind != SECONDARY:
@@ -586,6 +592,11 @@ class CheckScheduler:
                 state=UNKNOWN, text=msg("it is still starting: {text}", text=result.text), timed_out=False
             )
         return result
+
+    def _is_blocked_by_start(self, item: ScheduledCheck, now: float, result: ProbeResult) -> bool:
+        """Return whether a server answers during `start_wait`, and does not serve yet. That does not end the wait."""
+        is_waiting = item.follows_start and not item.has_been_good and now < item.since + (item.spec.start_wait_s or 0)
+        return is_waiting and result.state == GOOD and result.unavailable is not None
 
     def _is_starting(self, item: ScheduledCheck, order: CheckOrder, now: float, result: ProbeResult) -> bool:
         """Return whether a result falls into the startup time. A timeout that counts by itself dates from its start."""

@@ -70,10 +70,13 @@ def test_timeout_keeps_the_finding_and_another_reply_ends_it():
     assert not server.answer(ProbeResult(UNKNOWN, "wrong password"), 10)
 
 
-def test_starting_server_gets_its_start_wait():
+@findings
+def test_starting_server_gets_its_start_wait(finding):
     server = MonitoredServer()
-    assert not server.answer(FULL, 30)
-    assert server.answer(FULL, 15)
+    server.answers["sql"] = finding
+    server.pass_s(30)
+    assert not any(one.state == GOOD or one.unavailable for one in server.results)
+    assert server.answer(finding, 15)
 
 
 def test_new_monitor_that_has_never_passed_causes_no_outage():
@@ -85,7 +88,7 @@ def test_new_monitor_that_has_never_passed_causes_no_outage():
 
 
 def test_no_report_looks_like_service_after_a_start_a_failure_or_a_new_coordinator():
-    server = MonitoredServer()
+    server = MonitoredServer(start_wait_s=0.0)
     server.answer(NO_COMMIT, 20)
     server.answer(REFUSED, 20)
     assert server.results[-1].state == BAD

@@ -117,6 +117,7 @@ ADOPTED = "adopted"  # detail: the coordinator found the group in this state whe
 
 # The causes of a verdict besides RESOURCE_FAILED (core/group/service_verdict.py). No ledger stores them.
 CLIENTS_BLOCKED = "clients-blocked"  # resource, monitor, detail
+RECOVERY_UNVERIFIED = "recovery-unverified"  # resource, monitor; detail: why the failed check has no result now
 RESOURCES_CHANGING = "resources-changing"  # resource, once the order has reached it
 RESOURCE_IN_TRANSITION = "resource-in-transition"  # resource
 CHECKS_NOT_RUNNING = "checks-not-running"

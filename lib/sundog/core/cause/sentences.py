@@ -70,6 +70,7 @@ TEMPLATES: Mapping[str, str] = {
     codes.ADOPTED: msg("found in this state when the coordinator started"),
     # Verdicts.
     codes.CLIENTS_BLOCKED: msg("clients cannot work: {check}"),
+    codes.RECOVERY_UNVERIFIED: msg("health check {part} failed earlier, and has no result now{note}"),
     codes.RESOURCES_CHANGING: msg("its resources are stopping or starting"),
     codes.RESOURCE_IN_TRANSITION: msg("the service manager is stopping or starting {part}"),
     codes.CHECKS_NOT_RUNNING: msg("health checks are not running on its owner"),

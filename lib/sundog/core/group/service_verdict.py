@@ -9,7 +9,8 @@ from typing import Iterable, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.core.cause import codes
 from sundog.core.cause.codes import NO_CAUSE, Cause
-from sundog.core.messages.check_result import GOOD, CheckResult
+from sundog.core.cause.sentences import render_cause
+from sundog.core.messages.check_result import GOOD, UNKNOWN, CheckResult
 from sundog.core.messages.service_assessment import ServiceAssessment
 
 SERVING = "serving"
@@ -21,6 +22,7 @@ FAILED = "failed"
 _STATES = {
     codes.RESOURCE_FAILED: FAILED,
     codes.CLIENTS_BLOCKED: FAILED,
+    codes.RECOVERY_UNVERIFIED: FAILED,
     codes.RESOURCES_CHANGING: INTERRUPTED,
     codes.RESOURCE_IN_TRANSITION: INTERRUPTED,
     codes.CHECKS_NOT_RUNNING: UNVERIFIED,
@@ -145,13 +147,23 @@ def _explain_checks(doubted: Iterable[CheckEvidence], failures: Mapping[str, Cau
         if check.is_ignored:
             yield check.to_cause(codes.PART_SUSPENDED)
         elif check.name in failures:
-            yield failures[check.name]
+            yield _explain_failure(check, failures[check.name])
         elif not check.is_running:
             yield Cause(codes.CHECKS_NOT_RUNNING)
         elif check.is_starting or check.passes:
             yield check.to_cause(codes.CHECK_PENDING)
         else:
             yield check.to_cause(codes.CHECK_INCONCLUSIVE)
+
+
+def _explain_failure(check: CheckEvidence, failure: Cause) -> Cause:
+    """Return the failure while it is current, or a restart is being verified. Afterwards, say that it is old."""
+    if not check.is_running:
+        return check.to_cause(codes.RECOVERY_UNVERIFIED, render_cause(Cause(codes.CHECKS_NOT_RUNNING)))
+    is_inconclusive = check.result is None or check.result.state == UNKNOWN
+    if is_inconclusive and check.failure is None and not check.is_starting:
+        return check.to_cause(codes.RECOVERY_UNVERIFIED)
+    return failure
 
 
 def _explain_stoppages(stoppages: Iterable[Stoppage], worst: Optional[Cause]) -> Iterator[Cause]:
