@@ -4,6 +4,7 @@ from typing import Any, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.config.hypervisors import VirtualMachine
 from sundog.config.model import Cluster
+from sundog.core.cause.codes import Cause
 from sundog.core.group.readiness import Finding, not_checked, read_sentence
 from sundog.core.group.service_verdict import Verdict
 from sundog.core.ledger.ledger import Ledger
@@ -90,6 +91,7 @@ class Evidence(NamedTuple):
     layout_failures: Sequence[Mapping[str, Any]] = ()  # as in the status
     virtual_machines: Mapping[str, VirtualMachine] = {}  # by node, from its last report, however old that is
     rebooted: frozenset[str] = frozenset()  # the members whose reboot is not in the ledger yet
+    failures: Mapping[str, Cause] = {}  # for the groups without a verdict: the failure in their open outage
 
     def is_up(self, node: str) -> bool:
         """Return whether the node sends heartbeats and, if there is quorum to admit it, has joined the cluster."""

@@ -23,7 +23,7 @@ UNKNOWN = "unknown"
 NO_QUORUM = "no-quorum"
 OWNER_DOWN = "owner-down"
 NO_REPORT = "no-report"
-PROBATION = "probation"
+PROBATION = "probation"  # the verdict is SERVING, and a configuration change waits to see it last
 
 #: The label of an unverified group whose checks are expected to pass soon.
 VERIFYING = "verifying"
@@ -89,7 +89,7 @@ def read_with_quorum(group: str, evidence: Evidence) -> ServiceState:
         return service._replace(reason=join("; ", (service.reason, *map(render_cause, entry.causes[1:]))))
     if entry.probation and service.state in (SERVING, UNVERIFIED):
         reason = join("; ", filter(None, (config_change_probation.REASON, service.reason)))
-        code = service.code if service.code == codes.CHECK_PENDING else PROBATION
+        code = service.code if service.state == UNVERIFIED else PROBATION
         return ServiceState(UNVERIFIED, VERIFYING, code, reason, is_planned=True, resource=service.resource)
     return service
 
@@ -155,7 +155,15 @@ def _read_transition(group: str, entry: GroupEntry, evidence: Evidence) -> Servi
     if entry.state != OFFLINE and entry.owner in evidence.rebooted:
         return read_verdict(Verdict(FAILED, codes.Cause(codes.NODE_REBOOTED, entry.owner or ""), entry.epoch))
     reported = _read_owners_report(group, entry, evidence)
+    if reported.state != FAILED and group in evidence.failures:
+        reported = _recall_failure(evidence.failures[group], entry)
     return reported._replace(label=service.label) if reported.state == FAILED else service
+
+
+def _recall_failure(failure: codes.Cause, entry: GroupEntry) -> ServiceState:
+    earlier = msg("it has not served since this failure: {failure}", failure=render_cause(failure))
+    reason = join("; ", filter(None, (entry.reason, earlier)))
+    return ServiceState(FAILED, _LABELS[FAILED], codes.RECOVERY_UNVERIFIED, reason, resource=failure.resource)
 
 
 def _is_planned(entry: GroupEntry, ledger: Ledger) -> bool:
@@ -186,6 +194,8 @@ def _read_owners_report(group: str, entry: GroupEntry, evidence: Evidence) -> Se
     # The ledger has the start before the owner's next report arrives.
     if entry.cause.code in _STARTS_AFTER_FAILURE:
         return ServiceState(FAILED, _LABELS[FAILED], entry.cause.code, entry.reason)
+    if group in evidence.failures:
+        return _recall_failure(evidence.failures[group], entry)
     reason = msg("{node} has not reported its health checks yet", node=owner)
     return ServiceState(UNVERIFIED, VERIFYING, codes.CHECK_PENDING, reason, is_planned=True)
 

@@ -29,6 +29,10 @@ _STOP_ORDERS = ("MOVE", "STOPPING", "GROUP-STOPPING")
 _ABORTED_STOPS = ("STAYS", "GROUP-KEPT")
 _STARTS = ("ASSIGNED", "TAKEOVER", "GROUP-STARTING")
 _NOT_RUNNING = ("OFFLINE", "SUSPENDED-DOWN", "WAITS-FOR-FENCE", "BLOCKED")
+_FAILURES = (
+    *(codes.FAILED, codes.FAILOVER, codes.FINAL_RESET, codes.STOP_FAILED, codes.STOP_FAILED_RESET),
+    *(codes.NODE_SILENT, codes.NODE_OFF, codes.NODE_BARRED, codes.NODE_RESET, codes.NODE_REBOOTED),
+)
 
 
 class Outage(NamedTuple):
@@ -48,6 +52,7 @@ class Outage(NamedTuple):
     first: int = 0  # the positions of its first and last record in the history
     last: int = 0
     is_presumed: bool = False  # only a node without quorum reports it so far
+    failure: Optional[codes.Cause] = None  # the latest failure of the group or its owner, while it lasts
 
     @property
     def known_s(self) -> Optional[float]:
@@ -141,6 +146,7 @@ class _OpenOutage:
         self.is_only_silent = False  # the owner is not heard, and may still serve
         self.is_local = True  # the ledger still has the group online
         self.awaits_owner = False
+        self.failure: Optional[codes.Cause] = None
         self.failed_checks: dict[str, float] = {}  # with the `order` of the record that reported each
 
 
@@ -167,7 +173,7 @@ class _GroupState:
         if outage is None or (outage.is_only_ordered and outage.is_planned):
             return self._closed
         found = self._describe(outage, now_at, end)
-        return [*self._closed, found._replace(awaits_owner=outage.awaits_owner)]
+        return [*self._closed, found._replace(failure=outage.failure, awaits_owner=outage.awaits_owner)]
 
     def presume_outage(self, owner: str, report: TimedRecord, now_at: float, end: int) -> list[Outage]:
         """Return the outage that a node without quorum reports, unless there is better evidence."""
@@ -201,6 +207,10 @@ class _GroupState:
             self._on_not_running(step)
         elif code == "GROUP-ONLINE":
             self._on_online(step)
+        if self._open is not None and code != "GROUP-ONLINE":
+            cause = entry_fields.entry_cause(entry)
+            if code == SERVICE_DOWN or cause.code in _FAILURES:
+                self._open.failure = cause
         if entry.get("group") and not entry.get("own"):
             self._clock = entry_fields.clock_id(entry)
             self._code = code

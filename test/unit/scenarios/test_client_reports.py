@@ -8,6 +8,7 @@ from sundog import alert, runtime
 from sundog.cli import explain
 from sundog.core.group.service_verdict import CheckEvidence
 from sundog.core.messages.service_assessment import ServiceAssessment
+from sundog.daemon.health_reports.aggregator import HealthAggregator
 from sundog.daemon.service_verdicts import ServiceVerdicts
 from sundog.health import group_problems, service_state
 from virtual.judge.applications import BLOCKED, FAILS
@@ -100,6 +101,18 @@ async def move_a_blocked_group_slowly(sequence):
     await asyncio.sleep(2.5)
     assert (await sequence.cluster["n2"].status())["health"] == "critical"
     await asyncio.gather(blockage, move)
+
+
+async def roll_back_slowly(sequence):
+    sequence.cluster["n2"].resource("db", "server").start_s = 5
+    await sequence.faults.apply_defect(sequence.cluster["n1"], "db", FAILS, "--rollback")
+
+
+async def flap(sequence):
+    for _ in range(5):
+        await sequence.faults.block_clients(None, 6, "web")
+        await asyncio.sleep(14)
+    assert len(sequence.cluster.mailbox) <= 4
 
 
 async def restart_before_the_second_try(sequence):
@@ -254,6 +267,8 @@ async def recover_unchecked_after_a_freeze(sequence):
         (lose_an_owner_before_its_start_is_registered, "three nodes"),
         (reboot_an_owner_during_an_election, "three nodes"),
         (move_a_blocked_group_slowly, TWO_NODES),
+        (roll_back_slowly, TWO_NODES),
+        (flap, TWO_NODES),
         (restart_before_the_second_try, TWO_NODES),
         (restart_after_timeouts, TWO_NODES),
         (reboot_the_leader_with_a_slow_clock, TWO_NODES),
@@ -327,6 +342,12 @@ def test_client_notices_that_blocked_clients_are_only_a_warning(tmp_path, monkey
 def test_client_notices_a_new_owner_that_forgets_the_failed_check(tmp_path, monkeypatch):
     monkeypatch.setattr(ServiceVerdicts, "_begin_assessment", lambda *arguments: ServiceAssessment())
     expect_violation(tmp_path, fail_over_ahead_of_the_history, "not critical:")
+
+
+@pytest.mark.full
+def test_client_notices_an_ordered_restart_that_hides_a_failure(tmp_path, monkeypatch):
+    monkeypatch.setattr(HealthAggregator, "_recall_failures", lambda *arguments: {})
+    expect_violation(tmp_path, roll_back_slowly, "not critical:")
 
 
 @pytest.mark.full

@@ -93,6 +93,7 @@ class Client:
         self.timeout_s = cluster.config.timing.timeout_s
         self.defects = {}
         self._results = {}  # by node, group and check: the last one, and when it first occurred
+        self._unproven_starts = {}  # by the same keys: when a start ended that no pass has followed
         self.applications = {
             group: {machine.name: Application(machine, group, self.defects) for machine in cluster.machines}
             for group in NEEDS
@@ -141,6 +142,10 @@ class Client:
                 machine.note(f"{result.text}: the {order.kind} of {order.group}.{order.resource} fails")
         if result.state == GOOD and order.group in self.current:
             self._request(order.group, now)  # the service may not last until the next poll
+        if result.state == GOOD and result != BLOCKED:
+            self._unproven_starts.pop(key, None)
+        elif order.spec.is_monitor and key in self._unproven_starts:  # its first try comes after its `start_wait`
+            since = max(since, self._unproven_starts[key] + order.spec.start_wait_s + order.spec.every_s)
         stays_blocked = result == previous == BLOCKED and now > since + order.spec.every_s
         if (result.state == BAD and order.kind in (CONFIRM, SECONDARY)) or stays_blocked:
             self._confirm(order.group, machine.name, order.resource)
@@ -159,6 +164,7 @@ class Client:
                 if outage.failed_starts >= _START_ATTEMPTS:
                     self._confirm(group, machine.name)
             raise
+        self._unproven_starts[machine.name, group, REQUESTING_CHECKS[group]] = self.cluster.scheduler.now
 
     def _confirm(self, group, node, check=""):
         outage = self.current.get(group)

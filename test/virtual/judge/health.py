@@ -14,7 +14,6 @@ from virtual.judge.statements import list_recoveries
 _LOCAL_DELAY_S = 0.1
 #: Two checks end within this time.
 _TWO_CHECKS_S = 2 * CHECK_INTERVAL_S + CHECK_TIMEOUT_S
-_SLOWEST_START_S = 8.0
 _DOWN_STATES = ("interrupted", "failed")
 
 
@@ -70,9 +69,6 @@ class HealthJudge:
         if statement.at < self._faults.find_suspension_end(outage.group, statement.at) + _TWO_CHECKS_S:
             self._counts[exemptions.SUSPENSION] += 1
             return ""
-        if self._is_restarted_on_order(outage, statement.at):
-            self._counts[exemptions.ORDERED_RESTART] += 1
-            return ""
         return "not critical"
 
     def _may_lack_news(self, statement):
@@ -81,13 +77,6 @@ class HealthJudge:
             returns = (one.find_last_end(statement.at) for one in self._client.absent.values())
             return any(0 < statement.at - at < 2 * REPORT_DELAY_S for at in returns)
         return statement.state == "unknown" and not self._is_calm(statement.at, REPORT_DELAY_S)
-
-    def _is_restarted_on_order(self, outage, at):
-        """Return whether the group is stopped after a command or shutdown. Between owners, it has no verdict."""
-        since = at - REPORT_DELAY_S
-        orders = [*self._faults.commands, *self._client.departures.spans]
-        is_ordered = any(began_at < at < ended_at + _SLOWEST_START_S for *_, began_at, ended_at in orders)
-        return is_ordered and self._client.stopped[outage.group].seconds_within(since, at) > 0
 
     def _has_heard(self, node, sightings, at):
         """Return whether one of the sightings has had the time to reach the node."""

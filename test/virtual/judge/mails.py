@@ -7,8 +7,6 @@ from virtual.judge import exemptions
 MAILED_WITHIN_S = 30.0
 #: alertd reads the state once a second, and then sends.
 _SENDING_S = 1.2
-_BRIEF_S = 10.0
-_MAILED_REPETITIONS = 3
 
 
 def _names(mail, group):
@@ -82,18 +80,7 @@ class MailJudge:
             cause = self._client.find_outage(required, outage.confirmation.at)
             if cause and not cause.confirmation and outage.ended_at <= cause.ended_at:
                 return exemptions.PLANNED_WAIT
-        return exemptions.REPEATED_OUTAGE if self._is_brief_repetition(outage) else ""
-
-    def _is_brief_repetition(self, outage):
-        """Return whether the outage was soon over, and enough of the same check have gone before it."""
-        found = outage.confirmation
-        earlier = [
-            one
-            for one in self._client.outages
-            if one.group == outage.group and one.ended_at < found.at and one.confirmation
-        ]
-        count = sum(one.confirmation.check == found.check for one in earlier)
-        return outage.ended_at < found.at + _BRIEF_S and count >= _MAILED_REPETITIONS
+        return ""
 
     def _is_false_ok(self, mail, outage):
         """An "OK" that names only another group is true. One that names no group speaks for the whole cluster."""

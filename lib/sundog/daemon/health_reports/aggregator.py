@@ -13,13 +13,13 @@ from sundog.config.fence_offers import offer_devices
 from sundog.config.hypervisors import VirtualMachine
 from sundog.config.model import Cluster
 from sundog.control.replies.status import ClusterHealth, HealthProblem, NodeReportAge
-from sundog.core.cause.codes import CHECK_PENDING
+from sundog.core.cause.codes import CHECK_PENDING, Cause
 from sundog.core.ledger.incarnation import first_start_of_boot
-from sundog.core.ledger.ledger import Ledger
+from sundog.core.ledger.ledger import ONLINE, Ledger
 from sundog.core.placement.constraints import NodeConditions
 from sundog.daemon.cluster_history import HistoryRecorder
 from sundog.daemon.config.unit_setup_failures import LayoutReports
-from sundog.daemon.health_reports.exception_guard import HEALTH, InternalErrors
+from sundog.daemon.health_reports.exception_guard import HEALTH, HISTORY, InternalErrors
 from sundog.daemon.health_reports.groups_without_standby_cache import StandbySearch
 from sundog.daemon.health_reports.local_report import LocalReportBuilder
 from sundog.daemon.status.quorum import QuorumContext, explain_no_leader
@@ -150,6 +150,8 @@ class HealthAggregator:
                 waits=explain_no_leader(daemon),
                 layout_failures=daemon.layouts.failures(),
             )
+        with self._defects.suppress(HISTORY):
+            evidence = evidence._replace(failures=self._recall_failures(reports))
         problems: list[Problem] = []
         services: dict[str, service_state.ServiceState] = {}
         with self._defects.suppress(HEALTH):
@@ -166,6 +168,18 @@ class HealthAggregator:
         self.services.update(services, node.ledger, moment, {name: self._reports[name].at for name in reports})
         self._latest = Assessment(evidence, problems)
         return self._latest
+
+    def _recall_failures(self, reports: Mapping[str, NodeReport]) -> dict[str, Cause]:
+        """Return the failures that last through a stop and a start, during which no owner gives a verdict."""
+        failures = {}
+        for name, entry in self._daemon.node.ledger.groups.items():
+            report = reports.get(entry.owner or "")
+            verdict = report.verdicts.get(name) if report and report.verdicts else None
+            if entry.state != ONLINE or (report and (verdict is None or verdict.epoch != entry.epoch)):
+                outage = self._daemon.history_recorder.outages.find_open(name)
+                if outage is not None and outage.failure is not None:
+                    failures[name] = outage.failure
+        return failures
 
     def _follow_unheard_nodes(self, now: float, has_quorum: bool) -> set[str]:
         """Return the nodes that have been silent since before the quorum returned. Their reports prove nothing.
