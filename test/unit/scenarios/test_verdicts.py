@@ -7,6 +7,7 @@ import pytest
 
 from sundog.core.cause import codes
 from sundog.core.ledger import formats
+from sundog.core.recovery.retries import GroupRetries
 from sundog.monitord.health_state import BAD, GOOD, UNKNOWN, ProbeResult
 from sundog.unavailability import Unavailability
 from virtual.cluster import run_cluster
@@ -195,3 +196,57 @@ def test_removal_of_a_resource_is_no_downtime(tmp_path):
         assert not owner.resource("web", "log").is_active and await list_outages(cluster) == []
 
     run_cluster(tmp_path, SOURCE + helper, scene)
+
+
+async def block_clients(cluster):
+    owner = await start(cluster)
+    owner.check_results["web.db"] = ProbeResult(GOOD, unavailable=Unavailability("no-commit", "it waits"))
+    await asyncio.sleep(5)
+
+
+@pytest.mark.parametrize("script", [stay_inconclusive_after_a_restart, block_clients])
+def test_retry_pauses_are_kept_until_the_group_serves(tmp_path, monkeypatch, script):
+    async def scene(cluster):
+        await script(cluster)
+        resets = []
+        monkeypatch.setattr(GroupRetries, "record_online", lambda *arguments: resets.append(arguments))
+        await asyncio.sleep(5)
+        assert not resets
+        cluster["n2"].check_results.clear()
+        await cluster.until(lambda: resets)
+
+    run_cluster(tmp_path, NO_STANDBY, scene)
+
+
+def test_change_without_monitord_stays_and_is_reported_as_unverified(tmp_path):
+    async def scene(cluster):
+        owner = await start(cluster)
+        owner.monitord.kill()
+        ran = await apply_a_change(owner, "--rollback")
+        assert ran.status == 0 and "not verified for group web" in str(ran)
+
+    run_cluster(tmp_path, SOURCE, scene)
+
+
+def test_change_is_rolled_back_if_it_is_left_without_monitord(tmp_path):
+    async def scene(cluster):
+        owner = await start(cluster)
+        change = asyncio.ensure_future(apply_a_change(owner, "--rollback"))
+        await cluster.until(lambda: cluster.entry("n2").probation)
+        owner.monitord.kill()
+        await cluster.until(lambda: owner.run.node.ledger.config_version == 3, 90)
+        owner.start_monitord()
+        assert (await change).status == 1
+
+    run_cluster(tmp_path, SOURCE, scene)
+
+
+@pytest.mark.parametrize("recovery", ["", "recovery: {restarts: 0}\n"])
+def test_old_failure_is_shown_with_the_present_result(tmp_path, recovery):
+    async def scene(cluster):
+        (await make_unhealthy(cluster)).check_results["web.app"] = ProbeResult(UNKNOWN, "password expired")
+        await asyncio.sleep(40)
+        service = (await cluster["n1"].status())["groups"]["web"]["service"]
+        assert service["state"] == "failed" and "password expired" in service["reason"]
+
+    run_cluster(tmp_path, recovery + NO_STANDBY, scene)

@@ -266,6 +266,9 @@ def report_result(session: Session, answer: ApplyReply) -> None:
             ),
             msg("see 'sundog log' for the cause, or undo the change with 'sundog rollback'"),
         )
+    for name, reason in answer.get("unverified", {}).items():
+        warning = msg("warning: the change was not verified for group {name}: {reason}", name=name, reason=reason)
+        dialogue.echo("sundog: " + warning, err=True)
     change = session.facts.get("diff", {})
     wait_for_first_checks(session, [impact["group"] for impact in change.get("groups", ())])
     session.print_result(answer["text"], {**answer, "hosts": change.get("hosts", {})})

@@ -27,6 +27,7 @@ class ApplyReply(TextReply):
     ]
     failed: NotRequired[Annotated[dict[str, str], "The reason for each group that failed."]]
     layout_failures: NotRequired[Annotated[list[LayoutFailure], "Nodes that cannot set up SMF instances."]]
+    unverified: NotRequired[Annotated[dict[str, str], "The reason for each group that could not be verified."]]
     rolled_back: NotRequired[Annotated[Optional[AutomaticRollback], "The automatic rollback; null if there was none."]]
     not_rolled_back: NotRequired[Annotated[str, "The reason why the automatic rollback failed."]]
     output: NotRequired[Annotated[dict[str, list[MethodLog]], "The last log lines of up to five groups that failed."]]

@@ -1,19 +1,21 @@
 """Decides from the status of a group's owner whether a configuration change may stay. All functions are pure.
 
-A group that is down by the owner's verdict never passes. The single results add what no verdict can tell: whether a
-failure dates from this change, and whether an added resource or monitor works. An earlier release reports only those.
+Only the owner's verdict makes a group healthy. The single results add what no verdict can tell: whether this change is
+to blame, and how long a check may still take. An earlier release reports only those.
 """
 
 from typing import Any, Iterator, Mapping, NamedTuple
 
 from sundog.config.model import Group
-from sundog.core.cause.codes import CHECK_PENDING
+from sundog.core.cause.codes import CHECK_PENDING, CHECKS_NOT_RUNNING, Cause
 from sundog.core.cause.legacy import is_unverified
+from sundog.core.cause.sentences import render_cause
 from sundog.core.group import service_verdict
 from sundog.core.messages.check_result import BAD, GOOD, UNKNOWN
 from sundog.core.recovery import failure_records
 from sundog.daemon.groups.progress import describe_unit_state
 from sundog.daemon.monitors.specs_and_status_rows import OFF, WAITING
+from sundog.health import service_state
 from sundog.messages import join, msg
 from sundog.units import FAILED, RUNNING
 
@@ -24,6 +26,8 @@ STARTUP_GRACE_S = 60.0
 _NEW_MONITOR_GRACE_S = 20.0
 #: The longest wait for a check that had no result before the change either. It may still turn bad.
 _UNDECIDED_WAIT_S = 120.0
+#: Among the ignored checks, this means that monitord did not run before the change.
+_ALL_CHECKS = "*"
 
 #: A group's entry in the status of its owner.
 OwnerStatus = Mapping[str, Any]
@@ -32,11 +36,12 @@ OwnerStatus = Mapping[str, Any]
 class GroupHealth(NamedTuple):
     """`failure` says why the group is unhealthy, and `pending` what is still awaited.
 
-    If both are empty, it is healthy.
+    `doubt` says why it stays unverified, through no fault of the change. If all are empty, it is healthy.
     """
 
     failure: str = ""
     pending: str = ""
+    doubt: str = ""
 
 
 def is_healthy(status: OwnerStatus) -> bool:
@@ -53,7 +58,8 @@ def unknown_checks(status: OwnerStatus) -> set[str]:
 
     If it was unknown before a change, it says nothing about the change.
     """
-    return {name for name, row in _effective_checks(status) if row["state"] == UNKNOWN}
+    names = {name for name, row in _effective_checks(status) if row["state"] == UNKNOWN}
+    return names | {_ALL_CHECKS} if status.get("service", {}).get("code") == CHECKS_NOT_RUNNING else names
 
 
 def retry_time_s(group: Group) -> float:
@@ -86,10 +92,27 @@ def evaluate_group(
         if state != RUNNING.label
     ]
     pending += [result.pending for result in results if result.pending]
-    if not pending and online_s < _UNDECIDED_WAIT_S and status.get("service", {}).get("code") == CHECK_PENDING:
-        pending.append(status["service"]["reason"])
     failure = join("; ", (result.failure for result in results if result.failure))
-    return GroupHealth(failure, _read_outage(status) or join(", ", pending))
+    if failure or pending or _read_outage(status):
+        return GroupHealth(failure, _read_outage(status) or join(", ", pending))
+    if "service" in status:
+        return _evaluate_verdict(status["service"], online_s, was_checked=_ALL_CHECKS not in ignored)
+    unproven = ", ".join(name for name, row in _effective_checks(status) if row["state"] not in (GOOD, OFF))
+    return GroupHealth(doubt=msg("{check} has no good result yet", check=unproven) if unproven else "")
+
+
+def _evaluate_verdict(service: OwnerStatus, online_s: float, was_checked: bool) -> GroupHealth:
+    """Evaluate a group that is not down, and in which no single check is awaited."""
+    code = service["code"]
+    reason = service["reason"]
+    if service["state"] == service_verdict.SERVING or code == service_state.PROBATION:
+        return GroupHealth()
+    if code == CHECKS_NOT_RUNNING:
+        reason = render_cause(Cause(code))
+        if was_checked:
+            return GroupHealth(pending=reason) if online_s < STARTUP_GRACE_S else GroupHealth(failure=reason)
+    may_change = code == CHECK_PENDING or service["state"] == service_state.UNKNOWN
+    return GroupHealth(pending=reason) if may_change and online_s < _UNDECIDED_WAIT_S else GroupHealth(doubt=reason)
 
 
 def _read_outage(status: OwnerStatus) -> str:
@@ -122,8 +145,8 @@ def _evaluate_check(group: Group, name: str, row: OwnerStatus, online_s: float, 
     if row["state"] == BAD:
         return failed
     if row["state"] == WAITING:
-        # A waiting check has a text only if sundog-monitord is not running. Neither that nor a check with a long
-        # interval may delay the command, unless its settings say how long to wait.
+        # A waiting check has a text only if sundog-monitord is not running. The verdict decides on that, and on a
+        # check with a long interval whose settings do not say how long to wait.
         watch = (monitor or resource).watch
         is_rare = watch.every_s > STARTUP_GRACE_S and not watch.retry_settings
         if row["said"] or is_rare and online_s >= STARTUP_GRACE_S:

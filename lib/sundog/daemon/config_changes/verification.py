@@ -62,6 +62,7 @@ class Verification:
         """`ignored` maps each group to verify to the checks that do not count."""
         self._daemon = daemon
         self.ignored = ignored
+        self.unverified: dict[str, str] = {}  # the groups that have neither failed nor passed, with the reasons
         self._progress = {name: VerificationProgress(checks) for name, checks in ignored.items()}
         self._mark = ""
 
@@ -121,7 +122,7 @@ class Verification:
             progress.failures = config_change_probation.failure_keys(self._entry(name))
 
     async def wait_for_result(self, new: Cluster, started: Collection[str]) -> dict[str, str]:
-        """Wait until all groups are healthy, and return {}. As soon as one fails, return the reasons by group.
+        """Wait until all groups are healthy or `unverified`, and return {}. If one fails, return the reasons.
 
         `started` names the groups in which resources start for the change.
         """
@@ -204,6 +205,8 @@ class Verification:
             progress.healthy_at = now
         elif now >= progress.healthy_at + (host_speed.scale(STEADY_S) if has_started else 0.0):
             del self._progress[group.name]
+            if result.doubt:
+                self.unverified[group.name] = result.doubt
         return ""
 
 

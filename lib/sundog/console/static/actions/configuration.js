@@ -144,6 +144,7 @@ export function change(cluster, op, args, base, { command, done, undone, merge, 
     },
     follow: (_, answer) => [h("p", translate(answer.text)),
       Object.entries(answer.failed ?? {}).map(([group, why]) => banner("bad", `${group}: ${translate(why)}`)),
+      Object.entries(answer.unverified ?? {}).map(([group, why]) => banner("warn", `${group}: ${translate(why)}`)),
       Object.values(answer.output ?? {}).flat().map(logExcerpt)],
   });
 }
