@@ -264,6 +264,36 @@ def test_links_down_reports_only_the_zones_links(file: Path, state: str, down: A
     assert zone.links_down(here, ZONE) == down
 
 
+@pytest.mark.parametrize(
+    "text",
+    ["create -b\nadd anet; set lower-link=auto; end", "create -b\nadd anet; end", "create -t SYSdefault", "create"],
+)
+@pytest.mark.parametrize(
+    ("links", "down"),
+    [
+        ("net0:phys:down: net1:phys:up: net2:phys:down:", ["net0"]),
+        ("net0:phys:up: net1:phys:up: net2:phys:down:", []),  # a spare port without a cable
+        ("net2:phys:down: net3:phys:unknown: stub0:etherstub:up:", ["net2"]),
+    ],
+)
+def test_automatic_lower_link_may_be_any_link_in_use(file: Path, monkeypatch, text: str, links: str, down: Any) -> None:
+    monkeypatch.setattr(zone, "is_solaris", lambda _: True)
+    file.write_text(text)
+    here, _ = host(dladm=(0, links.replace(" ", "\n"), ""), ipadm=(0, "net0:ok\nnet1:ok\nnet2:disabled\n", ""))
+    assert zone.links_down(here, ZONE) == down
+
+
+@pytest.mark.parametrize(
+    ("text", "is_solaris"),
+    [("create", False), ("create -b", True), ("create\nselect anet linkname=net0; set lower-link=net1; end", True)],
+)
+def test_zone_without_an_automatic_link_ignores_others(file: Path, monkeypatch, text: str, is_solaris: bool) -> None:
+    monkeypatch.setattr(zone, "is_solaris", lambda _: is_solaris)
+    file.write_text(text)
+    here, _ = host(dladm=(0, "net0:phys:down:\nnet1:phys:up:\n", ""), ipadm=(0, "net0:failed\n", ""))
+    assert zone.links_down(here, ZONE) == []
+
+
 @pytest.mark.parametrize(("name", "valid"), [("shop01", False), ("shop00", False), ("shop0", True), ("s01p10", True)])
 def test_vnic_number_with_leading_zero_is_refused_unless_the_configuration_is_active(name: str, valid: bool) -> None:
     resource = f"type: vnic, vnic: {name}, over: net0"

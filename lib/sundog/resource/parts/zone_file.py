@@ -332,6 +332,17 @@ def links(text: str) -> list[str]:
     return [name for name in names if name and name != "auto"]
 
 
+def has_automatic_link(text: str) -> bool:
+    """Return whether the file has an `anet` whose lower link Solaris chooses at each boot."""
+    anets = [properties for kind, properties in zone_resources(text) if kind == "anet"]
+    return any(properties.get("lower-link", "auto") == "auto" for properties in anets)
+
+
+def has_template_network(text: str) -> bool:
+    """Return whether the file leaves the network to a template. Those of Solaris have an automatic `anet`."""
+    return not links(text) and template(text) not in ("SUNWblank", "SYSblank")
+
+
 def exclusive_links(text: str) -> list[str]:
     """Return the host's datalinks that an exclusive-IP zone takes for itself while it runs."""
     nets = (
