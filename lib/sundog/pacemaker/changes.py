@@ -23,7 +23,7 @@ from sundog.pacemaker.agent import PacemakerAgent
 from sundog.pacemaker.forecast import Forecast, Scenario
 from sundog.pacemaker.group_states import find_objection
 from sundog.pacemaker.model import PROMOTED, STOPPED, UNPROMOTED, TopResource
-from sundog.pacemaker.notes import MaintenanceNote, describe_subject
+from sundog.pacemaker.notes import MaintenanceNote, describe_subject, maintenance_key
 from sundog.pacemaker.offers import Unsupported, describe_unmovable
 from sundog.pacemaker.reader import Reading
 from sundog.pacemaker.status import explain_no_leader
@@ -307,6 +307,7 @@ class ClusterChanger:
     async def suspend(self, group: str, node: str, note: MaintenanceNote) -> str:
         """Begin maintenance of the node (a drain), else of the group, else of the cluster."""
         reading = await self._agent.read_for_change()
+        key = maintenance_key(group, node)
         subject = describe_subject(group, node)
         if node:
             await self._check_drain(reading, node)
@@ -318,14 +319,14 @@ class ClusterChanger:
         else:
             changes = [tools.set_maintenance_mode(True)]
         # The note comes first, so that the maintenance expires even if the agent ends now.
-        self._notes.maintenance[subject] = note
-        self._notes.overdue.pop(subject, None)
-        self._retry_at.pop(subject, None)
+        self._notes.maintenance[key] = note
+        self._notes.overdue.pop(key, None)
+        self._retry_at.pop(key, None)
         self._notes.save()
         await self._apply(changes, "" if node else group)
         done = "drained" if node else "suspended"
         await self._confirm(
-            lambda _: subject in self._view.maintenance and self._view.maintenance[subject].done == done,
+            lambda _: key in self._view.maintenance and self._view.maintenance[key].done == done,
             msg("{subject} is not in maintenance", subject=subject),
         )
         return (
@@ -353,18 +354,19 @@ class ClusterChanger:
     async def resume(self, group: str, node: str) -> str:
         """End all maintenance of the node, group or cluster, whoever has begun it."""
         reading = await self._agent.read_for_change()
+        key = maintenance_key(group, node)
         subject = describe_subject(group, node)
         if node:
             check_node(reading, node)
         elif group:
             find_group(reading, group)
-        if subject not in self._view.maintenance:
+        if key not in self._view.maintenance:
             return msg("{subject} is not in maintenance", subject=subject)
         names = ("standby", "maintenance") if node else ("maintenance", "is-managed")
         await self._check_promotions(reading, lambda: Scenario(reading).end_maintenance(group, node, names))
         await self._apply(_end_maintenance(reading, group, node, names), "" if node else group)
         await self._confirm(
-            lambda _: subject not in self._view.maintenance, msg("{subject} is still in maintenance", subject=subject)
+            lambda _: key not in self._view.maintenance, msg("{subject} is still in maintenance", subject=subject)
         )
         return msg("the maintenance of {subject} has ended", subject=subject)
 
@@ -377,7 +379,7 @@ class ClusterChanger:
             return
         steps = {
             **{f"move {group}": partial(self._finish_move, reading, group) for group in self._notes.moves},
-            **{subject: partial(self._expire, reading, subject) for subject in self._notes.maintenance},
+            **{key: partial(self._expire, reading, key) for key in self._notes.maintenance},
         }
         now = self._agent.loop.time()
         self._retry_at = {key: at for key, at in self._retry_at.items() if at > now and key in steps}
@@ -435,10 +437,10 @@ class ClusterChanger:
         self._notes.save()
         self._agent.wake()
 
-    async def _expire(self, reading: Reading, subject: str) -> None:
-        active = self._view.maintenance.get(subject)
+    async def _expire(self, reading: Reading, key: str) -> None:
+        active = self._view.maintenance.get(key)
         if active is not None:
-            until = self._notes.maintenance[subject].until
+            until = self._notes.maintenance[key].until
             if not until or time.time() < until:
                 return
             # Only the attribute that the agent has set is removed.
@@ -453,8 +455,8 @@ class ClusterChanger:
             )
             await self._apply(_end_maintenance(reading, group, node, names), group)
             self._agent.wake()
-        del self._notes.maintenance[subject]
-        self._notes.overdue.pop(subject, None)
+        del self._notes.maintenance[key]
+        self._notes.overdue.pop(key, None)
         self._notes.save()
 
 

@@ -3,7 +3,7 @@
 from typing import Iterator, Mapping, NamedTuple
 
 from sundog.pacemaker.model import ClusterReport, TopResource
-from sundog.pacemaker.notes import describe_subject
+from sundog.pacemaker.notes import maintenance_key
 from sundog.pacemaker.reader import Reading
 
 
@@ -17,8 +17,8 @@ class ActiveMaintenance(NamedTuple):
 
 
 def find_maintenance(reading: Reading) -> Mapping[str, ActiveMaintenance]:
-    """Return the maintenance by its subject."""
-    return {describe_subject(one.group, one.node): one for one in _list_maintenance(reading)}
+    """Return the maintenance by its key."""
+    return {maintenance_key(one.group, one.node): one for one in _list_maintenance(reading)}
 
 
 def _list_maintenance(reading: Reading) -> Iterator[ActiveMaintenance]:

@@ -20,7 +20,7 @@ class MaintenanceNote(NamedTuple):
 
 
 class AgentNotes:
-    """The notes in one file. `maintenance` is keyed by `describe_subject`; `moves` maps a group to its target node."""
+    """The notes in one file. `maintenance` is keyed by `maintenance_key`; `moves` maps a group to its target node."""
 
     def __init__(self, path: str) -> None:
         self._path = path
@@ -55,6 +55,13 @@ class AgentNotes:
                 msg("cannot write {path}: {error}", path=self._path, error=strerror(error)),
                 msg("check the free space in /var"),
             ) from None
+
+
+def maintenance_key(group: str = "", node: str = "") -> str:
+    """Return the key of the maintenance of a node, a group, or else the cluster. It is stored, and never changes."""
+    if node:
+        return f"node {node}"
+    return f"group {group}" if group else "the cluster"
 
 
 def describe_subject(group: str = "", node: str = "") -> str:

@@ -18,7 +18,7 @@ from sundog.pacemaker.model import (
     TopResource,
     UnreadableOutput,
 )
-from sundog.pacemaker.notes import MaintenanceNote, describe_subject
+from sundog.pacemaker.notes import MaintenanceNote, describe_subject, maintenance_key
 from sundog.pacemaker.reader import Reading
 
 _SEE_PACEMAKER = msg("see 'crm_mon --one-shot --inactive' and 'journalctl -u pacemaker'")
@@ -107,7 +107,7 @@ def _node_problems(node: ClusterNode, view: ClusterView) -> Iterator[Problem]:
             name,
             msg("{node} is down or not in the cluster", node=name),
             msg("boot {node} if it is off, else check the network and Pacemaker there", node=name),
-            planned=describe_subject(node=name) in view.maintenance
+            planned=maintenance_key(node=name) in view.maintenance
             or (connection is not None and connection.wanted == "offline"),
         )
     elif "standby_onfail" in node.flags:
@@ -247,11 +247,12 @@ def _fencing_problems(reading: Reading, cluster: str) -> Iterator[Problem]:
 def _maintenance_problems(
     view: ClusterView, notes: Mapping[str, MaintenanceNote], overdue: Mapping[str, SundogError]
 ) -> Iterator[Problem]:
-    for subject, one in view.maintenance.items():
+    for key, one in view.maintenance.items():
+        subject = describe_subject(one.group, one.node)
         command = f"sundog group resume {one.group}" if one.group else "sundog resume"
         if one.node:
             command = f"sundog node resume {one.node}"
-        note = notes.get(subject)
+        note = notes.get(key)
         reason = one.setting if note is None else msg("{comment} ({user})", comment=note.reason, user=note.by)
         message = (
             msg("{subject} is drained: {reason}", subject=subject, reason=reason)
@@ -259,7 +260,7 @@ def _maintenance_problems(
             else msg("{subject} is suspended: {reason}", subject=subject, reason=reason)
         )
         remedy = msg("to end it, run '{command}'", command=command)
-        obstacle = overdue.get(subject)
+        obstacle = overdue.get(key)
         if obstacle:
             message = msg("the maintenance of {subject} is overdue; {what}", subject=subject, what=obstacle.what)
             remedy = obstacle.remedy or remedy

@@ -16,7 +16,7 @@ from sundog.pacemaker.changes import check_node, find_group
 from sundog.pacemaker.forecast import Forecast, Scenario
 from sundog.pacemaker.group_states import describe_failure, find_objection
 from sundog.pacemaker.model import TopResource
-from sundog.pacemaker.notes import describe_subject
+from sundog.pacemaker.notes import maintenance_key
 from sundog.pacemaker.reader import Reading
 from sundog.pacemaker.status import build_group, explain_no_leader
 
@@ -156,7 +156,7 @@ class ClusterQueries:
         doubt = explain_no_leader(self._view)
         if doubt:
             yield {"code": "cut-off", "message": doubt, "remedy": msg("see 'sundog health'")}
-        active = self._view.maintenance.get(describe_subject(node=node))
+        active = self._view.maintenance.get(maintenance_key(node=node))
         if active is None or active.done != "drained":
             yield {
                 "code": "not-drained",

@@ -26,7 +26,7 @@ from sundog.messages import msg
 from sundog.pacemaker.agent import PacemakerAgent
 from sundog.pacemaker.changes import ClusterChanger
 from sundog.pacemaker.cib import LinkedGroups
-from sundog.pacemaker.notes import MaintenanceNote, describe_subject
+from sundog.pacemaker.notes import MaintenanceNote, describe_subject, maintenance_key
 from sundog.pacemaker.offers import check_offered
 from sundog.pacemaker.queries import ClusterQueries
 
@@ -89,10 +89,10 @@ class AgentServer(BaseControlServer):
         groups = {name: _GroupRules(linked) for name, linked in links.items()}
         check_affected_groups(call.caller.user, call.caller.rights, call.params, groups)
         if call.name == "maintain":
-            subject = describe_subject(call.params["group"])
-            note = self._agent.notes.maintenance.get(subject)
+            key = maintenance_key(call.params["group"])
+            note = self._agent.notes.maintenance.get(key)
             author = note.by if note else msg("a user of Pacemaker")
-            check_group_suspension(call.caller.user, call.params, author if subject in view.maintenance else None)
+            check_group_suspension(call.caller.user, call.params, author if key in view.maintenance else None)
 
     async def _explain(self, call: SharedCall, group: str) -> Answer:
         return await self._queries.explain(group)

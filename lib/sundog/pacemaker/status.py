@@ -11,7 +11,7 @@ from sundog.pacemaker import group_states, offers
 from sundog.pacemaker.cluster_view import ClusterView
 from sundog.pacemaker.group_states import GroupState, describe_failure, describe_resources
 from sundog.pacemaker.model import ClusterNode, FailedAction
-from sundog.pacemaker.notes import MaintenanceNote
+from sundog.pacemaker.notes import MaintenanceNote, describe_subject
 from sundog.pacemaker.reader import Reading
 
 #: In these conditions, Pacemaker does not know whether the group serves its users.
@@ -45,7 +45,7 @@ def build_state(
         "version": view.version,
         "config_version": reading.cib.epoch if reading else 0,
         "waits": waits,
-        "maintenance": [_build_maintenance(view, subject, notes.get(subject)) for subject in view.maintenance],
+        "maintenance": [_build_maintenance(view, key, notes.get(key)) for key in view.maintenance],
         "timeouts": {"timeout_s": 0.0, "lease_s": 0.0, "wait_s": 0.0},
         "lease_s": None,
         "nodes": {name: _build_node(view, node) for name, node in nodes.items()},
@@ -176,11 +176,11 @@ def _build_failures(failures: list[FailedAction]) -> list[GroupFailure]:
     ]
 
 
-def _build_maintenance(view: ClusterView, subject: str, note: Optional[MaintenanceNote]) -> MaintenanceEntry:
-    active = view.maintenance[subject]
-    note = note or MaintenanceNote(active.setting, "Pacemaker", view.first_seen["maintenance", subject].time, 0)
+def _build_maintenance(view: ClusterView, key: str, note: Optional[MaintenanceNote]) -> MaintenanceEntry:
+    active = view.maintenance[key]
+    note = note or MaintenanceNote(active.setting, "Pacemaker", view.first_seen["maintenance", key].time, 0)
     entry: MaintenanceEntry = {
-        "what": subject,
+        "what": describe_subject(active.group, active.node),
         "done": active.done,
         "reason": note.reason,
         "by": note.by,
