@@ -63,6 +63,7 @@ class Activated:
     ok: bool
     reason: str = ""
     resource: str = field(default="", compare=False)  # the resource that `reason` is about, if there is one
+    detail: str = field(default="", compare=False)  # `reason` without the name of that resource, if it begins with it
 
 
 @dataclass(frozen=True)

@@ -24,6 +24,7 @@ class DirectStopResult(NamedTuple):
     reason: str
     resource: str
     final: bool
+    detail: str = ""  # `reason` without the name of the resource
 
 
 class DirectStopper:
@@ -35,7 +36,7 @@ class DirectStopper:
         self._locks: dict[str, asyncio.Lock] = {}  # a stop that supersedes another waits for that one's direct stops
 
     async def stop_resources(self, group: Group, order: DirectStop) -> DirectStopResult:
-        reason = ""
+        detail = ""
         culprit = ""
         final = False
         failed: set[str] = set()
@@ -49,9 +50,10 @@ class DirectStopper:
                     if not _has_nothing_to_stop(order, resource, error):
                         failed.add(resource)
                         culprit = culprit or resource
-                        reason = reason or msg("{resource}: {error}", resource=resource, error=error)
+                        detail = detail or str(error)
                         final = final or isinstance(error, ProcessStuck)
-        return DirectStopResult(reason, culprit, final)
+        reason = msg("{resource}: {error}", resource=culprit, error=detail) if failed else ""
+        return DirectStopResult(reason, culprit, final, detail)
 
     async def stop_resource(self, group: str, resource: str) -> None:
         """Stop one resource. Raises SundogError.

@@ -575,6 +575,6 @@ class GroupExecutor:
             track.forget_operator_disable()
 
     async def _run_direct_stops(self, track: GroupStateMachine, order: DirectStop) -> None:
-        reason, resource, final = await self.direct_stopper.stop_resources(track.group, order)
+        reason, resource, final, detail = await self.direct_stopper.stop_resources(track.group, order)
         if track.direct_stop is order:
-            self._handle_findings(track, track.finish_direct_stop(not reason, reason, final, resource))
+            self._handle_findings(track, track.finish_direct_stop(not reason, reason, final, resource, detail))

@@ -109,13 +109,13 @@ class LayeredStop:
 
     def _note_starts(self) -> None:
         """Mark the start methods that are running, because they may be killed at their timeout before they report."""
-        start_errors = self._outcomes.start_errors
+        leftover_codes = self._outcomes.leftover_codes
         for unit in self._units.names:
             if (
                 self._units.states[unit] == UnitStatus(WAITING, in_transition=True)
-                and start_errors.get(unit) == NO_KNOWN_START
+                and leftover_codes.get(unit) == NO_KNOWN_START
             ):
-                start_errors[unit] = START_UNREPORTED
+                leftover_codes[unit] = START_UNREPORTED
 
     def _is_down(self, unit: Unit) -> bool:
         """Return whether the unit is down.
@@ -195,10 +195,10 @@ class LayeredStop:
     def _clean_up_killed(self, failed: list[Unit]) -> Optional[Disable]:
         """Handle commands that ignored SIGTERM. They have been killed, and a direct stop cleans up the rest."""
         group = self._units.group
-        start_errors = self._outcomes.start_errors
+        leftover_codes = self._outcomes.leftover_codes
         commands = {resource.unit(group.name) for resource in command_resources(group)}
-        if not commands.issuperset(failed) or any(start_errors.get(unit) == KILLED for unit in failed):
+        if not commands.issuperset(failed) or any(leftover_codes.get(unit) == KILLED for unit in failed):
             return None
-        start_errors.update(dict.fromkeys(failed, KILLED))
+        leftover_codes.update(dict.fromkeys(failed, KILLED))
         self._failed_since = None
         return Disable(tuple(failed), "")

@@ -8,10 +8,20 @@ from sundog.messages import msg
 from sundog.resource import by_hook, trait
 from sundog.units import STOPPED, WAITING, UnitStatus
 
-NO_KNOWN_START = msg("no start of it is known")
-START_UNREPORTED = msg("its start has begun, but has reported no outcome")
-METHOD_FAILED = msg("its start or stop has failed")
-KILLED = msg("it did not exit on SIGTERM")
+#: The codes of the reasons why a unit may have left something behind.
+NO_KNOWN_START = "no-known-start"
+START_UNREPORTED = "start-unreported"
+START_FAILED = "start-failed"  # the start method has reported an error
+METHOD_FAILED = "method-failed"  # the method that failed may be the stop
+KILLED = "killed"
+
+#: The text of each reason that comes without a method's error.
+DESCRIPTIONS = {
+    NO_KNOWN_START: msg("no start of it is known"),
+    START_UNREPORTED: msg("its start has begun, but has reported no outcome"),
+    METHOD_FAILED: msg("its start or stop has failed"),
+    KILLED: msg("it did not exit on SIGTERM"),
+}
 
 
 def infer_leftover_reason(status: UnitStatus) -> str:

@@ -2,7 +2,7 @@
 
 from typing import Iterable, Mapping
 
-from sundog.daemon.groups.leftover_resources import METHOD_FAILED
+from sundog.daemon.groups.leftover_resources import DESCRIPTIONS, METHOD_FAILED, START_FAILED
 from sundog.units import Unit
 
 
@@ -14,12 +14,14 @@ class MethodOutcomes:
         # since.
         self.permitted: set[Unit] = set(units)
         self.refusals: dict[Unit, str] = {}  # starts without a permit, which have left nothing behind
-        self.start_errors: dict[Unit, str] = {}
+        self.leftover_codes: dict[Unit, str] = {}  # from daemon/groups/leftover_resources.py
+        self.start_errors: dict[Unit, str] = {}  # the text for START_FAILED
         self.stop_errors: dict[Unit, str] = {}
 
     def reset_errors(self, left: Mapping[Unit, str]) -> None:
-        """Forget all errors except `left`, because a new order begins."""
-        self.start_errors = dict(left)
+        """Forget all errors except the leftovers in `left`, because a new order begins."""
+        self.leftover_codes = dict(left)
+        self.start_errors = {unit: error for unit, error in self.start_errors.items() if unit in left}
         self.stop_errors = {}
 
     def record_permit(self, unit: Unit) -> None:
@@ -29,10 +31,11 @@ class MethodOutcomes:
     def record_start(self, unit: Unit, ok: bool, error: str, refused: bool) -> None:
         if refused and unit not in self.permitted:
             self.refusals[unit] = error
-            self.start_errors.pop(unit, None)
+            self._forget_leftover(unit)
         elif ok:
-            self.start_errors.pop(unit, None)
-        elif self.start_errors.get(unit) != METHOD_FAILED:
+            self._forget_leftover(unit)
+        elif self.leftover_codes.get(unit) != METHOD_FAILED:
+            self.leftover_codes[unit] = START_FAILED
             self.start_errors[unit] = error
 
     def record_stop(self, unit: Unit, ok: bool, error: str) -> None:
@@ -40,15 +43,18 @@ class MethodOutcomes:
             self.stop_errors[unit] = error
             return
         self.permitted.discard(unit)
-        self.start_errors.pop(unit, None)
+        self._forget_leftover(unit)
         self.stop_errors.pop(unit, None)
 
+    def _forget_leftover(self, unit: Unit) -> None:
+        self.leftover_codes.pop(unit, None)
+        self.start_errors.pop(unit, None)
+
     def start_failures(self) -> dict[Unit, str]:
-        return {**self.refusals, **self.start_errors}
+        """Return a text for each unit whose start was refused, or may have failed."""
+        texts = {unit: DESCRIPTIONS.get(code) or self.start_errors[unit] for unit, code in self.leftover_codes.items()}
+        return {**self.refusals, **texts}
 
     def leftovers(self) -> dict[Unit, str]:
-        """Return the units that may be active although disabled.
-
-        Each value is the start method's error, or a reason from daemon/groups/leftover_resources.py.
-        """
-        return {**self.start_errors, **dict.fromkeys(self.stop_errors, METHOD_FAILED)}
+        """Return the units that may be active although disabled, each with the code of its reason."""
+        return {**self.leftover_codes, **dict.fromkeys(self.stop_errors, METHOD_FAILED)}

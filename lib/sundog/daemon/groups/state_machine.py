@@ -149,7 +149,7 @@ class GroupStateMachine(PartialGroup):
         """Adopt the states found at daemon start, and return the group's state (daemon/groups/adoption.py)."""
         self.states = self._own_states(states)
         if assigned == "stop-failed":
-            self._outcomes.start_errors = {
+            self._outcomes.leftover_codes = {
                 unit: METHOD_FAILED for unit in self.names if self.states[unit].state != RUNNING
             }
         adoption = adopt_units(self, self.starts, assigned)
@@ -259,7 +259,7 @@ class GroupStateMachine(PartialGroup):
             # A failed start may be unreported: starts are retried, and this daemon may have been restarted since.
             status = self.states.get(unit, UnitStatus(STOPPED))
             if unit in scope and status.state != RUNNING and unit not in self._outcomes.refusals:
-                self._outcomes.start_errors.setdefault(unit, infer_leftover_reason(status))
+                self._outcomes.leftover_codes.setdefault(unit, infer_leftover_reason(status))
         return self._stopping.first_layer()
 
     def handle_request_failure(self, now: float, reason: str, enabling: bool) -> list[GroupAction]:
@@ -365,7 +365,8 @@ class GroupStateMachine(PartialGroup):
     def start_error(self) -> str:
         """Return the start method's error of a failed resource, or ""."""
         errors = self._outcomes.start_failures()
-        broken = [unit for unit in self.failed_units() if errors.get(unit, METHOD_FAILED) != METHOD_FAILED]
+        codes = self._outcomes.leftover_codes
+        broken = [unit for unit in self.failed_units() if unit in errors and codes.get(unit) != METHOD_FAILED]
         return self.describe_failure(broken[0], errors) if broken and self.phase in (ACTIVE, RETURNING) else ""
 
     def has_disabled(self, unit: Unit) -> bool:
@@ -387,7 +388,9 @@ class GroupStateMachine(PartialGroup):
         self.phase = DEACTIVATING
         return self._finish_stop(False, reason)
 
-    def finish_direct_stop(self, ok: bool, reason: str, final: bool = False, resource: str = "") -> list[GroupAction]:
+    def finish_direct_stop(
+        self, ok: bool, reason: str, final: bool = False, resource: str = "", detail: str = ""
+    ) -> list[GroupAction]:
         """Handle the end of a `DirectStop`. `final` means that the leftovers prevent any further start here."""
         if self.is_stopping and ok and self.direct_stop is not None:
             for unit, name in self.names.items():
@@ -401,7 +404,7 @@ class GroupStateMachine(PartialGroup):
         if not final and self.direct_stop is not None and self.direct_stop.resources == (self._restarted_resource,):
             # A hung server ignores its stop command. It was killed, and another restart would interrupt its recovery.
             self._abort_reason = ""
-        return self._finish_start(False, reason, resource) if final else self._start_again()
+        return self._finish_start(False, reason, resource, detail) if final else self._start_again()
 
     # ---- polls
 
@@ -416,10 +419,7 @@ class GroupStateMachine(PartialGroup):
         elif failed and self._enabled_seen and (own := self._list_unaffected_restart(failed)):
             awaited &= own  # the next poll reports the other failure
         elif failed and self._enabled_seen:
-            reason = self.describe_failure(failed[0], self._outcomes.start_failures())
-            if problem := (self.service_problems or {}).get(failed[0]):
-                reason = join("; ", [reason, problem.describe()])
-            return self._finish_start(False, reason, self.names.get(failed[0], ""))
+            return self._fail_start(failed[0])
         if all(self.states[unit].state == RUNNING for unit in awaited):
             return self._finish_start(True)
         group_unit = self.states[self.group.unit]
@@ -450,14 +450,23 @@ class GroupStateMachine(PartialGroup):
         names = {self.names.get(unit, "") for unit in failed}
         return self.phase == ACTIVATING and names.issubset(self._dispensable) and has_working_part(self.group, names)
 
-    def _finish_start(self, ok: bool, reason: str = "", resource: str = "") -> list[GroupAction]:
+    def _fail_start(self, unit: Unit) -> list[GroupAction]:
+        errors = self._outcomes.start_failures()
+        resource = self.names.get(unit, "")
+        reason = self.describe_failure(unit, errors)
+        detail = errors[unit] if resource and errors.get(unit) else reason
+        problem = (self.service_problems or {}).get(unit)
+        notes = [problem.describe()] if problem else []
+        return self._finish_start(False, join("; ", [reason, *notes]), resource, join("; ", [detail, *notes]))
+
+    def _finish_start(self, ok: bool, reason: str = "", resource: str = "", detail: str = "") -> list[GroupAction]:
         """Finish a start: the first start on this node, or one after a restart or an aborted stop."""
         name = self.group.name
         epoch = self.epoch
         abort_reason = self._abort_reason
         if self.phase == ACTIVATING:
             self.phase = ACTIVE if ok else HELD
-            return [events.Activated(name, epoch, ok, reason, resource)]
+            return [events.Activated(name, epoch, ok, reason, resource, detail)]
         self.phase = ACTIVE
         if self._restarted_resource == _CHANGE:
             # The next poll reports the resources that have not started.
