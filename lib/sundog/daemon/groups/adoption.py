@@ -2,10 +2,11 @@
 
 from typing import NamedTuple, Optional
 
+from sundog.daemon.groups.external_stops import active_dependents
 from sundog.daemon.groups.restart_tracking import HAS_STOPPED, StartHistory
 from sundog.daemon.groups.state_machine_types import with_dependents
 from sundog.daemon.groups.unit_states import GroupUnits
-from sundog.units import FAILED, RUNNING, STOPPED, WAITING
+from sundog.units import FAILED, RUNNING, STOPPED, WAITING, Unit, UnitStatus
 
 
 class Adoption(NamedTuple):
@@ -23,8 +24,10 @@ def adopt_units(units: GroupUnits, starts: StartHistory, assigned: Optional[str]
     stopped.
     """
     resources = [units.states[unit] for unit in units.names]
-    starts.record_success(name for unit, name in units.names.items() if units.states[unit].state == RUNNING)
-    is_complete = all(status.state == RUNNING for status in units.states.values())
+    running = {unit for unit, status in units.states.items() if status.state == RUNNING}
+    running -= _find_interrupted_stops(units, starts)
+    starts.record_success(name for unit, name in units.names.items() if unit in running)
+    is_complete = running.issuperset(units.states)
     if is_complete or assigned != "stop-failed" and _adopt_suspended(units, starts):
         return Adoption("online", is_online=True)
     if not any(status.is_requested or status.in_transition for status in resources):
@@ -33,6 +36,21 @@ def adopt_units(units: GroupUnits, starts: StartHistory, assigned: Optional[str]
     rest_is_down = all(status.state in (STOPPED, FAILED) for status in resources)
     # The dependencies of a resource keep running when its stop fails, so the states alone do not reveal a failed stop.
     return Adoption("stop-failed" if assigned == "stop-failed" or (has_failed and rest_is_down) else "partial")
+
+
+def _find_interrupted_stops(units: GroupUnits, starts: StartHistory) -> set[Unit]:
+    """Return the resources that may be stopping on the previous coordinator's order. Nothing else would start them.
+
+    A coordinator stops dependents first. Any other stop is the service manager's own, and becomes a restart only if
+    the group is online (daemon/groups/external_stops.py). The stop of a suspended resource is left to the operator.
+    """
+    return {
+        unit
+        for unit, name in units.names.items()
+        if units.states[unit] == UnitStatus(RUNNING, in_transition=True)
+        and name not in starts.suspended
+        and not active_dependents(units, unit, units.states)
+    }
 
 
 def _adopt_suspended(units: GroupUnits, starts: StartHistory) -> bool:

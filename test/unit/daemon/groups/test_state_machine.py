@@ -76,7 +76,8 @@ def test_resource_in_maintenance_fails_the_start_with_its_method_error(track):
     track.handle_poll(0, states("offline*", "offline", "offline"))
     track.record_outcome(DATA, "start", False, "pool shopweb: in use by n2")
     found = track.handle_poll(1, states("maintenance", "offline", "offline"))
-    assert found == [Activated("web", 3, False, "data: pool shopweb: in use by n2")] and found[0].resource == "data"
+    assert found == [Activated("web", 3, False, "data: pool shopweb: in use by n2")]
+    assert (found[0].resource, found[0].detail) == ("data", "pool shopweb: in use by n2")
 
 
 def test_start_without_progress_counts_as_stuck(track):
@@ -226,6 +227,9 @@ def test_instance_enabled_during_the_stop_is_disabled_again(track):
         (states("maintenance", "disabled", "disabled"), "stop-failed"),
         (states("online", "maintenance", "offline"), "partial"),
         (states("disabled", "disabled", "offline"), None),
+        (states("online", "online*", "online"), "partial"),
+        (states("online*", "online", "online"), "online"),  # no coordinator stops a resource below a running one
+        (states("online", "online", "online*"), "online"),  # an operator's request, which the next poll reports
     ],
 )
 def test_running_group_is_adopted_at_daemon_start(track, seen, adopted):
@@ -238,6 +242,21 @@ def test_resource_that_failed_while_the_daemon_was_down_is_started_again(track):
     assert track.handle_poll(0, states("online", "maintenance", "offline")) == []
     assert track.handle_poll(1, states("online", "disabled", "offline")) == [Enable((DATA, IP, GROUP))]
     assert track.handle_poll(2, UP) == [Activated("web", 3, True)]
+
+
+def test_restart_that_an_earlier_daemon_began_is_finished_and_not_counted_again(track):
+    track.adopt(states("online", "online*", "online"), "partial")
+    assert track.activate(3) == [Enable((DATA, IP, GROUP))]
+    assert not track.starts.is_automatic_restart("ip")
+
+
+def test_suspended_resource_that_is_stopping_is_not_started_by_the_adoption(track):
+    track.starts.suspended = {"ip"}
+    assert track.adopt(states("online", "online*", "online"), "partial") == "online"
+
+
+def test_hung_stop_is_still_a_failed_stop_after_the_adoption(track):
+    assert track.adopt(states("online", "online*", "online"), "stop-failed") == "stop-failed"
 
 
 def test_an_adopted_group_is_watched_like_one_started_here(track):
