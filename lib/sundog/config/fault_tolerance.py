@@ -64,7 +64,7 @@ class FaultTolerance(NamedTuple):
         return len(self.voters) - self.majority
 
     def lines(self) -> tuple[str, ...]:
-        if PING_ASSUMPTION in self.assumes:
+        if any(voter.kind == "ping" for voter in self.voters):
             split_brain = msg(
                 "split brain: possible as described above, otherwise excluded while the assumptions in "
                 "docs/safety.md hold (--explain lists them)"

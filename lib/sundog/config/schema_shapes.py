@@ -550,7 +550,7 @@ def read_mapping(
 
 
 def join_key_path(path: str, key: str) -> str:
-    return key if path == TOP else f"{path}.{key}"
+    return key if path is TOP else f"{path}.{key}"
 
 
 def allowed_keys_hint(keys: Mapping[str, Key]) -> str:

@@ -9,8 +9,10 @@ if TYPE_CHECKING:
 
 
 def scope_of(entry: MaintenanceEntry) -> MaintenanceScope:
-    if "scope" in entry:
-        return entry["scope"]
+    return entry["scope"] if "scope" in entry else _parse_legacy_scope(entry)
+
+
+def _parse_legacy_scope(entry: MaintenanceEntry) -> MaintenanceScope:
     kind, _, name = entry["what"].partition(" ")
     scope: MaintenanceScope = {"node": "", "group": "", "name": ""}
     if "factor" in entry:

@@ -4,9 +4,10 @@ Rights come from RBAC authorisations, which on Linux are Unix groups. The admini
 everything that neither this module nor `by_group` in the table of operations allows.
 """
 
-from typing import Any, Callable, Iterable, Mapping, NamedTuple, Optional, Sequence
+from typing import TYPE_CHECKING, Any, Callable, Iterable, Mapping, NamedTuple, Optional, Sequence, cast
 
 from sundog import platforms
+from sundog.control.maintenance_scope import scope_of
 from sundog.control.operation_table import (
     CLUSTER_REQUESTS,
     CONFIGURE,
@@ -21,6 +22,9 @@ from sundog.errors import SundogError
 from sundog.json_types import Answer
 from sundog.messages import msg
 from sundog.text import clean
+
+if TYPE_CHECKING:
+    from sundog.control.replies.status import MaintenanceEntry
 
 AUTHORISATIONS = {
     READ: "solaris.sundog.read",
@@ -306,17 +310,8 @@ def _filter_health(status: Answer, groups: frozenset[str]) -> Answer:
 
 def _concerns_groups(entry: Answer, groups: frozenset[str]) -> bool:
     """Return whether this maintenance concerns these groups. That of the cluster or of a node always does."""
-    if "scope" in entry:
-        scope = entry["scope"]
-        return scope["group"] in groups if scope["group"] else not scope["name"]
-    subject = entry["what"]  # An earlier release sends only this wording.
-    kind, _, name = subject.rpartition(" ")
-    return (
-        subject == "the cluster"
-        or kind == "node"
-        or kind in ("group", "")
-        and bool({name, name.partition(".")[0]} & groups)
-    )
+    scope = scope_of(cast("MaintenanceEntry", entry))
+    return scope["group"] in groups if scope["group"] else not scope["name"]
 
 
 def _filter_log_line(reply: Answer, groups: frozenset[str]) -> Optional[Answer]:

@@ -8,6 +8,7 @@ from sundog.config.application_fields import ApplicationPath
 from sundog.directories import make_directory
 from sundog.drill.network import without_network
 from sundog.drill.paths import ClonePaths
+from sundog.messages import edit
 from sundog.resource.parts.application.server import Application, ServerSetup
 from sundog.resource.parts.application.shell import ServerShell
 from sundog.solaris.host import Host
@@ -36,7 +37,7 @@ class ClonedServer(Application):
 
     @property
     def title(self) -> str:
-        return super().title.replace(self.paths.directory, "")
+        return edit(super().title, lambda text: text.replace(self.paths.directory, ""))
 
     def run_in_background(self, setup: ServerSetup, argv: Sequence[str], stale: Sequence[str] = ()) -> int:
         return super().run_in_background(setup, without_network(argv), stale)

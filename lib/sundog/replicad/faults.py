@@ -13,6 +13,7 @@ from sundog.replication.transport.channel import ChannelBroken, MessageTooLarge
 from sundog.replication.transport.streams import TransferCancelled
 from sundog.replication.zfs.interface import ZfsError, ZfsFailure
 from sundog.system.log import log
+from sundog.text import shorten
 
 #: The errors that a job may end with. Any other is a defect, and ends the service so that SMF starts a new one.
 EXPECTED_ERRORS = (SundogError, ChannelBroken, TransferCancelled, OSError)
@@ -74,7 +75,7 @@ def on_node(node: str, detail: str) -> str:
 
 
 def limit_detail(detail: str, limit: int = MAX_DETAIL_LENGTH) -> str:
-    return detail if len(detail) <= limit else detail[:limit]
+    return shorten(detail, limit)
 
 
 def refusal(detail: str, remedy: str = "") -> FaultError:

@@ -449,14 +449,15 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
     for name, imported in zpool.list_imported(host.run).items():
         if imported.guid == guid if guid and imported.guid else name == params.pool:
             try:
-                unusual = adoption_blockers(host, params, name, imported.health, known)
+                unusual, options = _inspect_import(host, params, name, imported.health, known)
             except SundogError:
+                options = []
                 unusual = [msg_in("after 'pool is imported'", "and cannot be checked")]
             return Activity(
                 join(" ", [msg("pool {pool} is imported", pool=params.pool), *unusual]),
                 f"zpool export {name}",
                 adoptable=not unusual,
-                writes=_describe_import_option(zpool.READ_ONLY) not in unusual,
+                writes=zpool.READ_ONLY not in options,
             )
     return None
 
@@ -467,16 +468,22 @@ def _describe_import_option(option: str) -> str:
 
 def adoption_blockers(host: Host, params: Params, name: str, health: str, known: Mapping[str, str]) -> list[str]:
     """Return the reasons why a start cannot adopt the pool that is imported as `name`. Raises SundogError."""
+    return _inspect_import(host, params, name, health, known)[0]
+
+
+def _inspect_import(
+    host: Host, params: Params, name: str, health: str, known: Mapping[str, str]
+) -> tuple[list[str], list[str]]:
+    """Return the reasons against an adoption, and the unusual options of the import. Raises SundogError."""
     renamed = [msg_in("after 'pool is imported'", "as {name}", name=name)] if name != params.pool else []
     if health not in WORKING:
-        return [*renamed, msg_in("after 'pool is imported'", "and {health}", health=health)]
-    unusual = [*renamed, *(_describe_import_option(option) for option in zpool.import_options(host.run, name))]
+        return [*renamed, msg_in("after 'pool is imported'", "and {health}", health=health)], []
+    options = list(zpool.import_options(host.run, name))
+    unusual = [*renamed, *map(_describe_import_option, options)]
     check = None if unusual else make_device_check(host, params, known)
-    return (
-        [msg_in("after 'pool is imported'", "from stale devices alone")]
-        if check is not None and check.assess_imported().stale
-        else unusual
-    )
+    if check is not None and check.assess_imported().stale:
+        unusual.append(msg_in("after 'pool is imported'", "from stale devices alone"))
+    return unusual, options
 
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:

@@ -4,7 +4,7 @@ import re
 from typing import Any, NamedTuple, Optional
 
 from sundog.clusterpro.importer.behaviour import MonitorComparison
-from sundog.clusterpro.importer.elements import CHANGED, NOTHING_TO_DO, Element, KeyPath, Outcome
+from sundog.clusterpro.importer.elements import CHANGED, Element, KeyPath, Outcome
 from sundog.clusterpro.importer.errors import InputFault
 from sundog.clusterpro.importer.options import ImportOptions
 from sundog.clusterpro.importer.source import Source
@@ -97,8 +97,9 @@ class Draft:
         """Leave to a person the change that the element is marked with, because it alters what the cluster does."""
         outcome = element.outcome
         assert outcome is not None
-        if outcome.action == NOTHING_TO_DO:
-            outcome = element.outcome = outcome._replace(action=msg("check that the site can accept this"))
+        if outcome.is_harmless:
+            outcome = outcome._replace(action=msg("check that the site can accept this"), is_harmless=False)
+            element.outcome = outcome
         text = msg("{path}; {text}", path=element.path, text=outcome.text)
         self.add_note(TODO, "behaves-differently", element, outcome.target or target, text, outcome.action)
 

@@ -22,6 +22,7 @@ class Outcome(NamedTuple):
     target: KeyPath = ()
     text: str = ""
     action: str = ""
+    is_harmless: bool = False  # a difference that asks nothing of the operator
 
 
 class Element:
@@ -80,12 +81,12 @@ class Element:
         self.outcome = Outcome(CARRIED_OVER, target, text)
         self.is_public = True
 
-    def mark_changed(self, target: KeyPath, text: str, action: str = NOTHING_TO_DO) -> None:
-        self.outcome = Outcome(CHANGED, target, text, action)
+    def mark_changed(self, target: KeyPath, text: str, action: str = "") -> None:
+        self.outcome = Outcome(CHANGED, target, text, action or NOTHING_TO_DO, is_harmless=not action)
         self.is_public = True
 
-    def mark_unsupported(self, text: str, action: str = NOTHING_TO_DO) -> None:
+    def mark_unsupported(self, text: str, action: str = "") -> None:
         """Mark this element, and all below it that have no mark yet."""
-        self.outcome = Outcome(NOT_SUPPORTED, (), text, action)
+        self.outcome = Outcome(NOT_SUPPORTED, (), text, action or NOTHING_TO_DO, is_harmless=not action)
         for element in self.walk():
             element.outcome = element.outcome or self.outcome

@@ -21,7 +21,7 @@ from sundog.core.vote import voter_changes, voters
 from sundog.messages import msg
 
 #: The reason why a node that shuts down takes no group. Heartbeats carry it for each group and under MARK, which also
-#: covers a node that is in no group's node list. Nodes of all versions compare this text, so it must not change.
+#: covers a node that is in no group's node list. Nodes of earlier releases compare this text, so it must not change.
 SHUTDOWN_REASON = msg("its coordinator is being stopped")
 MARK = SHUTDOWN_MARK
 #: Nodes that are told to shut down within this many seconds of each other exit together. The voters then stay unchanged
@@ -38,8 +38,13 @@ def track_shutdowns(now: float, peers: Membership, before: Mapping[str, float]) 
     return {
         node: before.get(node, now)
         for node, peer in peers.peers.items()
-        if peer.beat is not None and SHUTDOWN_REASON in peer.beat.unfit.values()
+        if peer.beat is not None and (MARK in peer.beat.unfit or _is_legacy_shutdown(peer.beat.unfit))
     }
+
+
+def _is_legacy_shutdown(reasons: Mapping[str, str]) -> bool:
+    """Return whether a node of the first release, which sends no MARK, announces its shutdown."""
+    return SHUTDOWN_REASON in reasons.values()
 
 
 def _lease_holders(view: LeaderView, ledger: Ledger) -> set[str]:

@@ -3,9 +3,10 @@
 import asyncio
 
 from sundog import polling
+from sundog.control.maintenance_scope import is_about
+from sundog.control.replies.status import MaintenanceEntry
 from sundog.core.ledger import maintenance
 from sundog.daemon.components import Daemon
-from sundog.json_types import Answer
 
 #: An owner receives a new ledger at the latest with the reply to its next heartbeat.
 _MAX_HEARTBEATS = 3
@@ -37,8 +38,6 @@ async def await_owners(daemon: Daemon, group: str) -> None:
             await asyncio.sleep(_POLL_S)
 
 
-def _is_row_of(row: Answer, key: str) -> bool:
-    """Return whether a row of a node's `maintenance` is this suspension. Earlier releases send no scope."""
-    if "scope" not in row:
-        return bool(row["what"] == maintenance.describe_subject(key))
-    return "factor" not in row and row["scope"] == maintenance.parse_key(key)
+def _is_row_of(row: MaintenanceEntry, key: str) -> bool:
+    """Return whether a row of a node's `maintenance` is this suspension."""
+    return is_about(row, **maintenance.parse_key(key))

@@ -202,10 +202,16 @@ def describe_fault_on(node: str, fault: Optional[ReplicationFault]) -> Optional[
 
 
 def _without_node(detail: str, node: str) -> str:
-    """Remove the node's name from the start of a detail. The rest keeps its ID if it is a message of its own."""
-    rest = detail.removeprefix(f"{node}: ")
-    inner = (*detail.parts, *detail.arguments.values()) if isinstance(detail, Message) else ()
-    return next((text for text in (detail, *inner) if text == rest), rest)
+    """Return the inner message of a detail that `faults.on_node` has made for this node, or else the whole detail."""
+    if not isinstance(detail, Message):
+        return _strip_legacy_node(detail, node)
+    is_on_node = detail.arguments.keys() == {"node", "detail"} and detail.arguments["node"] == node
+    return str(detail.arguments["detail"]) if is_on_node else detail
+
+
+def _strip_legacy_node(detail: str, node: str) -> str:
+    """Remove the node's name from a detail that has arrived without its arguments, as before format 4."""
+    return detail.removeprefix(f"{node}: ")
 
 
 def silent_service_fault(node: str) -> ReplicaFaultInfo:

@@ -1,6 +1,8 @@
 """Accepts connections on the addresses of the replication link, and serves each in its own thread."""
 
 import contextlib
+import errno
+import os
 import select
 import socket
 import threading
@@ -56,7 +58,11 @@ class PeerListener:
                 server = socket.create_server(endpoint, family=handshake.address_family(endpoint[0]))
             except OSError as error:
                 # create_server adds the address to the system's text.
-                reason = describe_socket_error(error).partition(" (")[0]
+                reason = (
+                    os.strerror(error.errno)
+                    if error.errno and error.errno in errno.errorcode
+                    else describe_socket_error(error)
+                )
                 errors[endpoint] = strerror(OSError(error.errno, reason))
                 continue
             self._stops[endpoint], stop = socket.socketpair()

@@ -6,7 +6,7 @@ from typing import Callable, Mapping, NamedTuple
 from urllib.parse import quote
 
 from sundog.clusterpro.importer.draft import ASSUMED, PLACEHOLDER, Draft
-from sundog.clusterpro.importer.elements import NOTHING_TO_DO, Element, KeyPath
+from sundog.clusterpro.importer.elements import Element, KeyPath
 from sundog.clusterpro.importer.passwords import convert_password
 from sundog.clusterpro.importer.scripts import convert_script
 from sundog.clusterpro.importer.sections.devices import convert_device
@@ -37,7 +37,7 @@ class MonitorJob(NamedTuple):
     def set(self, name: str, value: object) -> None:
         self.draft.set(self.key(name), value)
 
-    def mark_unsupported(self, paths: str, text: str, action: str = NOTHING_TO_DO) -> None:
+    def mark_unsupported(self, paths: str, text: str, action: str = "") -> None:
         for path in paths.split():
             self.parameter(path).mark_unsupported(text, action)
 

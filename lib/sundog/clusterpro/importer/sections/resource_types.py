@@ -4,7 +4,7 @@ import ipaddress
 from typing import Callable, Mapping, NamedTuple
 
 from sundog.clusterpro.importer.draft import PLACEHOLDER, STEP, TODO, Draft
-from sundog.clusterpro.importer.elements import NOTHING_TO_DO, Element, KeyPath
+from sundog.clusterpro.importer.elements import Element, KeyPath
 from sundog.clusterpro.importer.scripts import convert_script
 from sundog.clusterpro.importer.sections.devices import convert_device
 from sundog.clusterpro.importer.sections.groups import ImportedGroup
@@ -56,7 +56,7 @@ class ResourceJob(NamedTuple):
         self.set("type", PLACEHOLDER)
         self.draft.add_todo("unsupported-resource", self.element, self.path, text, action)
 
-    def mark_unsupported(self, paths: str, text: str, action: str = NOTHING_TO_DO) -> None:
+    def mark_unsupported(self, paths: str, text: str, action: str = "") -> None:
         for path in paths.split():
             self.parameter(path).mark_unsupported(text, action)
 

@@ -1,7 +1,6 @@
 """Converts the settings of the whole cluster: the heartbeat timeout, self-fencing and the defaults of recovery."""
 
 from sundog.clusterpro.importer.draft import SAFETY, TODO, Draft
-from sundog.clusterpro.importer.elements import NOTHING_TO_DO
 from sundog.clusterpro.importer.yaml_writer import format_duration
 from sundog.messages import msg
 
@@ -12,7 +11,7 @@ DEFAULT_RESTARTS = 3
 DEFAULT_MOVES = 1
 #: CLUSTERPRO counts restarts without a window.
 RESTART_WINDOW_S = 3600
-_BOOKKEEPING = (msg("it is CLUSTERPRO's own bookkeeping"), NOTHING_TO_DO)
+_BOOKKEEPING = (msg("it is CLUSTERPRO's own bookkeeping"), "")
 _CONSOLE = (msg("it configures NEC's web interface"), msg("set up Sundog's console: docs/console.md"))
 #: Settings that have no equivalent: the reason, and what to do.
 _UNSUPPORTED = {
@@ -24,11 +23,11 @@ _UNSUPPORTED = {
     "webalert": (msg("Sundog keeps its own journal"), msg("read it with 'sundog log'")),
     "pm": (
         msg("SMF restarts Sundog's daemons, and a node resets itself if its lease expires meanwhile"),
-        NOTHING_TO_DO,
+        "",
     ),
     "cluster/networkpartition": (
         msg("a node that loses quorum while it runs a group always resets itself"),
-        NOTHING_TO_DO,
+        "",
     ),
     "cluster/rsctimeout": (msg("a start or stop that times out counts as failed"), msg("see recovery.on_stop_failed")),
     "cluster/survive": (
