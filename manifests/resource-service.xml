@@ -3,7 +3,7 @@
 <!-- Resource type service (docs/reference/resources.md), written by pkg/generate. The coordinator adds instances. -->
 <service_bundle type='manifest' name='sundog:resource-service'>
 <service name='system/sundog/resource/service' type='service' version='1'>
-	<exec_method type='method' name='start' exec='/lib/svc/method/sundog-resource service start group=%{sundog/group} resource=%{sundog/resource} fmri=%{sundog/fmri} unit=%{sundog/unit} zone=%{sundog/zone}' timeout_seconds='600'/>
+	<exec_method type='method' name='start' exec='/lib/svc/method/sundog-resource service start group=%{sundog/group} resource=%{sundog/resource} fmri=%{sundog/fmri} unit=%{sundog/unit} zone=%{sundog/zone}' timeout_seconds='900'/>
 	<exec_method type='method' name='stop' exec='/lib/svc/method/sundog-resource service stop group=%{sundog/group} resource=%{sundog/resource} fmri=%{sundog/fmri} unit=%{sundog/unit} zone=%{sundog/zone}' timeout_seconds='600'/>
 	<property_group name='general' type='framework'>
 		<propval name='action_authorization' type='astring' value='solaris.smf.manage.sundog'/>

@@ -28,7 +28,9 @@ EXAMPLE = "{type: service, fmri: 'svc:/network/http:apache24'}"
 KEYS_SINCE = {"unit": 3, "zone": 4}
 PLATFORMS = ("solaris", "linux")
 
-#: Longer than any method of the service should take; the resource's own method has 600 s.
+#: A start in a zone waits for the zone's boot, and then for the service.
+METHODS_S = (service_control.BOOT_TIMEOUT_S + 600, 600)
+#: Longer than any method of the service should take, and shorter than the resource's own methods.
 TRANSITION_TIMEOUT_S = 570.0
 #: How often a start looks for a reason why its service stays offline.
 DEPENDENCY_CHECK_S = 10.0

@@ -10,7 +10,7 @@ from sundog.daemon.config.version_compatibility import check_readable_by_all_nod
 from sundog.errors import ConfigProblem
 from sundog.kinds import Condition, Permit
 from sundog.resource import exec as exec_type
-from sundog.resource import parameters, platform_problems, service
+from sundog.resource import parameters, platform_problems, service, trait
 from sundog.resource.parts import exec_environment
 from sundog.solaris import process_contracts
 from sundog.solaris.zone import service_control
@@ -160,6 +160,10 @@ def test_service_that_failed_at_the_zones_boot_is_started_again_and_reported(mon
     service.start(here, IN_ZONE, Permit(1, False, ""))
     assert [line.split()[4] for line in script.asked if "svcadm" in line] == ["disable", "enable"]
     assert f"zlogin web1 svcadm disable {FMRI}" in service.probe(here, IN_ZONE).warning
+
+
+def test_the_zones_boot_takes_no_time_from_the_start_of_its_service():
+    assert trait("service", "METHODS_S")[0] > service_control.BOOT_TIMEOUT_S + service.TRANSITION_TIMEOUT_S
 
 
 def find_forms(schema, key):
