@@ -28,7 +28,6 @@ from sundog.system import host_speed
 _LEDGER_DELAY_S = 0.5
 #: If a check is still inconclusive this long after a start, nobody knows when the group began to answer.
 _FIRST_RESULT_S = 2.0
-_CHANGING = Cause(codes.OTHER, detail=msg("its resources are being changed"))
 
 
 class VerdictRecorder:
@@ -105,14 +104,19 @@ class VerdictRecorder:
         if cause.code == codes.RESOURCE_FAILED and not self._is_unplanned:
             self._write_down(cause, ago_s, is_unseen)
         elif cause.code == codes.RESOURCES_CHANGING and cause.resource and not self.is_open:
-            text = msg("group {group} stops serving on {node}", group=self._group, node=self._daemon.name)
-            self._open_outage("SERVICE-STOPS", text, self._describe_order(), {"checks": []}, ago_s, False)
+            self._record_ordered_stop(ago_s)
 
-    def _describe_order(self) -> Cause:
+    def _record_ordered_stop(self, ago_s: float) -> None:
+        fields: dict[str, Any] = {"checks": []}
         if self._execution.tracks[self._group].phase == DEACTIVATING:
-            return Cause(codes.OTHER, detail=msg("its resources stop"))  # the ledger has the cause
-        is_reconfigured = self._execution.variables.return_cause(self._group) == RECONFIGURED
-        return _CHANGING if is_reconfigured else Cause(codes.RESTART_REQUESTED)
+            cause = Cause(codes.OTHER, detail=msg("its resources stop"))  # the ledger has the cause
+        elif self._execution.variables.return_cause(self._group) == RECONFIGURED:
+            cause = Cause(codes.OTHER, detail=msg("its resources are being changed"))
+            fields["config_version"] = self._daemon.node.ledger.config_version
+        else:
+            cause = Cause(codes.RESTART_REQUESTED)
+        text = msg("group {group} stops serving on {node}", group=self._group, node=self._daemon.name)
+        self._open_outage("SERVICE-STOPS", text, cause, fields, ago_s, False)
 
     def _record_failed_check(self, check: CheckEvidence, cause: Cause, stopped_s: float) -> None:
         name = check.name
@@ -169,7 +173,7 @@ class VerdictRecorder:
             ago_s = max(ago_s, self.unconfirmed_failure_s())
         ledger = self._daemon.node.ledger
         base_version = ledger.config_version - 1
-        if cause == _CHANGING or ledger.groups[self._group].probation.endswith(f"/{base_version}"):
+        if ledger.groups[self._group].probation.endswith(f"/{base_version}"):
             fields["config_version"] = ledger.config_version
         self._write(code, text, cause, fields, silent_s=round(ago_s, 3), unseen=int(is_unseen))
 

@@ -106,7 +106,7 @@ def _annotate(shape: Shape, target: Plain, place: _Place) -> None:
     if isinstance(shape, Scalar):
         if (place.path, False) in _TARGETS:
             target["names"] = _TARGETS[place.path, False]
-        elif shape.kind.example != Field.example and not issubclass(shape.kind, Word):
+        elif shape.kind.example is not Field.example and not issubclass(shape.kind, Word):
             target["example"] = shape.kind.example
     elif isinstance(shape, ListOf):
         _annotate(shape.item, target.get("else", target)["items"], item)

@@ -15,7 +15,7 @@ from typing import Final, Literal, Mapping, Optional, Union
 
 from sundog.config.diff import resources_to_stop
 from sundog.config.model import Cluster
-from sundog.core.cause import codes, legacy, sentences
+from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import NO_CAUSE, Cause
 from sundog.core.cause.truncation import truncate_details
 from sundog.core.group import dependencies, permits, pool_device_records
@@ -302,7 +302,8 @@ class GroupAgent:
             self._recovery.record_online(now, event.group)
             text = msg("group {group} is online on {node}", group=event.group, node=self.name)
             return [JournalMessage("GROUP-ONLINE", "notice", text, event.group, self.name)]
-        return self._fail_group(event.group, record, legacy.start_failure_of(event.resource, event.reason))
+        finding = Cause(codes.RESOURCE_FAILED, resource=event.resource, detail=event.detail or event.reason)
+        return self._fail_group(event.group, record, finding)
 
     def handle_group_failed(self, now: float, event: GroupFailed, ledger: Ledger) -> list[Effect]:
         """Record that the service manager has given up on a resource.
@@ -737,12 +738,12 @@ class GroupAgent:
         if record.state == "stopped":
             self._set_record(group, None)
         elif may_start and (
-            record.state in _RUNNING_STATES or (record.state == "stop-failed" and record.finding == _FOUND_AT_STARTUP)
+            record.state in _RUNNING_STATES or (record.state == "stop-failed" and record.finding.code == codes.ADOPTED)
         ):
             return self._stop_group(
                 group, record.epoch, msg("the cluster has not assigned it to {node}", node=self.name)
             )
-        elif record.state == "stop-failed" and record.finding != _FOUND_AT_STARTUP and not self.fenced:
+        elif record.state == "stop-failed" and record.finding.code != codes.ADOPTED and not self.fenced:
             return self._fence_after_failed_stop(group)
         return []
 
