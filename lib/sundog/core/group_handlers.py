@@ -8,6 +8,7 @@ from sundog.core.cause.state_words import describe_group_state
 from sundog.core.group import permits
 from sundog.core.group.failfast_deadline import FailfastDeadline
 from sundog.core.messages import events
+from sundog.core.messages.effects import JournalMessage
 from sundog.core.node_state import NodeState
 from sundog.core.proof_handlers import ProofHandlers
 from sundog.core.replica_handlers import ReplicaHandlers
@@ -46,6 +47,9 @@ class GroupHandlers:
         self._replicas.give_orders(now)  # first, so that a standby stops receiving before it starts the group
         if self._agent.fenced and not self._is_reset_begun:
             self._is_reset_begun = True
+            # Failfast lets no more code run once it has the order, so the reason is logged first.
+            self._out += [order for order in orders if isinstance(order, JournalMessage)]
+            orders = [order for order in orders if not isinstance(order, JournalMessage)]
             announcement = self._proofs.build_announcement()
             self._out += [] if announcement is None else [announcement]
         self._out += self._standing.update(now, self._agent, self._following.lease_until, self.detached)

@@ -333,6 +333,14 @@ def test_smf_failure_fails_over_or_restarts_locally_if_no_other_node_is_availabl
     assert site.run(1.0).web.owner == "n2" and not site.nodes_with_effect(Restart)
 
 
+def test_reason_for_a_reset_is_logged_before_failfast_gets_the_order() -> None:
+    done = Site().fail_resource("pool", RESET).done["n1"]
+    logged = effects_of(JournalMessage, done)[-1]
+    assert logged.code == "SELF-FENCING"
+    assert done.index(logged) < done.index(effects_of(effects.AnnounceReset, done)[0])
+    assert done.index(logged) < done.index(effects_of(effects.SetDeadline, done)[-1])
+
+
 def test_host_is_reset_if_all_its_groups_can_fail_over() -> None:
     site = Site().fail_resource("pool", RESET)
     assert effects_of(effects.SetDeadline, site.done["n1"])[-1].at is not None and not site.nodes_with_effect(
