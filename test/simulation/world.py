@@ -146,8 +146,10 @@ class World(WorldView):
 
     def lead_elsewhere(self, node: str) -> "World":
         """Make sure that `node` is not the leader, for example because a leader cannot be asked to fence itself."""
-        if self.leader() == node:
-            self.kill_daemon(node, back_in_s=0.9).run(until=lambda: self.leader() not in (None, node)).run(5)
+        for _ in range(5):  # the node may win the election again
+            if self.leader() == node:
+                self.kill_daemon(node, back_in_s=0.9).run(until=lambda: self.leader() is not None).run(5)
+        assert self.leader() != node
         return self
 
     def kill_daemon(self, key: str, back_in_s: Optional[float] = 0.5) -> "World":

@@ -15,7 +15,7 @@ from sundog.replication.local_pool import mount_ancestors, pool_of
 from sundog.replication.model import CopySummary, Plan, PoolView, Round
 from sundog.replication.planning.anchor import write_anchor
 from sundog.replication.planning.copies import describe_copy
-from sundog.replication.planning.history import is_behind, write_start_mark
+from sundog.replication.planning.history import has_reached, is_behind, write_start_mark
 from sundog.replication.planning.names import is_round_snapshot
 from sundog.replication.planning.record import read_record
 from sundog.replication.planning.removal import plan_release
@@ -39,6 +39,7 @@ def take_over(
     may_adopt: bool,
     required_round: int = 0,
     received: Sequence[Sequence[int]] = (),
+    position: Sequence[int] = (),
     zfs: Optional[Zfs] = None,
     directory: str = receive_guard.DIRECTORY,
     may_import: bool = True,
@@ -47,8 +48,8 @@ def take_over(
 
     A copy that already is the source keeps its writes. A dataset without any round, or one that a user has replaced or
     rolled back, is accepted only with `may_adopt`. So is a source that is behind a timeline and txg that a standby has
-    `received`. The copy must have `required_round` or descend from it. Raises PlanRefused, RoundMissing, CopyInUse, and
-    the errors of an import.
+    `received`. The copy must have `required_round` and the timeline and txg of `position`, or descend from them. Raises
+    PlanRefused, RoundMissing, CopyInUse, and the errors of an import.
     """
     zfs = zfs or open_zfs()
     if may_import:
@@ -69,6 +70,11 @@ def take_over(
                 # No snapshot has the token as its GUID, so the copy counts as rolled back from now on.
                 SpaceReserve(zfs, dataset).run(lambda: run_step(zfs, write_anchor(view, token)))
                 view = read_view(zfs, dataset)
+            if position and not has_reached(view, *position):
+                raise RoundMissing(
+                    msg("{root} was rolled back after it was replicated", root=dataset),
+                    msg("start the group on another node; to use this data, start it here with --accept-loss"),
+                )
             if required_round:
                 _require_round(view, required_round)
             views = iter([view])  # a second attempt reads the pool again

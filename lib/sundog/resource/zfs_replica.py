@@ -95,6 +95,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
         may_adopt=terms["is_original"],
         required_round=terms["base"] if terms["basis"] == "final" else 0,
         received=terms.get("received", ()),
+        position=terms.get("position", ()),
         may_import=dataset not in permit.shared_replicas,
     )
     replica_pool.keep_from_boot(host, dataset)

@@ -19,6 +19,7 @@ from sundog.core.messages.effects import Permit
 from sundog.core.messages.events import ReplicasReported
 from sundog.core.messages.replicas import AcknowledgedRound, FinalOutcome, LocalCopy, ReplicaOrder, ReplicaStatus
 from sundog.core.messages.requests import AcceptDataLoss
+from sundog.core.replica import copy_order
 from sundog.replication.suspension import SuspensionLog
 
 if TYPE_CHECKING:
@@ -381,6 +382,8 @@ class Replication:
             and (copy.round is None or allowed.base not in copy.round.history)
         ):
             return "the copy lacks the final round"
+        if copy_order.is_rewound(copy.report(), allowed.position):
+            return "the copy was rolled back"
         if machine.can_write:
             name = f"{permit.group}.{permit.epoch} on {machine.boot_id}"
             specs = (

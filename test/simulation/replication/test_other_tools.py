@@ -8,7 +8,7 @@ import pytest
 from simulation.replication.replica_hosts import ROOT, finish
 from simulation.replication.test_replica_troubles import DB, KEPT, LOG, Shop, own_snapshots, refusal_of
 from sundog.replication.model import RefusalCode
-from sundog.replication.planning.history import is_behind
+from sundog.replication.planning.history import has_reached, is_behind
 from sundog.replication.store import drill_name
 
 REPORT = "tank/report"
@@ -172,5 +172,10 @@ def test_a_start_tells_a_rewind_from_a_promotion_and_from_a_standby_that_lags(pl
     pool.clone(latest(pool, ROOT), f"{ROOT}/next")
     pool.promote(f"{ROOT}/next")
     assert not is_behind(shop.first.view, last.timeline, last.txg)
+    assert has_reached(shop.first.view, earlier.timeline, earlier.txg)
+    assert has_reached(shop.second.view, last.timeline, last.txg)
+    assert not has_reached(shop.second.view, last.timeline, last.txg + 1)
+    assert not has_reached(shop.first.view, last.timeline + 1, 0)
     pool.datasets = image
+    assert not has_reached(shop.first.view, last.timeline, last.txg)
     assert is_behind(shop.first.view, last.timeline, last.txg)

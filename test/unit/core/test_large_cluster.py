@@ -146,3 +146,18 @@ def test_a_ledger_is_packed_once_for_all_nodes_and_anew_when_anything_differs():
         Write(2, Block("n1", ledger=one)),
     ):
         assert unpack_body(packer.pack(body)) == body
+
+
+def test_the_positions_of_a_replica_take_no_more_room_than_two_groups(after_loss):
+    random = Random(2)
+    ledger = with_replicas(after_loss[1])
+    groups = dict(list(ledger.groups.items())[: -2 * MAX_REPLICATED_GROUPS])
+    for name, entry in list(groups.items())[:MAX_REPLICATED_GROUPS]:
+        txg = random.randrange(10**7, 10**8)
+        reached = {node: txg - random.randrange(100) for node in sorted(entry.replica.trusted_nodes)}
+        groups[name] = replace(entry, replica=replace(entry.replica, timeline=random.getrandbits(64), reached=reached))
+    before, after = (
+        len(pack_body(Write(1, Block("n1", (9, "n1"), (9, "n1"), one, 9, 1))))
+        for one in (ledger, replace(ledger, groups=groups))
+    )
+    assert after <= before

@@ -49,7 +49,8 @@ def _replica_permit(node: str, entry: GroupEntry) -> Optional[ReplicaPermit]:
     # Once the group has been online, a resource that starts again finds its own dataset.
     basis = record.basis if entry.state == STARTING else replicas.ON_SOURCE
     was_source = basis == replicas.ON_SOURCE
-    return ReplicaPermit(record.dataset, record.base, basis, was_source, record.is_original, record.received)
+    position = record.position_of(node)
+    return ReplicaPermit(record.dataset, record.base, basis, was_source, record.is_original, record.received, position)
 
 
 class PermitQueue:

@@ -28,6 +28,7 @@ from sundog.core.lead import (
     maintenance,
     node_removal,
     operator_requests,
+    replica_positions,
     replica_records,
     replica_standbys,
     request_handlers,
@@ -103,6 +104,7 @@ def make_plan(
     _record_releases(view, draft)
     strays.update_strays(view, draft, ledger)
     replica_records.update_records(view, draft)
+    replica_positions.record_positions(view, draft, ledger)
     draft.ledger = manual_standbys.record_arrivals(view.cluster.groups, draft.ledger)
     takeover_requests.withdraw_lapsed(view, draft)
     draft.ledger = manual_start.hold_manual_groups(view.cluster, draft.ledger, set())

@@ -1,7 +1,7 @@
 """The ledger's record of a replicated dataset, which says where a group's data is (rules 17 to 21).
 
-The record changes when a group starts or stops, and when a standby falls behind or catches up; never with each round. A
-round is identified by the GUID of its snapshot, and 0 means none.
+The record changes when a group starts or stops, when a standby falls behind or catches up, and once a minute for the
+positions of the copies. A round is identified by the GUID of its snapshot, and 0 means none.
 
 Nodes that share a pool have one copy between them. The record lists it under its *keeper*, the node that owns the pool
 or owned it last.
@@ -66,6 +66,18 @@ class ReplicaRecord:
 
     # The nodes of a shared pool other than its keeper, each with the keeper.
     sharers: Mapping[str, str] = field(default_factory=dict, metadata=formats.IN_FOURTH)
+    # The last known timeline of a source, and the txg of a round on it that each trusted copy has had.
+    timeline: int = field(default=0, metadata=formats.IN_FIFTH)
+    reached: Mapping[str, int] = field(default_factory=dict, metadata=formats.IN_FIFTH)
+
+    @property
+    def trusted_nodes(self) -> set[str]:
+        """The nodes whose copies may be started without consent."""
+        return {self.source, *self.final, *self.in_step, *self.fallback} - {""}
+
+    def position_of(self, node: str) -> tuple[int, ...]:
+        """Return the timeline and the txg that the node's copy must have reached, or nothing if none is known."""
+        return (self.timeline, self.reached[node]) if node in self.reached else ()
 
     def keeper_of(self, node: str) -> str:
         """Return the node under which the record lists the copy that `node` would use."""
@@ -103,6 +115,7 @@ class ReplicaRecord:
             outdated=rename_all(record.outdated),
             final={rename(name): guid for name, guid in record.final.items()},
             bounds_s={rename(name): bound_s for name, bound_s in record.bounds_s.items() if name != node},
+            reached={rename(name): txg for name, txg in record.reached.items() if name != node},
             sharers=dict.fromkeys(sorted({*self.sharers, old} - {node}), node),
         )
 
@@ -130,6 +143,11 @@ class ReplicaRecord:
         """
         complete = {self.source, *self.final} - {"", node}
         able = tuple(sorted({*complete, *self.in_step} - {node}))
+        continues_timeline = node in self.reached and node != self.accepted
+        received = self.received
+        if node == self.accepted and node in self.reached:
+            # A rewound source must begin a new timeline, because it uses its txgs again.
+            received = tuple(dict(sorted([*received, (self.timeline, self.reached[node])])).items())
         return replace(
             self,
             source=node,
@@ -146,7 +164,9 @@ class ReplicaRecord:
             repeats=0,
             outdated=(),
             former_source="",
-            received=self.received if node == self.source else (),
+            received=received if node == self.source else (),
+            timeline=self.timeline if continues_timeline else 0,
+            reached=self.reached if continues_timeline else {},
         )
 
     def after_unused_start(self) -> "ReplicaRecord":

@@ -121,6 +121,7 @@ class ReplicaPermit:
     was_source: bool  # the ledger named this node as the source before this start
     is_original: bool  # the dataset may be without any round
     received: tuple[tuple[int, int], ...] = ()  # as in ReplicaRecord; a source that is behind these was rewound
+    position: tuple[int, ...] = ()  # a timeline and a txg; a copy that lacks them was rewound
 
 
 @dataclass(frozen=True)

@@ -7,6 +7,8 @@ at that takeover. That no longer holds if the old source may have been started a
 The time of a round says little, because a source takes none while its standbys are absent.
 """
 
+from typing import Sequence
+
 from sundog.core.messages.replicas import COMPLETE, LocalCopy
 from sundog.core.replica.copy_comparison import Copies
 
@@ -25,6 +27,19 @@ def is_newer(copy: LocalCopy, other: LocalCopy) -> bool:
     if copy.history[0][0] == timeline:
         return not other.was_source and (reached_txg, copy.was_source) > (txg, False)
     return reached_txg > other.started_txg if other.was_source else reached_txg >= txg
+
+
+def is_rewound(copy: LocalCopy, position: Sequence[int]) -> bool:
+    """Return whether a copy lacks a timeline or a txg that it has had. It needs the copy's whole history.
+
+    A promotion can take all rounds off a source's root. Only the start method sees them on the other datasets.
+    """
+    if not position or not copy.history:
+        return False
+    timeline, txg = position
+    if copy.history[0][0] != timeline:
+        return timeline not in dict(copy.history)
+    return bool(copy.round) and copy.history[0][1] < txg
 
 
 def newer_nodes(node: str, copies: Copies) -> list[str]:

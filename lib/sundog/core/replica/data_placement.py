@@ -228,7 +228,13 @@ def rank_by_history(entry: GroupEntry, order: Sequence[str], copies: Copies) -> 
 
 
 def awaits_standby_report(entry: GroupEntry, node: str, copies: Copies, newcomers: Iterable[str]) -> bool:
-    """Return whether a failover to this node waits for a standby that has just come up, and may have a newer copy."""
+    """Return whether the start on this node waits for a standby that has just come up, and may have a newer copy.
+
+    A source waits only after its crash, when the ledger lacks the last rounds by which it would notice a rewind.
+    """
+    record = entry.replica
+    if record is not None and node == record.source != record.accepted and entry.force and not record.received:
+        return any(other in record.following and other not in copies for other in newcomers)
     return is_lossy_failover(entry, node) and any(
         other != node and other not in copies and is_lossy_failover(entry, other) for other in newcomers
     )

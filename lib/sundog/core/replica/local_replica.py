@@ -22,7 +22,7 @@ from sundog.core.messages.replicas import (
     ReplicaStatus,
     StandbyLag,
 )
-from sundog.core.replica import catch_up, data_placement
+from sundog.core.replica import catch_up, copy_order, data_placement
 from sundog.core.replica.final_round import FinalRound
 from sundog.messages import msg
 
@@ -115,11 +115,17 @@ class LocalReplica:
 
     @property
     def _current_status(self) -> Optional[ReplicaStatus]:
-        """The service's report, if it was made under the present source and epoch."""
+        """The service's report, if it was made under the present source and epoch. A rewound copy is foreign."""
         status = self._status
         if status is None or (status.source, status.epoch) != (self._record.source, self._entry.epoch):
             return None
-        return status
+        return replace(status, copy=LocalCopy(replicas.FOREIGN)) if self._is_rewound(status.copy) else status
+
+    def _is_rewound(self, copy: LocalCopy) -> bool:
+        record = self._record
+        if self._was_online and not (record.is_final_over or record.repeats):
+            return False  # a tree that is rolled back while it is in use begins a timeline without ancestors
+        return copy_order.is_rewound(copy, record.position_of(self._node))
 
     @property
     def _has_taken_over(self) -> bool:

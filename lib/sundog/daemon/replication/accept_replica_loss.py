@@ -75,6 +75,9 @@ def choose_copy(group: str, record: ReplicaRecord, copies: Mapping[str, CopyRepo
 
     A dataset that was never replicated counts only on a node that the operator has named. Raises NotPermitted.
     """
+    source = copies_for_core(copies).get(record.source)
+    if source is not None and copy_order.is_rewound(source, record.position_of(record.source)):
+        copies = {**copies, record.source: CopyReport(CopyState.FOREIGN)}
     complete = {node: copy for node, copy in copies.items() if copy.state is CopyState.COMPLETE}
     originals = [node for node, copy in copies.items() if copy.state is CopyState.FOREIGN]
     if any(record.has_every_write(node) or (node in record.in_step and not is_named) for node in complete):

@@ -51,6 +51,19 @@ def is_behind(view: PoolView, timeline: int, txg: int) -> bool:
     return is_rewound(view, BranchPoint(guid, timeline, txg))
 
 
+def has_reached(view: PoolView, timeline: int, txg: int) -> bool:
+    """Return whether the copy has this round or a later one. A copy without any timeline is left to the takeover."""
+    summary = describe_copy(view)
+    ends = list_timelines(view, summary.round)
+    if not ends or not summary.exists:
+        return True
+    if ends[0].timeline != timeline:
+        return any(end.timeline == timeline for end in ends)
+    # A promotion may have moved a source's rounds off its root. A standby's snapshots have the txgs of its own pool.
+    snapshots = (each for dataset in view.live.datasets for each in dataset.snapshots if summary.is_source)
+    return ends[0].txg >= txg or any(each.createtxg >= txg and is_round_snapshot(each) for each in snapshots)
+
+
 def read_start_mark(view: PoolView, timeline: int) -> StartMark:
     """Return the last start on this timeline, or zeros if none is recorded."""
     parts = store_properties(view).get(START_PROPERTY, "").split(",")

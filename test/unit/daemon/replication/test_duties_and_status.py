@@ -13,7 +13,7 @@ from sundog.daemon.replication.replica_status import build_replica_status
 from sundog.daemon.replication.translation import build_duty
 from sundog.errors import NotPermitted
 from sundog.replication import duties
-from sundog.replication.duties import CopyReport, CopyState
+from sundog.replication.duties import CopyReport, CopyState, TimelineEnd
 from unit.config.test_replicas import SHOP, config, read
 
 ORDER = ReplicaOrder("shop", "source", "n1", 4, ("n2",), is_active=True)
@@ -130,3 +130,10 @@ def test_a_damaged_standby_is_not_shown_as_in_step():
     source, standby = status["copies"].values()
     assert (source["condition"], standby["condition"], status["in_step"]) == ("source", "failing", [])
     assert standby["cause"]["code"] == "damaged" and "replica rebuild shop --node n2" in standby["cause"]["remedy"]
+
+
+def test_a_rewound_source_can_be_named_for_consent():
+    record = replace(RECORD, source="n1", timeline=7, reached={"n1": 50})
+    for txg, chosen in ((50, None), (49, "n1")):
+        copy = CopyReport(CopyState.COMPLETE, 1, was_source=True, history=(TimelineEnd(7, txg),))
+        assert choose_copy("db", record, {"n1": copy}, is_named=True) == chosen

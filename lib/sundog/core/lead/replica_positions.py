@@ -1,0 +1,71 @@
+"""Records how far each copy of a replicated dataset has come, so that a rewind of its pool is noticed (rule 18).
+
+A pool that goes back in time takes Sundog's records in it along, and the other copies may be down. Only the ledger then
+knows that the copy had later rounds. Each position is its own node's report, so a delayed report never looks like a
+rewind. The node compares its copy with the position, and so does the start method.
+"""
+
+from dataclasses import replace
+
+from sundog.config.model import LEDGER_ROOM_GROUPS, REPLICATED_GROUP_WEIGHT
+from sundog.core.lead.planning_types import LeaderView, PlanDraft
+from sundog.core.lead.replica_records import put_record
+from sundog.core.ledger import formats
+from sundog.core.ledger.ledger import ONLINE, STARTING, GroupEntry, Ledger
+from sundog.core.ledger.replicas import ReplicaRecord
+from sundog.core.messages.replicas import LocalCopy
+
+#: New rounds alone change the ledger only this often.
+_INTERVAL_S = 60.0
+
+
+def record_positions(view: LeaderView, draft: PlanDraft, chosen: Ledger) -> None:
+    """Store the positions of all groups if those of one are due. Call this before any group is placed."""
+    if draft.ledger.format < formats.FIFTH:
+        return
+    records = {}
+    is_due = False
+    groups = draft.ledger.groups
+    replicas = {name: entry.replica for name, entry in groups.items() if entry.replica is not None}
+    # The positions of one replica take the room of two more groups.
+    room = LEDGER_ROOM_GROUPS - len(groups) - (REPLICATED_GROUP_WEIGHT - 1) * len(replicas)
+    for number, (name, old) in enumerate(replicas.items()):
+        entry = groups[name]
+        if entry.state == STARTING:  # a report may be from before the takeover
+            continue
+        new = _with_positions(view, name, entry, old) if number < room // 2 else replace(old, timeline=0, reached={})
+        if new == old:
+            continue
+        records[name] = new
+        age_s = view.evidence.age_s(view.now, ("positions", name, *old.reached.values()))
+        has_only_advanced = new.timeline == old.timeline and new.reached.keys() == old.reached.keys()
+        is_due = is_due or age_s >= _INTERVAL_S or not has_only_advanced or entry != chosen.groups.get(name)
+    if is_due:
+        for name, record in records.items():
+            put_record(draft, name, record)
+
+
+def _with_positions(view: LeaderView, name: str, entry: GroupEntry, record: ReplicaRecord) -> ReplicaRecord:
+    source = _last_copy(view, name, entry, record.source, entry.boot_id)
+    if source.was_source and source.history and record.basis:
+        if source.history[0][0] != record.timeline:
+            record = replace(record, timeline=source.history[0][0], reached={})
+        if entry.state == ONLINE and record.is_original and not record.accepted:
+            record = replace(record, is_original=False)  # the consent does not cover a later rewind
+    reached = {}
+    for node in sorted(record.trusted_nodes):
+        txgs = [txg for timeline, txg in _last_copy(view, name, entry, node).history[:1] if timeline == record.timeline]
+        if node in record.reached:
+            txgs.append(record.reached[node])
+        if txgs:
+            reached[node] = max(txgs)
+    return replace(record, reached=reached)
+
+
+def _last_copy(view: LeaderView, name: str, entry: GroupEntry, node: str, boot_id: str = "") -> LocalCopy:
+    """Return the node's last report in the group's epoch, even if the node has failed since."""
+    peer = view.peers.peers.get(node)
+    if peer is None or peer.beat is None or boot_id not in ("", peer.beat.boot_id):
+        return LocalCopy()
+    beat = peer.beat.replicas.get(name)
+    return beat.copy if beat is not None and beat.copy is not None and beat.epoch == entry.epoch else LocalCopy()

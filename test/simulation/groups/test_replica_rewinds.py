@@ -1,0 +1,71 @@
+"""A copy whose whole pool went back in time starts only with consent."""
+
+from copy import copy
+
+import pytest
+
+from simulation.groups.test_replicas import DATASET, await_online, in_step, losses, record
+
+
+def image_of(world, node):
+    image = copy(world.replication.copy(node, DATASET))
+    image.mounted = None
+    return image
+
+
+def move(world, node):
+    world.ask("move", "db")
+    return await_online(world, node).run(10)
+
+
+def stop(world):
+    world.ask("offline", "db")
+    return world.run(10)
+
+
+@pytest.mark.parametrize("end", ["stop", "power cut"])
+def test_a_rewound_source_needs_consent_although_no_standby_reports(end):
+    world = in_step()
+    image = image_of(world, "n1")
+    if end == "stop":
+        stop(world.run(5).power_off("n2").run(15)).replication.put_copy("n1", DATASET, image)
+        world.ask("online", "db")
+    else:
+        world.run(70).power_off("n1").power_off("n2").power_off("n3").replication.put_copy("n1", DATASET, image)
+        world.boot("n1").boot("n3")
+    assert world.run(60).online("db") is None
+    assert world.await_reply(world.replication.accept_loss("db", "n1")).ok
+    assert record(await_online(world, "n1").boot("n2").run(30)).in_step == ("n2",)
+
+
+@pytest.mark.parametrize("role", ["source", "standby"])
+@pytest.mark.parametrize("is_reported", [False, True])
+def test_the_standby_starts_if_the_source_went_back_to_before_its_takeover(role, is_reported):
+    world = in_step()
+    images = {"source": image_of(world, "n1"), "standby": image_of(move(world, "n2"), "n1")}
+    stop(move(world, "n1")).replication.put_copy("n1", DATASET, images[role])
+    if is_reported:
+        world.run(3)
+    else:
+        world.replication.hung.add("n1")
+    world.ask("online", "db")
+    world.run(2).replication.hung.clear()
+    assert not losses(await_online(world, "n2"))
+
+
+def test_a_rewound_standby_does_not_take_over():
+    world = in_step()
+    image = image_of(world, "n2")
+    world.run(70).power_off("n1").power_off("n2").replication.put_copy("n2", DATASET, image)
+    assert world.boot("n2").run(60).online("db") is None
+    assert not losses(await_online(world.boot("n1"), "n1"))
+
+
+def test_after_a_power_cut_the_source_waits_for_the_report_of_a_standby_that_has_booted_too():
+    world = in_step().run(5).power_off("n1").power_off("n2").power_off("n3")
+    reached = world.replication.copy("n2", DATASET).timelines[0]
+    epoch = world.entry("db").epoch
+    world.replication.hung.add("n2")
+    world.boot("n1").boot("n2").boot("n3").run(8).replication.hung.clear()
+    world.run(until=lambda: world.entry("db").epoch > epoch)
+    assert record(world).received >= (reached,)
