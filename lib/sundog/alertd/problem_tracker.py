@@ -184,6 +184,7 @@ class _StatusView:
             self.problems = [_add_groups(one, self._me, owners) for one in problems if one["code"] == NO_QUORUM]
         self._up = {name for name, node in status["nodes"].items() if node["state"] == "up"}
         self._silenced = {one["node"] for one in problems if one["code"] in _SILENCING}
+        self._unmonitored = {one["node"] for one in problems if one["code"] == "monitord-down"}
         self._unheard = (status["nodes"].keys() - self._up) | {
             one["node"] for one in problems if one["code"] == "report-missing"
         }
@@ -198,6 +199,8 @@ class _StatusView:
     def is_suppressed(self, problem: Problem) -> bool:
         if problem.get("planned") or problem["code"] in _NEVER_SENT:
             return True
+        if problem["code"] == "alertd-down" and problem["node"] in self._unmonitored:
+            return True  # Both are processes of one service.
         return self._is_left_to_an_incident(problem) if problem.get("incident") else self._follows_lost_node(problem)
 
     def _follows_lost_node(self, problem: Problem) -> bool:

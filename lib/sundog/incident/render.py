@@ -194,6 +194,14 @@ def _failure_of_entry(entry: Entry) -> Optional[Cause]:
     return cause if cause.code in (*_FAILURES, codes.UNHEALTHY) else None
 
 
+def _name_failed_resource(incident_json: Mapping[str, Any]) -> str:
+    """Return the prefix for a cause that is the bare result of a resource's own check, or "" for any other cause."""
+    for failure in filter(None, map(_failure_of_entry, incident_json["entries"])):
+        if failure.resource and failure.detail == incident_json["cause"]:
+            return f"{failure.resource}: "
+    return ""
+
+
 def _node_state(lost: LostNode, planned: bool) -> str:
     if lost.back:
         return "removed" if lost.removed else "back"
@@ -232,7 +240,10 @@ def render_report(
         lines.append(join(", ", map(translate, phrases)) + reason)
     lines += [translate(_describe_node_loss(LostNode(**item), planned)) for item in incident_json["nodes"]]
     lines += map(translate, incident_json.get("data_risks", ()))
-    lines += ["", translate(msg("Cause")) + ": " + translate(incident_json["cause"])]
+    lines += [
+        "",
+        translate(msg("Cause")) + ": " + _name_failed_resource(incident_json) + translate(incident_json["cause"]),
+    ]
     lines += [
         translate(msg("Cause")) + f" ({group['group']}): " + translate(group["cause"])
         for group in incident_json["groups"]

@@ -167,3 +167,10 @@ def test_an_open_alert_of_an_earlier_release_is_closed_and_not_repeated(site):
 )
 def test_the_list_says_that_warnings_are_not_sent_by_default(when, groups, shown):
     assert _format_topics({"when": when, "groups": groups}) == shown
+
+
+def test_the_cause_names_its_resource(site):
+    cause = {"code": codes.RESOURCE_FAILED, "resource": "app", "detail": "it has stopped"}
+    site.happens({**fails(0), "code": "SERVICE-DOWN", "own": 1, "fields": {"cause": cause}})
+    site.until(20)
+    assert "Cause: app: it has stopped" in site.sent[0][1].text

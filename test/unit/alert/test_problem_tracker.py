@@ -173,3 +173,11 @@ def test_a_node_that_comes_back_does_not_open_a_problem_that_another_has_closed(
         site["n3"].reboot()
     site.until(300)
     assert site.told() == [("n2", "degraded"), ("n2", "well")] and not site["n3"].teller.queue.items()
+
+
+@pytest.mark.parametrize(("node", "count"), [("n3", 1), ("n2", 2)])
+def test_a_stopped_monitor_service_is_one_alert(site, node, count):
+    site.begin("monitord-down", "monitord", node)
+    site.begin("alertd-down", "alertd", "n3")
+    site.until(100, step=5)
+    assert len(site.sent) == count
