@@ -33,6 +33,7 @@ from sundog.console.request_context import (
 from sundog.console.translations import page_language
 from sundog.control.operation_table import OPERATIONS, READ, UNSUPPORTED, BadRequest, parse_request, required_right
 from sundog.control.rights import LEVELS
+from sundog.core.placement.group_placement import CODE_FITS, CODE_ON_REQUEST, Candidate
 from sundog.json_types import Answer
 from sundog.messages import msg
 from sundog.text import clean
@@ -82,7 +83,7 @@ async def run_operation(request: Request) -> Response:
         raise HttpRefusal(429, answer["error"], answer["remedy"], fields=answer["fields"], **answer["fields"])
     if answer["ok"]:
         if "explain" in answer and "x-language" in request.headers:
-            _classify_candidates(answer["explain"]["candidates"])
+            _classify_candidates(answer["explain"])
         # Thousands of journal entries take a while to translate, and must not block the event streams.
         return await run_in_threadpool(json_response, answer)
     if answer.get("code") == UNSUPPORTED:
@@ -90,11 +91,12 @@ async def run_operation(request: Request) -> Response:
     return json_response(answer, 403 if answer.get("denied") else 409)
 
 
-def _classify_candidates(candidates: list[Answer]) -> None:
-    """Tell the page which nodes could take the group. These verdicts are fixed values of the protocol."""
-    for candidate in candidates:
-        verdict = candidate["verdict"]
-        candidate["fits"] = verdict == "fits" or verdict.startswith("it takes over only on request")
+def _classify_candidates(explanation: Answer) -> None:
+    """Tell the page which other nodes could take the group."""
+    codes = explanation.get("verdict_codes", {})
+    for row in explanation["candidates"]:
+        candidate = Candidate(row["node"], row["verdict"], codes.get(row["node"], ""))
+        row["fits"] = candidate.code in (CODE_FITS, CODE_ON_REQUEST)
 
 
 async def forward_request(request: Request, cluster: str, asked: Mapping[str, Any]) -> Answer:

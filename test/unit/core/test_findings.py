@@ -10,6 +10,7 @@ from sundog.core.messages.frames import Told
 from sundog.core.messages.query_replies import Findings
 from sundog.core.messages.request_codec import parse_command
 from sundog.core.messages.requests import RequestEnvelope
+from sundog.core.placement.group_placement import Candidate
 from sundog.net.codec import pack_body, unpack_body
 
 
@@ -36,3 +37,24 @@ def test_query_reply_arrives_complete_and_is_text_only_in_format_1(version, ques
     [answer] = asking.handle_reply(unpack_body(pack_body(Told(ask.ask, True, outcome.text, "", outcome.findings))))
     assert answer.findings == found
     assert list(answer.findings.verdicts) == list(found.verdicts)
+
+
+@pytest.mark.parametrize(("version", "codes"), [(formats.FOURTH, {}), (formats.FIFTH, {"n1": "fits"})])
+def test_verdict_codes_are_sent_only_when_all_nodes_can_read_them(version, codes):
+    found = Findings({"n1": "fits"}, verdict_codes={"n1": "fits"})
+    outcome = answer_query(parse_command("explain"), Ledger(format=version), found)
+    assert unpack_body(pack_body(Told("n2:1", True, "", "", outcome.findings))).findings.verdict_codes == codes
+
+
+@pytest.mark.parametrize(
+    ("verdict", "code"),
+    [
+        ("chosen", "chosen"),
+        ("fits", "fits"),
+        ("fits, but a preferred node may join yet", "fits-later"),
+        ("it takes over only on request; run 'sundog group move web --node n1'", "on-request"),
+        ("it is away", "excluded"),
+    ],
+)
+def test_verdict_of_an_earlier_leader_gets_its_code(verdict, code):
+    assert Candidate("n1", verdict).code == code

@@ -9,6 +9,7 @@ from sundog import resource
 from sundog.config.load import parse
 from sundog.config.membership_edits import without_node
 from sundog.core.ledger.ledger import GroupEntry
+from sundog.core.placement import manual_standbys
 from sundog.daemon.replication.accept_replica_loss import without_manual_standbys
 from sundog.errors import ConfigProblem, NotPermitted
 from sundog.replication.duties import CopyReport, CopyState
@@ -64,6 +65,23 @@ def test_the_problem_of_a_down_group_names_the_request(tmp_path, end):
         assert ONLINE in await say(cluster, "group online web")
         assert (await cluster["n2"].sundog(*ONLINE.split()[1:])).status == 0
         assert cluster.is_online("web", "n3")
+
+    run_cluster(tmp_path, SOURCE, scene)
+
+
+def test_every_node_knows_the_code_of_a_verdict_whatever_its_wording(tmp_path, monkeypatch):
+    monkeypatch.setattr(manual_standbys, "request_objection", lambda _, __, node: "reworded" if node == "n3" else "")
+
+    async def read_codes(machine):
+        return (await machine.ask(op="explain", group="web"))["explain"]["verdict_codes"]
+
+    async def scene(cluster):
+        await settle(cluster)
+        for machine in cluster.machines:
+            assert await read_codes(machine) == {"n1": "chosen", "n3": "on-request"}
+        cluster["n3"].power_off()
+        await asyncio.sleep(20)
+        assert await read_codes(cluster["n2"]) == {"n1": "chosen", "n3": "excluded"}
 
     run_cluster(tmp_path, SOURCE, scene)
 

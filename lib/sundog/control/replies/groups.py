@@ -200,6 +200,11 @@ class GroupExplanation(GroupPlacement, ExplanationExtras):
     seen_by: Annotated[Optional[str], "The leader; null if none replied, so that this is the node's own view."]
     waits: Annotated[str, "The votes that a cluster without a leader waits for; empty otherwise."]
     candidates: Annotated[list[CandidateNode], "The group's nodes."]
+    verdict_codes: NotRequired[
+        Annotated[
+            dict[str, str], "By node: `chosen`, `fits`, `fits-later`, `on-request` or `excluded`. Not under Pacemaker."
+        ]
+    ]
 
 
 class ExplainReply(Reply):

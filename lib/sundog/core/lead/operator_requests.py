@@ -66,7 +66,7 @@ def answer_query(request: LeaderRequest, ledger: Ledger, findings: Findings) -> 
     """Return the reply to a query, in a format that every node can read."""
     if ledger.format < formats.SECOND:
         return RequestOutcome(ledger, True, encode_findings(request_codec.name_of(request), findings))
-    return RequestOutcome(ledger, True, "", findings=findings)
+    return RequestOutcome(ledger, True, "", findings=formats.reduce_to_format(findings, ledger.format))
 
 
 def handle_group_request(
@@ -541,7 +541,8 @@ def _accept_identity(
 def _explain(
     request: QueryPlacement, ledger: Ledger, group: Group, entry: GroupEntry, nodes: group_placement.NodeConditions
 ) -> RequestOutcome:
-    return answer_query(request, ledger, Findings(group_placement.place_group(group, nodes, ledger).verdicts))
+    placement = group_placement.place_group(group, nodes, ledger)
+    return answer_query(request, ledger, Findings(placement.verdicts, verdict_codes=placement.verdict_codes))
 
 
 def _refuse_unknown(

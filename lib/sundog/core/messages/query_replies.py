@@ -4,6 +4,7 @@ from dataclasses import field
 from typing import Mapping, Optional
 
 from sundog.core.cause.message_splicing import one_line
+from sundog.core.ledger import formats
 from sundog.messages import join
 from sundog.records import dataclass
 
@@ -25,6 +26,8 @@ class Findings:
     # For `fitness`: node -> group -> the reason why the node is not ready. `verdicts` lists the nodes that can run no
     # group.
     unfit: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
+    # For `explain`: node -> the code of its verdict.
+    verdict_codes: Mapping[str, str] = field(default_factory=dict, metadata=formats.IN_FIFTH)
 
 
 def encode_findings(query: str, findings: Findings) -> str:

@@ -83,6 +83,14 @@ def manual_objection(group: Group, node: str, nodes: NodeConditions, entry: Grou
     return manual_standbys.request_objection(group, entry, node) or None
 
 
+def only_awaits_request(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> bool:
+    """Return whether the node's first objection is that it is a manual standby."""
+    entry = ledger.groups.get(group.name, NEW_ENTRY)
+    return bool(manual_objection(group, node, nodes, entry)) and not (
+        _host_objection(group, node, nodes, entry) or storage_objection(group, node, nodes, ledger)
+    )
+
+
 def only_awaits_reports(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> bool:
     """Return whether the node's first objection is that the replication services have yet to report."""
     entry = ledger.groups.get(group.name, NEW_ENTRY)

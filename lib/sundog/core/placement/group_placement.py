@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import Iterable, Mapping, Optional
 
 from sundog.config.model import Cluster, Group
-from sundog.core.cause.message_splicing import one_line, parenthesise
+from sundog.core.cause.message_splicing import one_line, parenthesise_first_clause
 from sundog.core.cause.truncation import join_reasons
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, GroupEntry, Ledger
 from sundog.core.ledger.maintenance import find_failover_block
@@ -20,11 +20,18 @@ from sundog.core.replica import data_placement
 from sundog.messages import join, msg
 from sundog.records import dataclass
 
-#: The verdicts on nodes that could run a group. Nodes exchange them and programs compare them, so they never change.
+#: The verdicts on nodes that could run a group. Earlier releases and programs compare them, so they never change.
 CHOSEN = msg("chosen")
 FITS = msg("fits")
 FITS_LATER = msg("fits, but a preferred node may join yet")
 ELIGIBLE_VERDICTS = (CHOSEN, FITS, FITS_LATER)
+
+#: The codes of the verdicts.
+CODE_CHOSEN = "chosen"
+CODE_FITS = "fits"
+CODE_FITS_LATER = "fits-later"
+CODE_ON_REQUEST = "on-request"
+CODE_EXCLUDED = "excluded"
 
 
 @dataclass(frozen=True)
@@ -32,7 +39,12 @@ class Candidate:
     """The verdict on one node for one group."""
 
     node: str
-    verdict: str  # one of FITTING, or the printable reason why the node was ruled out
+    verdict: str  # one of ELIGIBLE_VERDICTS, or the printable reason why the node was ruled out
+    stored_code: str = ""  # a leader sends none before format 5
+
+    @property
+    def code(self) -> str:
+        return self.stored_code or _classify_legacy_verdict(self.verdict)
 
 
 @dataclass(frozen=True)
@@ -47,6 +59,10 @@ class Placement:
         return {candidate.node: one_line(candidate.verdict) for candidate in self.candidates}
 
     @property
+    def verdict_codes(self) -> dict[str, str]:
+        return {candidate.node: candidate.code for candidate in self.candidates}
+
+    @property
     def reasons(self) -> str:
         """The verdicts as one line for the ledger. Nodes with the same verdict are listed together."""
         nodes: dict[str, list[str]] = {}
@@ -56,16 +72,19 @@ class Placement:
 
 
 def is_ready_verdict(verdict: str) -> bool:
-    """Return whether a node with this verdict could run the group, at least on request."""
-    return verdict in ELIGIBLE_VERDICTS or verdict.startswith(manual_standbys.ON_REQUEST)
+    """Return whether a node with this verdict of an earlier release could run the group, at least on request."""
+    return _classify_legacy_verdict(verdict) != CODE_EXCLUDED
+
+
+def _classify_legacy_verdict(verdict: str) -> str:
+    if verdict.startswith(manual_standbys.ON_REQUEST):
+        return CODE_ON_REQUEST
+    return {CHOSEN: CODE_CHOSEN, FITS: CODE_FITS, FITS_LATER: CODE_FITS_LATER}.get(verdict, CODE_EXCLUDED)
 
 
 def describe_verdict(nodes: Iterable[str], verdict: str) -> str:
     """Return text such as "n2, n3 (data: no such pool)". A remedy after a semicolon follows the parentheses."""
-    end = verdict.find("; ")
-    while end >= 0 and verdict.count("(", 0, end) > verdict.count(")", 0, end):
-        end = verdict.find("; ", end + 1)
-    return join(" ", (", ".join(nodes), parenthesise(verdict, len(verdict) if end < 0 else end)))
+    return join(" ", (", ".join(nodes), parenthesise_first_clause(verdict)))
 
 
 def with_current_owner(candidates: Iterable[Candidate], entry: GroupEntry) -> list[Candidate]:
@@ -76,12 +95,14 @@ def with_current_owner(candidates: Iterable[Candidate], entry: GroupEntry) -> li
     if not stays and entry.wanted == ONLINE:
         return list(candidates)
     is_retry = stays and any(failure.node == entry.owner for failure in entry.failures)
-    return [
-        replace(candidate, verdict=CHOSEN if stays and candidate.node == entry.owner else FITS)
-        if candidate.verdict in (CHOSEN, FITS) or (is_retry and candidate.node == entry.owner)
-        else candidate
-        for candidate in candidates
-    ]
+
+    def adjust(candidate: Candidate) -> Candidate:
+        fits = candidate.code in (CODE_CHOSEN, CODE_FITS)
+        if stays and candidate.node == entry.owner and (fits or is_retry):
+            return Candidate(candidate.node, CHOSEN, CODE_CHOSEN)
+        return Candidate(candidate.node, FITS, CODE_FITS) if fits else candidate
+
+    return list(map(adjust, candidates))
 
 
 def conditions_from_ledger(
@@ -103,24 +124,31 @@ def place_group(group: Group, nodes: NodeConditions, ledger: Ledger) -> Placemen
     """Return the node that the group would get now, with a verdict on each of its nodes."""
     chosen = ranking.choose_node(group, nodes, ledger)
     if ranking.should_wait_for_node(group, chosen, nodes, ledger):
-        return evaluate_nodes(group, None, nodes, ledger, FITS_LATER)
+        return evaluate_nodes(group, None, nodes, ledger, FITS_LATER, CODE_FITS_LATER)
     return evaluate_nodes(group, chosen.node if chosen else None, nodes, ledger)
 
 
 def evaluate_nodes(
-    group: Group, home: Optional[str], nodes: NodeConditions, ledger: Ledger, fits: str = FITS
+    group: Group,
+    home: Optional[str],
+    nodes: NodeConditions,
+    ledger: Ledger,
+    fits: str = FITS,
+    fits_code: str = CODE_FITS,
 ) -> Placement:
     """Return the placement that chooses `home`, with a verdict on each of the group's other nodes."""
     failed = _describe_failed_nodes(group, nodes, ledger) if home is None else {}
-    return Placement(
-        home,
-        tuple(
-            Candidate(
-                node, CHOSEN if node == home else failed.get(node) or objection(group, node, nodes, ledger) or fits
-            )
-            for node in group.nodes
-        ),
-    )
+
+    def judge(node: str) -> Candidate:
+        if node == home:
+            return Candidate(node, CHOSEN, CODE_CHOSEN)
+        reason = failed.get(node) or objection(group, node, nodes, ledger)
+        if not reason:
+            return Candidate(node, fits, fits_code)
+        is_manual = node not in failed and constraints.only_awaits_request(group, node, nodes, ledger)
+        return Candidate(node, reason, CODE_ON_REQUEST if is_manual else CODE_EXCLUDED)
+
+    return Placement(home, tuple(map(judge, group.nodes)))
 
 
 def _describe_failed_nodes(group: Group, nodes: NodeConditions, ledger: Ledger) -> dict[str, str]:

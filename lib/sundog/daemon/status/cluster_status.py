@@ -309,16 +309,22 @@ async def explain_group(daemon: StatusContext, group: str, reports: Mapping[str,
     """
     _require_group(daemon, group)
     seen_by = daemon.node.leader
-    verdicts = daemon.node.explain(daemon.loop.time(), group).verdicts
+    placement = daemon.node.explain(daemon.loop.time(), group)
+    verdicts = placement.verdicts
+    verdict_codes = placement.verdict_codes
     if seen_by not in (None, daemon.name):
         try:
-            verdicts = (await daemon.request(QueryPlacement(group)))["verdicts"]
+            reply = await daemon.request(QueryPlacement(group))
+            verdicts = reply["verdicts"]
+            verdict_codes = reply["verdict_codes"]
         except NotPermitted:
             seen_by = None
     _require_group(daemon, group)  # it may have been removed during the request
     daemon.assess_health()
     entry = daemon.node.ledger.groups.get(group, GroupEntry())
-    candidates = with_current_owner((Candidate(*pair) for pair in verdicts.items()), entry)
+    candidates = with_current_owner(
+        (Candidate(node, verdict, verdict_codes.get(node, "")) for node, verdict in verdicts.items()), entry
+    )
     replica = daemon.replica_statuses().get(group)
     extras: ExplanationExtras = {} if replica is None else {"replica": replica}
     for node, report in sorted(reports.items()):
@@ -345,4 +351,5 @@ async def explain_group(daemon: StatusContext, group: str, reports: Mapping[str,
         **_stale_pools(entry),
         **extras,
         "candidates": [{"node": candidate.node, "verdict": candidate.verdict} for candidate in candidates],
+        "verdict_codes": {candidate.node: candidate.code for candidate in candidates},
     }
