@@ -49,6 +49,8 @@ _SESSION = "session"
 _BASIC_THEN_SESSION = "basic-then-session"
 #: The key in `Device.memory` for the paths of the chassis that have read "On", one on each line.
 _POWERED_CHASSIS = "powered_chassis"
+#: This key is in `Device.memory` if a power-off has left the chassis "On", until it reads "Off".
+_CHASSIS_STAYED_ON = "chassis_stayed_on"
 
 
 class Certificate(Field):
@@ -115,6 +117,7 @@ class RedfishDevice(Device):
         self.params = level.params
         self._token = self._session = ""  # set while a session exists
         self._has_begun = False
+        self._has_requested_off = False
         self._system: Mapping[str, Any] = {}  # as `status` last read it
         self._chassis: Mapping[str, str] = {}  # the state of each chassis by its path, as `status` last read it
 
@@ -129,10 +132,13 @@ class RedfishDevice(Device):
         self._chassis = self._read_chassis(system, deadline)
         if state == OFF:
             state = self._chassis_state()
+            if state == ON and self._has_requested_off:
+                self.memory[_CHASSIS_STAYED_ON] = "yes"
         if state == ON:
             powered = {path for path, power in self._chassis.items() if power == ON}
             self.memory[_POWERED_CHASSIS] = "\n".join(sorted(powered.union(self._powered_chassis())))
         if state == OFF:
+            self.memory.pop(_CHASSIS_STAYED_ON, None)
             self.resumes = self._may_be_suspended(system, deadline)
         return state
 
@@ -149,8 +155,16 @@ class RedfishDevice(Device):
                 msg("{name} reports that the system is off, but not that its chassis lost power", name=self.name), ""
             )
 
+    def check_power_off(self) -> None:
+        if _CHASSIS_STAYED_ON in self.memory:
+            raise FenceFailed(
+                msg("{name} still reported the chassis as on after its last power-off", name=self.name),
+                msg("update the controller's firmware and fence the node again, or use the type ipmi"),
+            )
+
     def off(self, timeout_s: float) -> None:
         self._reset("ForceOff", timeout_s)
+        self._has_requested_off = True
 
     def on(self, timeout_s: float) -> None:
         self._reset("On", timeout_s)

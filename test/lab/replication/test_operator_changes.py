@@ -11,6 +11,7 @@ from sundog.replication.duties import CopyState, ReleaseStage, TaskKind
 from sundog.replication.execution import read_view
 from sundog.replication.model import PlanRefused
 from sundog.replication.planning.anchor import ANCHOR_PROPERTY, read_anchor
+from sundog.replication.takeover import RoundMissing
 from sundog.replication.zfs.interface import DatasetSpace
 
 
@@ -58,6 +59,8 @@ def test_a_rewound_pool_starts_only_with_consent(replica):
     replica.source.kill()
     copy = replica.until(lambda: (each := replica.report(replica.standby).copy).round == final.round and each)
     received = [(end.timeline, end.txg) for end in copy.history]
+    with pytest.raises(RoundMissing):
+        replica.take_over(replica.source, position=received[0])
     for evidence in (received, ()):
         with pytest.raises(PlanRefused, match="rolled back"):
             replica.take_over(replica.source, received=evidence)

@@ -84,8 +84,8 @@ WIRE = [
     (requests.FenceNode("n2", "b1"), b'j["Ask",["n1:1","fence","","n2","b1",[],"old"]]'),
     (requests.FenceNode("n2", "b1", force=True), b'j["Ask",["n1:1","fence-forced","","n2","b1",[],"old"]]'),
     (
-        requests.RecordFenceFindings("n2", FenceRecord("u"), FenceRecord("u", ("a",), ("b", "c"), ("t",))),
-        b'j["Ask",["n1:1","fence-findings","","n2","",["u","","","","u","a","b,c","t"],"old"]]',
+        requests.RecordFenceFindings("n2", FenceRecord("u"), FenceRecord("u", ("a",), ("b", "c"), ("t",), ("s",))),
+        b'j["Ask",["n1:1","fence-findings","","n2","",["u","","","","","u","a","b,c","t","s"],"old"]]',
     ),
     (requests.ConfirmFence("n2", "b1"), b'j["Ask",["n1:1","fence-confirm","","n2","b1",[],"old"]]'),
     (

@@ -11,8 +11,9 @@ def is_off_believed(before, after):
     """Judge the last reading of the device `after`, given that of `before` while the node ran."""
     assert after.status(20) == OFF
     record = follow_guest(FenceRecord(), before.sightings[-1], set(), is_heard=True)
+    has_seen = set(after.params.hosts) <= set(before.params.hosts)
     try:
-        check_stop("n1", record, after.sightings[-1], set())
+        check_stop("n1", record, after.sightings[-1], set(), has_seen)
     except UnprovenOff:
         return False
     return True

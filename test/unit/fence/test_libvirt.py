@@ -96,6 +96,7 @@ def test_a_migration_between_the_questions_is_not_off(create):
     [
         ({"b": [DESTROYED]}, False),
         ({"new": [DESTROYED]}, False),
+        ({"a": [ABSENT], "new": [DESTROYED]}, False),
         ({"a": [shown("shut off", "unknown")], "b": [DESTROYED]}, False),
         ({"a": [ABSENT], "d": [DESTROYED]}, False),
         ({"a": [DESTROYED]}, True),

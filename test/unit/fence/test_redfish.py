@@ -307,6 +307,20 @@ def test_a_system_is_not_off_while_its_chassis_has_power(
     assert service.done == ([] if is_off else ["ForceOff"])
 
 
+def test_a_chassis_that_stayed_on_fails_each_test_until_a_power_off_works(device: Any, service: Service) -> None:
+    chassis = service.chassis["/redfish/v1/Chassis/1"] = {"PowerState": "On"}
+    board = device()
+    board.off(5)
+    chassis["PowerState"] = "On"
+    for power in ("Off", "On"):
+        service.power = power
+        assert board.status(5) == ON
+        with pytest.raises(FenceFailed):
+            board.check_power_off()
+    switch_off(board)
+    board.check_power_off()
+
+
 def test_a_chassis_of_several_systems_may_stay_on(device: Any, service: Service) -> None:
     service.power = "Off"
     systems = [{"@odata.id": SYSTEM}, {"@odata.id": "/redfish/v1/Systems/2"}]

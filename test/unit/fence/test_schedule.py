@@ -3,6 +3,7 @@
 import asyncio
 import selectors
 from collections import namedtuple
+from dataclasses import replace
 from typing import Any, Callable, Coroutine, Optional
 
 import pytest
@@ -11,9 +12,10 @@ from sundog.config.model import FenceLevel
 from sundog.core.messages.effects import Fence
 from sundog.daemon.fence_devices import access
 from sundog.daemon.fencing import FIRST_TEST_DELAY_S, TEST_INTERVAL_S
+from sundog.fence.libvirt import Params as Libvirt
 from sundog.fence.manual import Params as Manual
-from sundog.fence.parts.device import OFF, ON
-from unit.fence.fake_devices import FenceEnvironment, level
+from sundog.fence.parts.device import OFF, ON, GuestSighting
+from unit.fence.fake_devices import FakeBmc, FenceEnvironment, level
 
 SOON, LATE = FIRST_TEST_DELAY_S
 
@@ -184,5 +186,55 @@ def test_device_that_reports_a_running_node_as_off_fails_its_test(kind: str, las
         await fencer.test("n1")
         fencer.fence(Fence("n1", "b", "x"))
         assert (await world.done.get()).ok
+
+    run(scenario)
+
+
+def test_a_boot_just_after_a_reading_of_off_is_no_fault_of_the_device() -> None:
+    async def scenario() -> None:
+        world = FenceEnvironment(n1=(level("10.0.0.1"),))
+        world.power["n1"] = OFF
+        fencer = world.fencer()
+        fencer.close()
+        fencer.last_heard = lambda node: {"lan": world.loop.time() if world.power["n1"] == ON else 0.0}
+        world.loop.call_later(1.0, world.power.update, {"n1": ON})
+        (device,) = (await fencer.test("n1"))["n1"]
+        assert (device["state"], world.journal) == (ON, [])
+
+    run(scenario)
+
+
+class FakeHypervisors(FakeBmc):
+    """`power` has the guest's state on each host that defines it."""
+
+    def status(self, patience_s: float) -> str:
+        hosts = set(self.level.params.hosts)
+        running, stopped = ({host for host in hosts if self.world.power.get(host) == state} for state in (ON, OFF))
+        self.sightings.append(GuestSighting(hosts, running, stopped, set()))
+        return ON if running else OFF
+
+
+@pytest.mark.parametrize(
+    ("is_tested", "later_hosts", "stopped_on", "is_fenced"),
+    [(True, "ab", "b", True), (True, "abc", "a", True), (True, "abc", "c", False), (False, "ab", "a", False)],
+)
+def test_off_counts_only_from_a_hypervisor_that_was_asked_while_the_guest_ran(
+    is_tested: bool, later_hosts: str, stopped_on: str, is_fenced: bool
+) -> None:
+    def levels(hosts: str) -> tuple[FenceLevel, ...]:
+        return (FenceLevel("libvirt", Libvirt(tuple(hosts), "uuid", "u", "/key", "/hosts")),)
+
+    async def scenario() -> None:
+        world = FenceEnvironment(n1=levels("ab"))
+        world.power = {"a": ON}
+        fencer = world.fencer()
+        fencer.close()
+        fencer.open_device = lambda level, node: FakeHypervisors(level, node, world)
+        if is_tested:
+            await fencer.test("n1")
+        world.power = {stopped_on: OFF}
+        world.cluster = replace(world.cluster, fence={"n1": levels(later_hosts)})
+        fencer.fence(Fence("n1", "b", "x"))
+        assert (await world.done.get()).ok == is_fenced
 
     run(scenario)

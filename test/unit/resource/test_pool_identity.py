@@ -72,6 +72,26 @@ def test_known_disks_are_searched_before_all_others(folder: Path) -> None:
         assert imports(script) == [f"-d {folder}/{OURS} {OURS} tank", f"{OURS} tank"]
 
 
+def test_a_dead_cache_device_or_spare_is_not_searched_at_the_next_import(folder: Path) -> None:
+    status = (
+        "  pool: tank\n state: ONLINE\nconfig:\n\n\ttank  ONLINE  0 0 0\n\t  c0t5d0  ONLINE  0 0 0\n"
+        "\tcache\n\t  c0t6d0  UNAVAIL  0 0 0  cannot open\n\tspares\n\t  c0t7d0  UNAVAIL  cannot open\n"
+    )
+    pool_disk_cache.record_imported_disks(host(zpool_status=(0, status, ""))[0].run, "tank", OURS)
+    assert os.listdir(folder / OURS) == ["c0t5d0s0"]
+
+
+def test_a_standby_is_ready_with_a_dead_drive_in_every_role(folder: Path) -> None:
+    """The order and the layout are those of illumos (zpool_main.c: print_import_config, print_class_vdevs)."""
+    mirror = "\t  mirror-{0}  DEGRADED\n\t    c{0}t1d0  ONLINE\n\t    c{0}t2d0  UNAVAIL  cannot open\n".format
+    listing = (
+        f"   pool: tank\n     id: {OURS}\n  state: DEGRADED\n config:\n\n\ttank  DEGRADED\n{mirror(0)}"
+        f"\tcache\n\t  c3t1d0\n\tspares\n\t  c3t2d0\n\tspecial\t\n{mirror(1)}\tlogs\t\n{mirror(2)}"
+    )
+    assert zpool.preflight(host(zpool_list=AWAY, zpool_import=(0, listing, ""), hostid=HOSTID)[0], POOL, KNOWN) == []
+    assert command.parse_pools(listing)[0].working_disks == ("c0t1d0", "c1t1d0", "c2t1d0")
+
+
 def test_outdated_disk_list_is_not_used(folder: Path) -> None:
     """Another host may have replaced all the disks since, and a disk that was left behind has old data."""
     pool_disk_cache.record_disks(command.ImportablePool("ONLINE", "", ("c0t5d0",), "tank", OURS))

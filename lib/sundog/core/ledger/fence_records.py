@@ -14,6 +14,7 @@ class FenceRecord:
     running_on: tuple[str, ...] = ()  # the hypervisors that last showed its guest running
     stale_on: tuple[str, ...] = ()  # those that showed it stopped, or did not answer, while it ran
     distrusted: tuple[str, ...] = ()  # the tags of the devices that read "off" while it sent heartbeats
+    seen_by: tuple[str, ...] = ()  # the tags of the devices that, with their present hosts, found its guest running
 
     def with_change(self, before: "FenceRecord", after: "FenceRecord") -> "FenceRecord":
         """Apply only the difference between two records, so that the findings of other nodes are kept."""
@@ -22,6 +23,7 @@ class FenceRecord:
             _merge(self.running_on, before.running_on, after.running_on),
             _merge(self.stale_on, before.stale_on, after.stale_on),
             _merge(self.distrusted, before.distrusted, after.distrusted),
+            _merge(self.seen_by, before.seen_by, after.seen_by),
         )
 
 

@@ -128,13 +128,13 @@ def _decode_maintenance(values: tuple[str, ...]) -> Optional[MaintenanceRecord]:
 
 
 def _encode_fence_record(record: FenceRecord) -> tuple[str, ...]:
-    return (record.uuid, _join(record.running_on), _join(record.stale_on), _join(record.distrusted))
+    return (record.uuid, *map(_join, (record.running_on, record.stale_on, record.distrusted, record.seen_by)))
 
 
 def _decode_fence_findings(ask: Ask) -> requests.RecordFenceFindings:
-    """`voters` has the four fields of both records. Anything else is read as no change."""
-    values = ask.voters if len(ask.voters) == 8 else ("",) * 8
-    before, after = (FenceRecord(uuid, *map(_split, sets)) for uuid, *sets in (values[:4], values[4:]))
+    """`voters` has the five fields of both records. Anything else is read as no change."""
+    values = ask.voters if len(ask.voters) == 10 else ("",) * 10
+    before, after = (FenceRecord(uuid, *map(_split, sets)) for uuid, *sets in (values[:5], values[5:]))
     return requests.RecordFenceFindings(ask.node, before, after)
 
 

@@ -4,6 +4,7 @@ A test reads the power state. It runs soon after the start, after a change, and 
 """
 
 import asyncio
+import contextlib
 import time
 from dataclasses import replace
 from typing import Any, Callable, Coroutine, NamedTuple, Optional
@@ -17,7 +18,7 @@ from sundog.daemon.fence_devices.guest_checks import GuestChecks, is_hypervisor
 from sundog.daemon.fence_devices.login_limits import DeviceKey, LoginPurpose, account_of
 from sundog.daemon.tasks import sleep_aligned
 from sundog.errors import SundogError
-from sundog.fence.parts.device import OFF, UNKNOWN, FenceFailed, GuestSighting, LoginRefused
+from sundog.fence.parts.device import OFF, UNKNOWN, Device, FenceFailed, GuestSighting, LoginRefused
 from sundog.fence.parts.power_control import read_power_state
 from sundog.kinds import FENCES
 from sundog.messages import msg
@@ -50,6 +51,12 @@ class UnknownNode(SundogError):
 
 def _utc_now() -> str:
     return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(runtime.current().time()))
+
+
+def _read_and_check(device: Device) -> tuple[str, list[GuestSighting]]:
+    state = read_power_state(device)
+    device.check_power_off()
+    return state, device.sightings
 
 
 class DeviceTester:
@@ -142,12 +149,12 @@ class DeviceTester:
                     await self.test_device(node, level)
 
     async def _read_doubted_devices(self) -> None:
-        """Notice soon that a distrusted device works again, or that a guest has migrated to an old definition."""
+        """Notice soon that a distrusted device works again, and locate each guest whose "off" might not count."""
         for node in filter(self._trust.is_heard, self._other_nodes()):
             for level in self._testable_levels(node):
                 is_distrusted = self._trust.is_distrusted(node, level)
-                has_old_definition = is_hypervisor(level) and self._trust.findings.read(node).stale_on
-                if (is_distrusted or has_old_definition) and self._is_first_tester(node, level):
+                is_unsure = self._trust.findings.read(node).stale_on or not self._trust.has_seen_guest(node, level)
+                if (is_distrusted or (is_hypervisor(level) and is_unsure)) and self._is_first_tester(node, level):
                     await self._read_doubted_device(node, level)
         self._read_doubted_at = self.loop.time() + _DOUBT_INTERVAL_S
 
@@ -250,16 +257,8 @@ class DeviceTester:
             state, sightings = await self._read_for_test(node, level, by_operator)
             took_s = self._trust.reading_s[key] = self.loop.time() - began_at
             # A node that has no reservation keys yet can still be heard.
-            if state == OFF and not FENCES.trait(level.type, "BARS") and await self._trust.is_still_heard(node):
-                self._trust.distrust(node, level, sightings)
-                raise FenceFailed(
-                    msg(
-                        "{device} reports {node} as 'off', but {node} still sends heartbeats",
-                        device=level_label(level),
-                        node=node,
-                    ),
-                    msg("check that this device controls {node}", node=node),
-                )
+            if state == OFF and not FENCES.trait(level.type, "BARS"):
+                state = await self._compare_with_heartbeats(node, level, sightings, by_operator)
             if state == OFF:
                 self._trust.check_off(node, level, sightings)
             # These come last, so that their failure cannot hide a false "off".
@@ -283,6 +282,33 @@ class DeviceTester:
         if before.error:
             self._log_recovery(node, level)
 
+    async def _compare_with_heartbeats(
+        self, node: str, level: FenceLevel, sightings: list[GuestSighting], by_operator: bool
+    ) -> str:
+        """Return the state of a device that has just read "off", or distrust it and raise FenceFailed.
+
+        A node that is heard afterwards may have booted in between, so the device is read again.
+        """
+        boot_id = self._trust.boot_id(node)
+        if not await self._trust.is_still_heard(node):
+            return OFF
+        state = OFF
+        with contextlib.suppress(FenceFailed):
+            state, _ = await self._read_for_test(node, level, by_operator)
+        if state != OFF:
+            return state
+        if self._trust.boot_id(node) != boot_id:  # the new boot may have lost power too
+            return await self._compare_with_heartbeats(node, level, sightings, by_operator)
+        self._trust.distrust(node, level, sightings)
+        raise FenceFailed(
+            msg(
+                "{device} reports {node} as 'off', but {node} still sends heartbeats",
+                device=level_label(level),
+                node=node,
+            ),
+            msg("check that this device controls {node}", node=node),
+        )
+
     def _log_recovery(self, node: str, level: FenceLevel) -> None:
         self.log(
             "FENCE-REACHABLE",
@@ -303,9 +329,7 @@ class DeviceTester:
     async def _read_for_test(self, node: str, level: FenceLevel, by_operator: bool) -> tuple[str, list[GuestSighting]]:
         """Return the power state, and the sightings behind it. Raises FenceFailed."""
         try:
-            state, sightings = await self._access.call(
-                node, level, LoginPurpose.TEST, lambda device: (read_power_state(device), device.sightings), by_operator
-            )
+            state, sightings = await self._access.call(node, level, LoginPurpose.TEST, _read_and_check, by_operator)
         except FenceFailed:
             self._trust.record_routine_reading(node, level, UNKNOWN)
             raise

@@ -56,10 +56,17 @@ class DeviceTrust:
     def distrust(self, node: str, level: FenceLevel, sightings: Sequence[GuestSighting] = ()) -> None:
         """Record that the device has reported "off" while the node was sending heartbeats."""
         record = self.findings.read(node)
-        configured = {device_tag(one) for one in self.cluster().fence.get(node, ())}
-        tags = configured.intersection(record.distrusted) | {device_tag(level)}
+        tags = self._with_tag(node, level, record.distrusted)
         stale = set(record.stale_on).union(*(sighting.stopped for sighting in sightings))
-        self.findings.write(node, replace(record, distrusted=tuple(sorted(tags)), stale_on=tuple(sorted(stale))))
+        self.findings.write(node, replace(record, distrusted=tags, stale_on=tuple(sorted(stale))))
+
+    def _with_tag(self, node: str, level: FenceLevel, tags: Sequence[str]) -> tuple[str, ...]:
+        """Add the level's tag, and drop those of devices that are no longer configured."""
+        configured = {device_tag(one) for one in self.cluster().fence.get(node, ())}
+        return tuple(sorted(configured.intersection(tags) | {device_tag(level)}))
+
+    def has_seen_guest(self, node: str, level: FenceLevel) -> bool:
+        return device_tag(level) in self.findings.read(node).seen_by
 
     def end_distrust(self, node: str, level: FenceLevel) -> None:
         record = self.findings.read(node)
@@ -69,12 +76,14 @@ class DeviceTrust:
     def record_sighting(self, node: str, level: FenceLevel, sighting: GuestSighting) -> None:
         if sighting.running:
             others = self._other_hosts(node, level)
-            self.findings.write(node, follow_guest(self.findings.read(node), sighting, others, self.is_heard(node)))
+            record = follow_guest(self.findings.read(node), sighting, others, self.is_heard(node))
+            self.findings.write(node, replace(record, seen_by=self._with_tag(node, level, record.seen_by)))
 
     def check_off(self, node: str, level: FenceLevel, sightings: Sequence[GuestSighting]) -> None:
         """Raise UnprovenOff if a call that ended with "off" may have missed the node's guest."""
         if sightings:
-            check_stop(node, self.findings.read(node), sightings[-1], self._other_hosts(node, level))
+            others = self._other_hosts(node, level)
+            check_stop(node, self.findings.read(node), sightings[-1], others, self.has_seen_guest(node, level))
 
     def _other_hosts(self, node: str, level: FenceLevel) -> set[str]:
         others = (one for one in self.cluster().fence.get(node, ()) if one != level)
@@ -117,6 +126,10 @@ class DeviceTrust:
             return False
         await asyncio.sleep(timeout_s)
         return self._heard_at(node) > read_at + timeout_s / 2
+
+    def boot_id(self, node: str) -> str:
+        member = self.findings.ledger().members.get(node)
+        return "" if member is None else member.boot_id
 
     def _heard_at(self, node: str) -> float:
         return max(self.last_heard(node).values(), default=float("-inf"))

@@ -2,7 +2,7 @@
 
 A hypervisor may keep the definition of a guest that has left, and shows it as stopped for ever. "Off" therefore counts
 only if the hypervisor on which the guest last ran was asked, and some definition has stopped since. That may be on any
-hypervisor, because the guest may have migrated unobserved.
+hypervisor that was asked while the guest ran, because the guest may have migrated unobserved.
 
 `other_hosts` are the servers of the node's other fence levels. Those may show the same guest under another name, as a
 vCenter does for its ESXi hosts.
@@ -32,8 +32,14 @@ def follow_guest(record: FenceRecord, sighting: GuestSighting, other_hosts: set[
     return replace(record, running_on=tuple(sorted(running)), stale_on=tuple(sorted(stale - running)))
 
 
-def check_stop(node: str, record: FenceRecord, sighting: GuestSighting, other_hosts: set[str]) -> None:
-    """Raise UnprovenOff unless a reading of "off" is about the guest that last ran as the node."""
+def check_stop(
+    node: str, record: FenceRecord, sighting: GuestSighting, other_hosts: set[str], has_seen: bool = False
+) -> None:
+    """Raise UnprovenOff unless a reading of "off" is about the guest that last ran as the node.
+
+    `has_seen` means that this device has found the guest running, so that its old definitions are known.
+    """
+    stopped = sighting.stopped if has_seen else sighting.stopped.intersection(record.running_on)
     unasked = set(record.running_on) - sighting.answered
     if sighting.answered.intersection(record.running_on):
         unasked -= other_hosts
@@ -41,7 +47,7 @@ def check_stop(node: str, record: FenceRecord, sighting: GuestSighting, other_ho
         problem = msg(
             "{node} last ran on {host}, which this device does not ask", node=node, host=", ".join(sorted(unasked))
         )
-    elif sighting.stopped.issubset(record.stale_on):
+    elif stopped.issubset(record.stale_on):
         problem = msg(
             "{host} shows {node} as 'off', but that definition may have been off while {node} ran",
             host=", ".join(sorted(sighting.stopped)),

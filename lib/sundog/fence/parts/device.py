@@ -86,6 +86,9 @@ class Device:
     def cross_check_off(self, timeout_s: float) -> None:
         """Raise FenceFailed if the OFF that `status` has just returned is too uncertain to replace a lease."""
 
+    def check_power_off(self) -> None:
+        """Raise FenceFailed if earlier readings show that a power-off could not be confirmed. Contacts nothing."""
+
     def guest_uuid(self, timeout_s: float) -> str:
         """Return the UUID that the guest sees in its SMBIOS, or "" if the device knows none."""
         return ""

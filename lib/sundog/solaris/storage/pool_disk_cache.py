@@ -31,11 +31,14 @@ def link_directory(guid: str) -> str:
 
 
 def record_disks(pool: ImportablePool) -> None:
-    """Record the disks of a healthy pool. Errors are ignored, because this is only a cache."""
+    """Record the disks of a healthy pool. Errors are ignored, because this is only a cache.
+
+    A pool is ONLINE with a dead cache device, which the next import would wait for.
+    """
     if not pool.guid or not pool.disks or pool.other_devices or pool.state != "ONLINE":
         return
     with contextlib.suppress(OSError):
-        write_links(pool.guid, map(_with_slice, pool.disks))
+        write_links(pool.guid, map(_with_slice, pool.working_disks))
 
 
 def write_links(guid: str, disks: Iterable[str]) -> str:
