@@ -1,6 +1,6 @@
 """Planned work raises no alarm, and the commands that do it follow the owner's verdict."""
 
-from asyncio import sleep
+from asyncio import ensure_future, sleep
 
 import pytest
 
@@ -26,6 +26,25 @@ def test_health_is_ok_when_a_command_has_started_a_group(tmp_path):
         changed.write_text(shop.cluster.source.replace("/opt/app", "/opt/app2"))
         applied = await n1.sundog("apply", str(changed), "--yes", "--no-rollback")
         assert applied.status == 0 and "web is verifying (health check page" in applied.err
+
+    play(tmp_path, 2, scene)
+
+
+def test_new_coordinator_finishes_a_restart_whose_stop_is_still_running(tmp_path):
+    async def scene(shop):
+        n1 = shop.cluster["n1"]
+        app = n1.resource("web", "app")
+        app.stop_s = 8
+        n1.smf._needs[n1.smf.find_unit("web")] = []  # as under systemd, where the group's unit stays active
+        command = ensure_future(n1.sundog("resource", "restart", "web.app"))
+        await shop.cluster.until(lambda: not app.has_started)
+        n1.kill()
+        await sleep(app.stop_s + 1)
+        assert app.has_started
+        await sleep(30)
+        assert [method for method, _ in app.runs] == ["start", "stop", "start"]
+        assert (await n1.sundog("health")).status == 0
+        await command
 
     play(tmp_path, 2, scene)
 
