@@ -1,5 +1,6 @@
 """What the coordinator asks of a virtual host. A test sets the attributes, or replaces a method."""
 
+from sundog.core.group.readiness import ERROR, Finding
 from sundog.daemon.groups.host_operations import HostOperations
 from virtual import threads
 from virtual.service_manager import VirtualServiceManager
@@ -10,7 +11,7 @@ class InMemoryHost(HostOperations, VirtualServiceManager):
         super().__init__(machine)
         self.manager = self
         self._hostid = hostid
-        self.problems = {}  # by group: why its preflight fails
+        self.problems = {}  # by group: why its preflight fails, as a text or a list of findings
         self.network = {}  # by group: which datalink it lacks
         self.pools_answer = threads.Event()  # preflights hang while it is clear
         self.pools_answer.set()
@@ -18,12 +19,15 @@ class InMemoryHost(HostOperations, VirtualServiceManager):
     def hostid(self):
         return self._hostid
 
-    def find_unready_groups(self, cluster, node, active, known=None):
-        self.pools_answer.wait(30)
-        return dict(self.problems)
-
-    def find_groups_without_network(self, cluster, node, active):
-        return dict(self.network)
+    def check_readiness(self, cluster, node, checks, reads_disks=True):
+        if reads_disks:
+            self.pools_answer.wait(30)
+        planted = self.problems if reads_disks else self.network
+        found = {one.group.name: planted.get(one.group.name, []) for one in checks if "preflight" in one.hooks}
+        return {
+            name: [Finding("prerequisite-missing", "", ERROR, each)] if isinstance(each, str) else list(each)
+            for name, each in found.items()
+        }
 
     def cancel_checks(self):
         self.pools_answer.set()

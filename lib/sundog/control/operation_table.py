@@ -709,7 +709,12 @@ OPERATIONS: dict[str, Operation] = {
     "preflight": Operation(
         COMMAND,
         MANAGE,
-        {"groups": RequestField("list", ()), "node": OPTIONAL_TEXT, "here": RequestField("flag", False)},
+        {
+            "groups": RequestField("list", ()),
+            "node": OPTIONAL_TEXT,
+            "here": RequestField("flag", False),
+            "skip_fencing": RequestField("flag", False),
+        },
         "Checks that the standbys could start their groups",
     ),
     "drill": Operation(

@@ -65,6 +65,7 @@ from sundog.daemon.remote_events.service import RemoteEventService
 from sundog.daemon.replication.component import ReplicationComponent
 from sundog.daemon.scsi_reservations import ScsiReservations
 from sundog.daemon.service_verdicts import ServiceVerdicts
+from sundog.daemon.standby_readiness import Readiness
 from sundog.daemon.status.cluster_status import explain_group
 from sundog.daemon.status.disk_heartbeats import DiskHeartbeatWatch
 from sundog.daemon.status.link_matrix import build_link_matrix
@@ -107,6 +108,7 @@ class Daemon(LocalNode):
     network_watch: NetworkWatch
     host_shutdown: HostShutdown
     timeout_multipliers: TimeoutMultipliers
+    readiness: Readiness
     strays: StrayScanner
     survey: StraySurvey
     confirmer: StopConfirmer

@@ -377,6 +377,7 @@ class DaemonRun:
         cluster = self.cluster
         daemon = Daemon(loop, self.node, cluster, self.name, self.boot, self.store, self.journal, self._terminate)
         self.readiness = Readiness(daemon, self.host, self.identity, self.slow_pool)
+        daemon.readiness = self.readiness
         self.shutdown = Shutdown(daemon, self.host, self.readiness, self.manager_pool, self.begun)
         boot = (self.boot.boot_id, self.boot.incarnation)
         lan = HeartbeatLinks(loop, cluster, self.name, boot, self.key, daemon.submit, daemon.log)

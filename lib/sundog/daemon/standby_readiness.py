@@ -1,6 +1,7 @@
-"""Determines which groups this node is ready to run.
+"""Keeps this node's answer to "could this group start here now?", as findings (core/group/readiness.py).
 
-A preflight runs twice a minute, and each heartbeat reports its result to the leader.
+The resources are checked twice a minute and on request. Heartbeats carry a summary to the leader, and health reports
+carry the findings to every node.
 """
 
 import asyncio
@@ -8,51 +9,66 @@ import contextlib
 from concurrent.futures import Executor
 from dataclasses import replace
 from functools import partial
-from typing import Mapping, Optional, Protocol, Sequence
+from typing import Collection, Mapping, Optional, Protocol, Sequence
 
-from sundog import platforms
-from sundog.config.model import Cluster, Resource
+from sundog import kinds
+from sundog.config.model import Cluster, Group, Resource
+from sundog.core.group import readiness
+from sundog.core.group.readiness import (
+    ERROR,
+    SWITCHOVER,
+    WARNING,
+    Finding,
+    describe_findings,
+    describe_obstacles,
+)
 from sundog.core.lead import vote_handover
+from sundog.core.ledger.ledger import ONLINE
 from sundog.core.messages.events import PreflightChecked
+from sundog.core.messages.frames import DOUBT_PREFIX, SWITCHOVER_PREFIX
 from sundog.daemon.config.node_name_and_key import NodeIdentity
 from sundog.daemon.config.rollout import ConfigRollout
-from sundog.daemon.config.secret_replication import SecretReplicator
-from sundog.daemon.config.unit_setup import MAX_REASON
-from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.config_changes.impact import owner
+from sundog.daemon.fencing import Fencer
 from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.failure_rechecks import FailureRechecker
 from sundog.daemon.groups.host_operations import HostOperations
+from sundog.daemon.groups.readiness_queries import Identities, list_standby_groups
 from sundog.daemon.groups.standby_warnings import StandbyWarnings
+from sundog.daemon.health_reports import node_findings
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.daemon.protection.host_health import HostHealth
 from sundog.daemon.reachability.network_watch import NetworkWatch
-from sundog.daemon.scsi_reservations import ScsiReservations
 from sundog.daemon.strays.local_scan import StrayScanner
-from sundog.daemon.tasks import in_thread
+from sundog.daemon.tasks import in_thread, sleep_aligned
 from sundog.errors import SundogError
 from sundog.health.health_check_problems import describe_standby_warning
 from sundog.health.problem import Problem
 from sundog.messages import join, msg
 from sundog.resource import trait
+from sundog.resource.parts.preflight import ADVISORY, AFTER_FAILURE, GroupCheck
 from sundog.system import host_speed
-from sundog.text import shorten_message
+from sundog.units import SERVICE_PENDING
 
 PREFLIGHT_INTERVAL_S = 30.0
 _FIRST_PREFLIGHT_DELAY_S = 1.0
 _IDENTITY_POLL_S = 1.0
+_REPORT_INTERVAL_S = 2.0
+#: The coordinator asks failfast for its state every 2 s.
+FAILFAST_TIMEOUT_S = 10.0
+
+FindingsByGroup = dict[str, list[Finding]]
 
 
-class ReadinessContext(Coordinator, Protocol):
+class ReadinessContext(node_findings.HostFindingsContext, Protocol):
     execution: GroupExecutor
     failfast_settings: FailfastSettings
+    fencer: Fencer
     health_tracker: HealthTracker
     host_health: HostHealth
-    identity_problem: str
     network_watch: NetworkWatch
-    reservations: ScsiReservations
     rollout: ConfigRollout
-    secrets: SecretReplicator
     strays: StrayScanner
 
 
@@ -68,11 +84,16 @@ class Readiness:
         self.slow_pool = slow_pool
         self.loop = daemon.loop
         self.name = daemon.name
-        self.not_ready: dict[str, str] = {}  # group -> reason, from the last preflight
         self.handed_over = False  # the coordinator is shutting down, so no group may be assigned to this node
-        self._warnings: list[Problem] = []
+        self._started_at = self.loop.time()
         self._standby = StandbyWarnings(daemon.log)
-        self._network_problems: dict[str, str] = {}  # network problems that were found during the running preflight
+        self._has_checked = False
+        self._checked: FindingsByGroup = {}
+        self._advisory: FindingsByGroup = {}
+        self._network: FindingsByGroup = {}  # these last until a check that began later has ended
+        self._reported: dict[str, str] = {}
+        self._reported_at = float("-inf")
+        self._online: set[str] = set()
         self._without_network: set[str] = set()  # groups that lacked their network at the last network change
         self._service_objections: dict[str, str] = {}
         self._preflight_timer: Optional[asyncio.TimerHandle] = None
@@ -92,13 +113,17 @@ class Readiness:
         self._follow_host_services(set())
         self.loop.call_later(_FIRST_PREFLIGHT_DELAY_S, self.start_preflight)
         self.daemon.start_task(self._rechecks.run())
+        self.daemon.start_task(self._report_regularly())
 
     def start_preflight(self) -> None:
         self.daemon.start_task(self._run_preflight())
 
     def ledger_changed(self) -> None:
         self._rechecks.wake()
-        self._follow_host_services(set())
+        # An old finding must not keep down a group that needs a node now.
+        before = self._online
+        self._online = {name for name, entry in self.daemon.node.ledger.groups.items() if entry.state == ONLINE}
+        self._follow_host_services(before - self._online)
 
     def _follow_host_services(self, changed_groups: set[str]) -> None:
         objections = self.daemon.execution.service_watch.find_objections(self.name, self.daemon.node.ledger)
@@ -115,13 +140,14 @@ class Readiness:
         """Run the next preflight at once if any of these groups is not ready, because its problem seems to
         be solved.
         """
-        if groups & self.not_ready.keys():
+        if groups and groups & self.not_ready.keys():
             self.start_preflight()
 
     def _find_failing_groups(
-        self, cluster: Cluster, resources: Mapping[str, Sequence[Resource]], identities: Mapping[str, Mapping[str, str]]
+        self, cluster: Cluster, resources: Mapping[str, Sequence[Resource]], known: Identities
     ) -> set[str]:
-        failing = self.host.find_failing_groups(cluster, resources, identities)
+        checks = [GroupCheck(cluster.groups[name], AFTER_FAILURE, known[name], resources[name]) for name in resources]
+        failing = set(describe_obstacles(self.host.check_readiness(cluster, self.name, checks)))
         cut_off = filter(self.daemon.network_watch.is_cut_off, resources)
         return failing.union(cut_off, resources.keys() & self.daemon.rollout.layout_errors.keys())
 
@@ -135,25 +161,85 @@ class Readiness:
         self._report_identity_problems(
             await self.loop.run_in_executor(self.slow_pool, self.identity.problems, self.daemon.rollout.cluster)
         )
-        self._network_problems = {}
         identities = self._resource_identities()
-        not_ready = await self.loop.run_in_executor(
-            self.slow_pool,
-            self.host.find_unready_groups,
-            self._config_without_adoptable(),
-            self.name,
-            self.daemon.execution.active(),
-            identities,
-        )
-        await self.daemon.secrets.check_files()
-        without_secrets = self.daemon.secrets.find_unready_groups(self.daemon.rollout.cluster)
-        self.not_ready = self._without_active_groups({**self._network_problems, **without_secrets, **not_ready})
+        await self._check_resources(self._plan_checks(), tidies=True)
+        self._has_checked = True
         self._standby.record_check(self.not_ready, self.daemon.rollout.cluster.groups)
-        self.report()
         if self._preflight_timer is not None:
             self._preflight_timer.cancel()
         self._schedule_preflight(self.loop.time() + host_speed.scale(PREFLIGHT_INTERVAL_S), identities)
-        self._warnings = await self._find_warnings()
+        await self._check_advisory(self._plan_checks())
+
+    async def check_now(self, names: Collection[str]) -> FindingsByGroup:
+        """Check those of the groups for which this node is a standby, and return all their findings.
+
+        The leader knows of a changed result before this returns, if it answers. Raises SundogError.
+        """
+        daemon = self.daemon
+        checks = [check for check in self._plan_checks() if check.group.name in names]
+        if not checks:
+            return {}
+        await self._check_resources(checks)
+        await self._check_advisory(checks)
+        states = await in_thread(self.loop, self.host.manager.states)
+        beat_s = daemon.cluster.timing.beat_s
+        while daemon.node.leased_from < self._reported_at and self.loop.time() < self._reported_at + 2 * beat_s:
+            await asyncio.sleep(beat_s / 10)
+        found = self._list_findings()
+        for group in self._standby_groups():
+            if group.name in names and group.name not in daemon.rollout.layout_errors:
+                found[group.name] += node_findings.find_unit_faults(self.host.manager, group, states)
+        return {name: findings for name, findings in found.items() if name in names}
+
+    def _standby_groups(self) -> list[Group]:
+        return list_standby_groups(self.daemon.rollout.cluster, self.name, self.daemon.execution.active())
+
+    def _plan_checks(self) -> list[GroupCheck]:
+        """Leave out the strays that a start would adopt, which a preflight would report as problems."""
+        adoptable = self.daemon.strays.register.adoptable()
+        return [
+            GroupCheck(
+                group,
+                known=self.daemon.node.resource_identities(group.name),
+                only=[one for one in group.resources if (group.name, one.name) not in adoptable],
+            )
+            for group in self._standby_groups()
+        ]
+
+    async def _check_resources(self, checks: Sequence[GroupCheck], tidies: bool = False) -> None:
+        cluster = self.daemon.rollout.cluster
+        earlier_network = dict(self._network)
+
+        def run() -> FindingsByGroup:
+            if tidies:
+                groups = [replace(one.group, resources=tuple(one.resources)) for one in checks]
+                self.host.tidy_standby(groups, {one.group.name: one.known for one in checks})
+            return self.host.check_readiness(cluster, self.name, checks)
+
+        found = await self.loop.run_in_executor(self.slow_pool, run)
+        await self.daemon.secrets.check_files()
+        for group in (one.group for one in checks):
+            secrets = node_findings.find_lost_secrets(self.daemon.secrets, group, cluster.files)
+            self._checked[group.name] = [*found.get(group.name, ()), *secrets]
+            if self._network.get(group.name) is earlier_network.get(group.name):
+                self._network.pop(group.name, None)
+        self.report()
+
+    async def _check_advisory(self, checks: Sequence[GroupCheck]) -> None:
+        """Call the hooks that may wait for a server. They have their own thread, so that they delay no preflight."""
+        advisory = [
+            check._replace(hooks=ADVISORY)
+            for check in checks
+            if any(trait(one.type, "IS_SURVEYED") or trait(one.type, "MAY_FINISH_LATER") for one in check.resources)
+        ]
+        with contextlib.suppress(SundogError):
+            found = await self._check_without_disks(advisory) if advisory else {}
+            self._advisory.update({check.group.name: found.get(check.group.name, []) for check in checks})
+            self.report()
+
+    def _check_without_disks(self, checks: Sequence[GroupCheck]) -> "asyncio.Future[FindingsByGroup]":
+        cluster = self.daemon.rollout.cluster
+        return in_thread(self.loop, partial(self.host.check_readiness, cluster, self.name, checks, reads_disks=False))
 
     def _schedule_preflight(self, due_at: float, identities: Mapping[str, Mapping[str, str]]) -> None:
         """Run the next preflight when it is due, or as soon as a problem rests on outdated resource identities.
@@ -168,50 +254,6 @@ class Readiness:
         else:
             self._preflight_timer = self.loop.call_later(left_s, self.start_preflight)
 
-    def warnings(self) -> list[Problem]:
-        """Return what this node lacks for groups that it could take over all the same."""
-        return [one for one in self._warnings if self._is_standby(one.name.partition(".")[0])]
-
-    def _is_standby(self, name: str) -> bool:
-        group = self.daemon.rollout.cluster.groups.get(name)
-        return group is not None and self.name in group.nodes and name not in self.daemon.execution.active()
-
-    async def _find_warnings(self) -> list[Problem]:
-        warnings = []
-        for group in self.daemon.rollout.cluster.groups.values():
-            may_warn = (
-                trait(one.type, "IS_SURVEYED") or trait(one.type, "MAY_FINISH_LATER") for one in group.resources
-            )
-            if any(may_warn) and self._is_standby(group.name):
-                known = self.daemon.node.resource_identities(group.name)
-                found = await self.loop.run_in_executor(self.slow_pool, self.host.find_standby_warnings, group, known)
-                warnings += [describe_standby_warning(group.name, name, self.name, found[name]) for name in found]
-        return warnings
-
-    def _config_without_adoptable(self) -> Cluster:
-        """Return the configuration without the strays that a start would adopt, which a preflight would report as
-        problems.
-        """
-        cluster = self.daemon.rollout.cluster
-        adoptable = self.daemon.strays.register.adoptable()
-        if not adoptable:
-            return cluster
-        return replace(
-            cluster,
-            groups={
-                name: replace(
-                    group,
-                    resources=tuple(resource for resource in group.resources if (name, resource.name) not in adoptable),
-                )
-                for name, group in cluster.groups.items()
-            },
-        )
-
-    def _without_active_groups(self, problems: dict[str, str]) -> dict[str, str]:
-        """Drop the groups that began to start here during the check, which mistook their resources for leftovers."""
-        active = self.daemon.execution.active()
-        return {name: reason for name, reason in problems.items() if name not in active}
-
     async def _check_network(self) -> None:
         """Check only the network prerequisites, without waiting for the next preflight.
 
@@ -219,19 +261,9 @@ class Readiness:
         next.
         """
         with contextlib.suppress(SundogError):
-            problems = self._without_active_groups(
-                await in_thread(
-                    self.loop,
-                    partial(
-                        self.host.find_groups_without_network,
-                        self._config_without_adoptable(),
-                        self.name,
-                        self.daemon.execution.active(),
-                    ),
-                )
-            )
-            self._network_problems.update(problems)
-            self.not_ready = {**problems, **self.not_ready}  # only the next preflight reports that a link is back
+            found = await self._check_without_disks([check.of_network() for check in self._plan_checks()])
+            problems = {name: findings for name, findings in found.items() if findings}
+            self._network.update(problems)
             self.report()
             before = self._without_network
             self._without_network = set(problems)
@@ -249,39 +281,107 @@ class Readiness:
         """Return the resource identities of each group."""
         return {name: self.daemon.node.resource_identities(name) for name in self.daemon.node.ledger.groups}
 
-    def report(self) -> None:
-        """Report to the core which groups this node cannot run.
+    # ---- the answer
 
-        The report has the preflight's results. If the host is unhealthy, or its fence disks would refuse a start, it
-        also has every group that is not active here.
-        """
-        host_problem = self.daemon.host_health.unready_reason or join("; ", self.daemon.reservations.start_problems())
-        active = self.daemon.execution.active()
-        shutdown_mark = {}
+    @property
+    def not_ready(self) -> dict[str, str]:
+        """The groups whose last check has failed, with the reasons."""
+        return describe_obstacles(_merge(self._checked, self._network, self._advisory))
+
+    def is_failfast_silent(self) -> bool:
+        return self.loop.time() - (self.daemon.failfast_settings.replied_at or self._started_at) > FAILFAST_TIMEOUT_S
+
+    def findings(self) -> FindingsByGroup:
+        """Return the last known findings of each group for which this node is a standby."""
+        found = self._list_findings()
+        if not self._has_checked:
+            for name in found.keys() - self._checked.keys():
+                found[name].append(readiness.not_checked(msg("{node} has not reported its readiness", node=self.name)))
+        return found
+
+    def _list_findings(self) -> FindingsByGroup:
+        """Add to `_list_start_findings` the strays and the fence devices, which the leader judges by itself."""
+        daemon = self.daemon
+        found = self._list_start_findings()
+        for (name, resource), stray in daemon.strays.register.sightings.items():
+            if name in found:
+                found[name].append(Finding("stray", resource, WARNING if stray.adoptable else ERROR, str(stray)))
+        unfenceable = node_findings.find_unfenceable_nodes(daemon.rollout.cluster, daemon.fencer.device_states())
+        for name in found if unfenceable else ():
+            if finding := unfenceable.get(owner(daemon.node.ledger, name) or ""):
+                found[name].append(finding)
+        return found
+
+    def _list_start_findings(self) -> FindingsByGroup:
+        daemon = self.daemon
+        names = [group.name for group in self._standby_groups()]
+        of_node = node_findings.list_host_findings(daemon)
         if self.handed_over:
-            host_problem = vote_handover.SHUTDOWN_REASON
-            active = ()
-            shutdown_mark = {vote_handover.MARK: vote_handover.SHUTDOWN_REASON}
-        groups = self.daemon.rollout.cluster.groups if host_problem else {}
-        blocked = {
-            name: host_problem for name, group in groups.items() if self.name in group.nodes and name not in active
-        }
-        refused = {
-            name: msg(
-                "its {units_noun} cannot be set up: {reason}",
-                units_noun=platforms.current().units_noun,
-                reason=shorten_message(cause, MAX_REASON),
-            )
-            for name, cause in self.daemon.rollout.layout_errors.items()
-            if name not in active
-        }
-        outdated = {
-            name: msg("this node does not have the active configuration")
-            for name in self.daemon.rollout.outdated_groups
-            if name not in active
-        }
-        self.daemon.submit(
-            PreflightChecked(
-                {**self.not_ready, **self._service_objections, **outdated, **refused, **blocked, **shutdown_mark}
-            )
+            of_node.append(Finding("shutting-down", "", ERROR, vote_handover.SHUTDOWN_REASON))
+        if daemon.host_health.unready_reason:
+            of_node.append(Finding("host-unhealthy", "", ERROR, daemon.host_health.unready_reason))
+        if self.is_failfast_silent():
+            of_node.append(node_findings.FAILFAST_DOWN)
+        if daemon.rollout.version is None:
+            of_node.append(node_findings.CONFIG_OUTDATED._replace(severity=WARNING))
+        found = _merge(
+            node_findings.find_config_faults(daemon.rollout),
+            {name: [Finding(SERVICE_PENDING, "", ERROR, text)] for name, text in self._service_objections.items()},
+            self._checked,
+            self._network,
+            self._advisory,
         )
+        return {
+            name: readiness.without_repeats(found[name] + of_node) if name in found else [*of_node] for name in names
+        }
+
+    def warnings(self) -> list[Problem]:
+        """Return, as problems of the cluster's health, what this node lacks although it could take over."""
+        by_resource: dict[tuple[str, str], list[kinds.Problem]] = {}
+        for name, findings in self._advisory.items():
+            for one in findings:
+                by_resource.setdefault((name, one.resource), []).append(kinds.Problem(one.text, one.remedy))
+        return [describe_standby_warning(*key, self.name, problems) for key, problems in by_resource.items()]
+
+    async def _report_regularly(self) -> None:
+        """No event announces that failfast has fallen silent."""
+        while True:
+            await sleep_aligned(_REPORT_INTERVAL_S)
+            self.report()
+
+    def report(self) -> None:
+        """Give the core the summary for `Heartbeat.not_ready`, if it has changed."""
+        found = self._list_start_findings()
+        # A check may have mistaken the resources of a group that began to start here for leftovers.
+        for results in (self._checked, self._network, self._advisory):
+            for name in results.keys() - found.keys():
+                del results[name]
+        entries = {**self._service_objections, **_summarize({name: each for name, each in found.items() if each})}
+        if self.handed_over:
+            names = [group.name for group in list_standby_groups(self.daemon.rollout.cluster, self.name, ())]
+            entries.update(dict.fromkeys([*names, vote_handover.MARK], vote_handover.SHUTDOWN_REASON))
+        if entries != self._reported:
+            self._reported = entries
+            self._reported_at = self.loop.time()
+            self.daemon.submit(PreflightChecked(entries))
+
+
+def _merge(*sources: FindingsByGroup) -> FindingsByGroup:
+    merged: FindingsByGroup = {}
+    for source in sources:
+        for name, findings in source.items():
+            if findings:
+                merged[name] = readiness.without_repeats([*merged.get(name, ()), *findings])
+    return merged
+
+
+def _summarize(found: FindingsByGroup) -> dict[str, str]:
+    entries = describe_obstacles(found)
+    for name, findings in found.items():
+        if any(one.prevents() for one in findings):
+            continue
+        if name in entries:
+            entries[DOUBT_PREFIX + name] = ""
+        if reason := describe_findings(one for one in findings if one.prevents(SWITCHOVER)):
+            entries[SWITCHOVER_PREFIX + name] = reason
+    return entries

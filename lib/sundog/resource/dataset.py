@@ -13,6 +13,7 @@ from sundog.kinds import Activity, Condition, Permit, Problem, State
 from sundog.messages import msg
 from sundog.resource.parts import host_dependencies, mount_operations, pool_mounting
 from sundog.resource.parts.mount_operations import Mountpoint
+from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.host import Host
 from sundog.solaris.storage import mnttab, zfs, zpool
 from sundog.system.log import log
@@ -233,7 +234,8 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     if mount is None:
         return []
     return [
-        Problem(
+        CodedProblem(
+            "mountpoint-in-use",
             msg(
                 "{source} is mounted on {place} here, the mount point of {dataset}",
                 source=mount.source,

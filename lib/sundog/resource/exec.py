@@ -35,6 +35,7 @@ from sundog.resource.parts.exec_shell import (
     program_name,
     spawn_shell,
 )
+from sundog.resource.parts.problems import CodedProblem
 from sundog.resource.parts.unit_processes import (
     kill_all,
     list_members,
@@ -727,7 +728,7 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     try:
         look_up_user(params.user)
     except ConfigProblem as error:
-        problems.append(Problem(error.what, error.remedy))
+        problems.append(CodedProblem("user-missing", error.what, error.remedy))
     return problems
 
 

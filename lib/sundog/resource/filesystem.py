@@ -13,6 +13,7 @@ from sundog.kinds import MOVE, Activity, Condition, Permit, Problem, State
 from sundog.messages import msg
 from sundog.resource.parts import host_dependencies, mount_operations
 from sundog.resource.parts.mount_operations import FileSystemBusy, MountOptions, Mountpoint
+from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.host import Host
 from sundog.solaris.storage import mnttab
 from sundog.system.log import log
@@ -245,7 +246,8 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     """Check that this host sees the disk and its file system, and does not mount it at boot."""
     problems = mount_operations.mountpoint_problems(host, params.device, params.mountpoint)
     problems += [
-        Problem(
+        CodedProblem(
+            "active-here",
             msg(
                 "{device} is mounted on {mountpoint} here although its group does not run here",
                 device=params.device,
@@ -264,7 +266,8 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
     problems = []
     if is_mounted_at_boot(params.device):
         problems.append(
-            Problem(
+            CodedProblem(
+                "starts-outside-cluster",
                 msg(
                     "{vfstab} mounts {device} at boot, when another host may be writing to it",
                     vfstab=VFSTAB,
@@ -276,7 +279,8 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
     if not os.path.exists(params.device):
         return [
             *problems,
-            Problem(
+            CodedProblem(
+                "storage-missing",
                 msg("this host has no disk {device}", device=params.device),
                 msg(
                     "connect it ('format' lists the disks); if it has another name here, give it the same name "
@@ -288,7 +292,8 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
     result = host.run([FSTYP, params.device.raw], timeout_s=QUERY_TIMEOUT_S)
     if not result.timed_out and result.out.strip() != fstype:
         problems.append(
-            Problem(
+            CodedProblem(
+                "storage-unusable",
                 msg(
                     "this host finds no {fstype} file system on {device}: {output}",
                     fstype=fstype,

@@ -12,6 +12,7 @@ from sundog.config.fields import DIGITS, LETTERS, Cidr, Field, ZoneName, strange
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import MOVE, Activity, Condition, Permit, Problem, State
 from sundog.messages import join, msg
+from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm
 from sundog.solaris.net.addresses import is_same_address, to_number
@@ -368,7 +369,8 @@ def link_problems(host: Host, params: Params, known: Mapping[str, str]) -> list[
     ):
         return []
     return [
-        Problem(
+        CodedProblem(
+            "link-missing",
             msg(
                 "this host has no interface or link {interface} for {address}",
                 interface=params.interface,
@@ -391,7 +393,8 @@ def interface_problems(host: Host, name: str, params: Params) -> list[Problem]:
     if state in ("", "ok", "down"):
         return []
     return [
-        Problem(
+        CodedProblem(
+            "link-down",
             msg(
                 "interface {name} is {state}, so {address} cannot be used",
                 name=name,
@@ -429,7 +432,8 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     if existing is not None:
         return [
             *problems,
-            Problem(
+            CodedProblem(
+                "active-here",
                 msg(
                     "address {address} is on {existing} here although its group does not run here",
                     address=params.address,
@@ -446,7 +450,7 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     try:
         name, _ = choose_interface(params, addresses, host.run)
     except ConfigProblem as error:
-        return [*problems, Problem(error.what, error.remedy)]
+        return [*problems, CodedProblem("link-missing", error.what, error.remedy)]
     problems += interface_problems(host, name, params)
     if (
         params.zone is not None
@@ -454,7 +458,8 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
         and not any(entry.interface == name and ":" not in entry.address for entry in addresses)
     ):
         problems.append(
-            Problem(
+            CodedProblem(
+                "network-unusable",
                 msg(
                     "interface {name} has no address in the global zone, and its first address cannot belong to a zone",
                     name=name,
@@ -497,7 +502,8 @@ def duplicate_problems(host: Host, interface: str, params: Params, addresses: li
     )
     return (
         [
-            Problem(
+            CodedProblem(
+                "address-duplicate",
                 msg(
                     "duplicate address: two machines use {address}, {responders}",
                     address=params.address.address,
@@ -591,7 +597,8 @@ def _prefix_problems(params: Params, addresses: list[AddressObject]) -> list[Pro
     if params.interface is not None or not cidr.prefix < prefix < (128 if ":" in cidr else 32):
         return []
     return [
-        Problem(
+        CodedProblem(
+            "settings-invalid",
             msg(
                 "the network of {cidr} is wider than this host's subnet, and hides the routes to the rest of it",
                 cidr=cidr,

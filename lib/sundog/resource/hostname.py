@@ -22,6 +22,7 @@ from sundog.kinds import Condition, Permit, Problem, State
 from sundog.messages import join, msg, strerror
 from sundog.resource.parts import host_dependencies
 from sundog.resource.parts.pending_update import PendingUpdate
+from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.host import Host
 from sundog.system.log import log
 from sundog.system.run import CommandResult
@@ -54,7 +55,7 @@ COPY_KEY_REMEDY = msg(
 )
 
 #: The problems that a standby's last test of each resource has found.
-_standby_problems: dict["Params", list[Problem]] = {}
+_standby_problems: dict["Params", list[CodedProblem]] = {}
 
 
 class NameNotChanged(SundogError):
@@ -344,14 +345,15 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     try:
         find_nsupdate()
     except ConfigProblem as wrong:
-        problems.append(Problem(wrong.what, wrong.remedy))
+        problems.append(CodedProblem("software-missing", wrong.what, wrong.remedy))
     if params.key_file is not None:
         try:
             mode = os.stat(params.key_file).st_mode
         except OSError as error:
             return [
                 *problems,
-                Problem(
+                CodedProblem(
+                    "key-unusable",
                     msg(
                         "the key for {name}, {key_file}, cannot be read here: {error}",
                         name=params.name,
@@ -363,7 +365,8 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
             ]
         if stat.S_IMODE(mode) & 0o077:
             problems.append(
-                Problem(
+                CodedProblem(
+                    "key-unusable",
                     msg(
                         "other users can read the key for {name}, {key_file}",
                         name=params.name,
@@ -380,39 +383,45 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
 
 
 def standby_warnings(host: Host, params: Params, known: Mapping[str, str]) -> list[Problem]:
-    """Return what the previous test has found, and begin another. Waiting for it would delay the preflights."""
+    """Test an update. If the server is slow or was silent, return the previous result instead of waiting."""
+    import threading
+
+    done = threading.Event()
 
     def test() -> None:
         _standby_problems[params] = _test_update(host, params)
+        done.set()
 
+    was_silent = any(one.code == "server-unreachable" for one in _standby_problems.get(params, ()))
     runtime.current().start_thread(test, "dns")
-    return _standby_problems.get(params, [])
+    done.wait(START_ANSWER_S if was_silent else START_UPDATE_S)
+    return [*_standby_problems.get(params, ())]
 
 
-def _test_update(host: Host, params: Params) -> list[Problem]:
+def _test_update(host: Host, params: Params) -> list[CodedProblem]:
     """Send an update that changes nothing, and return the reasons why a real one would fail.
 
     The update deletes the unspecified address, which the name does not have. Unlike an empty update, that needs the
     permission for this name and record type, as well as a valid key.
     """
     try:
-        _look_up(params)
+        must_change = _look_up(params).condition is not Condition.ONLINE
         record = "AAAA ::" if ":" in target_address(params) else "A 0.0.0.0"
         result = _run_nsupdate(host, params, f"update delete {params.name.identity}. {record}", NSUPDATE_TIMEOUT_S)
     except DnsQueryFailed as error:
         remedy = f"ping {params.server}; dig @{params.server} {params.name}"
-        return [Problem(msg("{what}, when queried from this host", what=error.what), remedy)]
+        return [CodedProblem("server-unreachable", msg("{what}, when queried from this host", what=error.what), remedy)]
     except SundogError as error:
-        return [Problem(error.what, error.remedy)]
+        return [CodedProblem("not-checked", error.what, error.remedy)]
     if result.ok:
         return []
     if result.timed_out:
         what = msg("{host} does not respond to updates of {name}", host=params.server, name=params.name)
-    else:
-        what = msg(
-            "{host} refused a test update of {name}, so the name would not follow a failover: {output}",
-            host=params.server,
-            name=params.name,
-            output=result.last_line,
-        )
-    return [Problem(what, _advise_on_refusal(params))]
+        return [CodedProblem("server-unreachable", what, _advise_on_refusal(params))]
+    what = msg(
+        "{host} refused a test update of {name}, so the name would not follow a failover: {output}",
+        host=params.server,
+        name=params.name,
+        output=result.last_line,
+    )
+    return [CodedProblem("dns-update-refused", what, _advise_on_refusal(params), fails_switchover=must_change)]

@@ -15,6 +15,7 @@ from sundog.kinds import Activity, Condition, Permit, Problem, State, accept
 from sundog.messages import msg
 from sundog.resource import service
 from sundog.resource.parts import host_dependencies
+from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris import smf
 from sundog.solaris.host import Host
 from sundog.solaris.storage import comstar, zfs
@@ -200,7 +201,8 @@ def group_membership_problems(host: Host, params: Params) -> list[Problem]:
     then expose nothing.
     """
     return [
-        Problem(
+        CodedProblem(
+            "settings-invalid",
             msg(
                 "{name} is in the COMSTAR group {group} on this host, but needs a group of its own",
                 name=name,
@@ -348,7 +350,11 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     """Check that COMSTAR and its iSCSI target service are installed, and that the names are free."""
     installed = smf.read_states(host.run, *SERVICES)
     missing = [
-        Problem(msg("this host has no {fmri}", fmri=fmri), msg("pkg install storage-server, or network/iscsi/target"))
+        CodedProblem(
+            "software-missing",
+            msg("this host has no {fmri}", fmri=fmri),
+            msg("pkg install storage-server, or network/iscsi/target"),
+        )
         for fmri in SERVICES
         if fmri not in installed
     ]

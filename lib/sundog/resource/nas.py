@@ -13,6 +13,7 @@ from sundog.kinds import MOVE, Condition, Permit, Problem, State
 from sundog.messages import msg
 from sundog.resource.parts import host_dependencies, mount_operations
 from sundog.resource.parts.mount_operations import MountOptions, Mountpoint
+from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.host import Host
 from sundog.system.run import CommandFailed
 
@@ -135,7 +136,8 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
     if can_reach_server(host, params):
         return []
     return [
-        Problem(
+        CodedProblem(
+            "server-unreachable",
             msg(
                 "this host cannot reach {host}, port {server_port}",
                 host=params.source.server,

@@ -15,6 +15,7 @@ from sundog.kinds import MOVE, RESTART, Activity, Condition, Permit, Problem, St
 from sundog.linux import host_unit
 from sundog.messages import msg
 from sundog.platforms.processes import StoppedProcesses, as_all_stopped
+from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris import process_contracts, smf, suspension_hold_files
 from sundog.solaris.host import Host
 from sundog.solaris.smf_dependencies import DependencyGraph
@@ -397,14 +398,16 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     instance = smf.read_states(host.run, params.service).get(params.service)
     if instance is None:
         return [
-            Problem(
+            CodedProblem(
+                "software-missing",
                 msg("there is no service {service} on this host", service=params.service),
                 msg("install it, or correct its name"),
             )
         ]
     if smf.read_property(host.run, params.service, "general/enabled", current=True) == "true":
         return [
-            Problem(
+            CodedProblem(
+                "starts-outside-cluster",
                 msg(
                     "service {service} is persistently enabled on this host, so it runs here without its group",
                     service=params.service,

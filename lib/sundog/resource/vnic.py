@@ -13,6 +13,7 @@ from sundog.kinds import MOVE, Activity, Condition, Permit, Problem, State
 from sundog.messages import join, msg
 from sundog.method_args import decode_value
 from sundog.resource.floating_ip import InterfaceName, address_label
+from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm
 from sundog.solaris.net.dladm import DLADM
@@ -254,7 +255,8 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     datalinks = list_links(host)
     if params.vnic in datalinks:
         return [
-            Problem(
+            CodedProblem(
+                "active-here",
                 msg("{vnic} is on this host although its group does not run here", vnic=params.vnic),
                 f"dladm delete-vnic {params.vnic}",
             )
@@ -267,14 +269,16 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
     datalinks = list_links(host)
     if params.over not in datalinks:
         return [
-            Problem(
+            CodedProblem(
+                "link-missing",
                 msg("this host has no link {over} for {vnic}", over=params.over, vnic=params.vnic),
                 msg("dladm show-link; to give a link that name: dladm rename-link LINK {over}", over=params.over),
             )
         ]
     if datalinks[params.over].kind in ("vnic", "vlan"):  # dladm_vnic_create
         return [
-            Problem(
+            CodedProblem(
+                "network-unusable",
                 msg(
                     "{over} is of class {kind} on this host, and cannot carry {vnic}",
                     over=params.over,
@@ -286,7 +290,8 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
         ]
     return (
         [
-            Problem(
+            CodedProblem(
+                "link-down",
                 msg("link {over}, which {vnic} needs, is down", over=params.over, vnic=params.vnic),
                 f"dladm show-phys {params.over}",
             )

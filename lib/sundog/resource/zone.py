@@ -14,6 +14,7 @@ from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import CARRIED, Activity, Condition, Permit, Problem, State
 from sundog.messages import msg
 from sundog.resource.parts import host_dependencies, manual_zonecfg_edits, zone_file, zone_vnic_cleanup
+from sundog.resource.parts.problems import CodedProblem
 from sundog.resource.parts.zone_attach import (
     ATTACH_TIMEOUT_S,
     MARK_TIMEOUT_S,
@@ -547,7 +548,7 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
     existing = zones.list_zones(host.run).get(params.zone)
     links = [link for link in zone_file.links(text) if zone_requirements.link_key(link) not in known]
     problems = [
-        Problem(msg("zone {zone}: {what}", zone=params.zone, what=what), remedy)
+        CodedProblem("settings-invalid", msg("zone {zone}: {what}", zone=params.zone, what=what), remedy)
         for what, remedy in zone_file.find_errors(text)
     ]
     problems += zone_requirements.missing_link_problems(host, params.zone, links)
@@ -559,7 +560,8 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
         and not is_solaris(host.run)
     ):
         problems.append(
-            Problem(
+            CodedProblem(
+                "settings-invalid",
                 msg("zone {zone}: its file sets no zonepath, which illumos requires", zone=params.zone),
                 zone_file.EXPORT_REMEDY,
             )
@@ -585,7 +587,8 @@ def brand_problem(zone: str, text: str) -> Optional[Problem]:
     name = zone_file.global_properties(text).get("brand", "")
     if not name or not os.path.isdir(BRANDS_DIR) or os.path.isdir(os.path.join(BRANDS_DIR, name)):
         return None
-    return Problem(
+    return CodedProblem(
+        "software-missing",
         msg("zone {zone}: this host has no brand {name}", zone=zone, name=name),
         msg("find its package with 'pkg list -a \"*brand*\"', then run 'pkg install'"),
     )
@@ -614,7 +617,8 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     text = zone_file.read_text(config_path(params))
     if text is None:
         return [
-            Problem(
+            CodedProblem(
+                "file-missing",
                 msg("zone {zone}: {config_path} does not exist", zone=params.zone, config_path=config_path(params)),
                 msg("run 'sundog apply' again"),
             )
@@ -623,7 +627,7 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     existing = zones.list_zones(host.run).get(params.zone)
     if zone_file.sets_autoboot(text) or existing is not None and zones.has_autoboot(host.run, params.zone):
         refused = autoboot_error(params.zone)
-        problems.append(Problem(refused.what, refused.remedy))
+        problems.append(CodedProblem("starts-outside-cluster", refused.what, refused.remedy))
     problems += [
         problem
         for problem in (brand_problem(params.zone, text), mismatch_problem(params, existing))
@@ -637,7 +641,8 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
         problems += zone_vnic_cleanup.leftover_problems(host, params.zone, config_versions(params))
     if existing is not None and existing.state not in INACTIVE_STATES:
         problems.append(
-            Problem(
+            CodedProblem(
+                "active-here",
                 msg(
                     "zone {zone} is {state} here although its group does not run here",
                     zone=params.zone,

@@ -23,6 +23,7 @@ from sundog.resource.parts import (
     pool_mount_check,
     pool_mounting,
 )
+from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.host import Host
 from sundog.solaris.storage import pool_disk_cache, zfs, zpool
 from sundog.system import host_speed
@@ -493,7 +494,8 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     problems = [*pool_keys.key_file_problems(params.pool, known)]
     if int(host.hostid(), 16) == 0:
         problems.append(
-            Problem(
+            CodedProblem(
+                "hostid-missing",
                 msg("this host has no hostid, by which a pool knows its owner"),
                 msg("this host has no hostid, which a pool needs to identify its owner"),
             )
@@ -501,7 +503,8 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     if zpool.read_health(host.run, params.pool) is not None:
         return [
             *problems,
-            Problem(
+            CodedProblem(
+                "active-here",
                 msg("pool {pool} is imported here although its group does not run here", pool=params.pool),
                 msg(
                     "zpool export {pool}; but if another host has also imported it, both write to it: halt "
@@ -516,7 +519,7 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
             # A listing would show the pool as a former device remembers it.
             return [*problems, *mountpoint_problems(host, params, known.get(identity_key(params), ""))]
     except ConfigProblem as refused:
-        return [*problems, Problem(refused.what, refused.remedy)]
+        return [*problems, CodedProblem("storage-unusable", refused.what, refused.remedy)]
     try:
         listed = zpool.list_importable(host.run)
     except CommandFailed as failed:
@@ -538,17 +541,19 @@ def listing_problems(params: Params, listed: Sequence[zpool.ImportablePool], gui
     matches = [entry for entry in listed if entry.guid == guid] if guid else named
     if not matches and named:
         other = wrong_guid_error(params, named[0].guid, guid)
-        return [Problem(other.what, other.remedy)]
+        return [CodedProblem("storage-mismatch", other.what, other.remedy)]
     if not matches:
         return [
-            Problem(
+            CodedProblem(
+                "storage-missing",
                 msg("pool {pool} is not on any device that this host sees", pool=params.pool),
                 msg("compare 'zpool import' and 'format' here with a host that sees it"),
             )
         ]
     if len(matches) > 1:
         return [
-            Problem(
+            CodedProblem(
+                "storage-mismatch",
                 msg(
                     "this host sees {count} pools named {pool}, and the group's GUID is not known yet: {guids}",
                     count=len(matches),
@@ -563,7 +568,8 @@ def listing_problems(params: Params, listed: Sequence[zpool.ImportablePool], gui
         spare = next((disk for disk in matches[0].spares if disk in entry.spares and entry is not matches[0]), None)
         if spare is not None:
             return [
-                Problem(
+                CodedProblem(
+                    "storage-unusable",
                     msg(
                         "disk {spare} is a spare of pool {pool} and of pool {entry}: two hosts could use it at "
                         "once, and a pool that uses it cannot be exported",
@@ -576,17 +582,19 @@ def listing_problems(params: Params, listed: Sequence[zpool.ImportablePool], gui
             ]
     if matches[0].is_newer_version:
         return [
-            Problem(
+            CodedProblem(
+                "installation-differs",
                 msg("pool {pool} has been upgraded, and the ZFS of this host is too old for it", pool=params.pool),
                 msg("update this host; 'zpool import' lists the missing features"),
             )
         ]
     if matches[0].missing_logs:
         missing = pool_logs.consent_error(params.pool, matches[0].missing_logs)
-        return [Problem(missing.what, missing.remedy)]
+        return [CodedProblem("log-device-missing", missing.what, missing.remedy)]
     if matches[0].state not in WORKING and not matches[0].is_imported_elsewhere:
         return [
-            Problem(
+            CodedProblem(
+                "storage-unusable",
                 msg(
                     "pool {pool} would be {state} here: {output}",
                     pool=params.pool,
@@ -609,5 +617,5 @@ def mountpoint_problems(host: Host, params: Params, guid: str) -> list[Problem]:
         try:
             pool_mounting.refuse_occupied(host.run, params.pool, mountpoint)
         except pool_mounting.MountpointNotEmpty as error:
-            problems.append(Problem(error.what, error.remedy))
+            problems.append(CodedProblem("mountpoint-in-use", error.what, error.remedy))
     return problems

@@ -9,12 +9,14 @@ from typing import Mapping, NamedTuple, Sequence
 
 from sundog import polling
 from sundog.config.fields import ZoneName
+from sundog.config.model import Resource
 from sundog.directories import is_own_file
 from sundog.errors import SundogError
 from sundog.kinds import Condition, Permit
 from sundog.messages import msg
 from sundog.resource import zone as resource
 from sundog.resource.parts import manual_zonecfg_edits
+from sundog.resource.parts.preflight import run_hook
 from sundog.resource.parts.zone_attach import release_zone
 from sundog.resource.parts.zone_file import ZoneFile
 from sundog.solaris.host import Host
@@ -113,7 +115,7 @@ class TrialZone:
         return resource.known(self.host, PARAMS)
 
     def preflight(self, known: Mapping[str, str]) -> list[str]:
-        return [str(problem) for problem in resource.preflight(self.host, PARAMS, known)]
+        return [one.advice for one in run_hook(self.host, Resource("zone", "zone", (), PARAMS), "preflight", known)]
 
     def write(self, text: str) -> None:
         append_synced(NOTES, text)

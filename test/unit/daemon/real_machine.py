@@ -27,9 +27,6 @@ class InstantHost(HostOperations, FakeManager):
     def hostid(self):
         return self._hostid
 
-    def find_unready_groups(self, cluster, node, active, known=None):
-        return {}
-
     def is_coordinator_disabled(self):
         return False
 

@@ -360,5 +360,8 @@ def test_standby_warns_while_the_server_refuses_its_key(names: NameServer) -> No
     assert wait_until(lambda: hostname.standby_warnings(here, params, {}), 20, 0.05)
     (problem,) = hostname.standby_warnings(here, params, {})
     assert "BADSIG" in problem.what and "sundog secret set dns.key" in problem.remedy
+    assert (problem.code, problem.fails_switchover) == ("dns-update-refused", True)
+    names.addresses = ["10.0.0.7"]  # the start would have nothing to change
+    assert wait_until(lambda: not hostname.standby_warnings(here, params, {})[0].fails_switchover, 20, 0.05)
     script.answers["true"] = NOTHING
     assert wait_until(lambda: not hostname.standby_warnings(here, params, {}), 20, 0.05)

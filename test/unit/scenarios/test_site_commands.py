@@ -154,7 +154,7 @@ def test_refused_commands_stop_nothing(tmp_path):
         assert not (await cluster["n2"].ask(op="site-switchover", site="west", nodes={"idle": "n2"}))["ok"]
         with pytest.MonkeyPatch.context() as patches:
             for node in ("n2", "n3"):
-                patches.setattr(cluster[node].smf, "dry_start", lambda *_: {"web": ["/opt/web is missing"]})
+                patches.setattr(cluster[node].smf, "problems", {"web": "/opt/web is missing"})
             assert await refusal("switchover", "west") == "site-blocked"
         cluster.unreached.add("n2")
         assert await refusal("switchover", "west") == "site-blocked"

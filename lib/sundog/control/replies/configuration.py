@@ -3,6 +3,7 @@
 from typing import Annotated, Optional, TypedDict
 
 from sundog.control.replies.common import LayoutFailure, Reply, TextReply
+from sundog.control.replies.forecasts import ReadinessFinding
 from sundog.control.replies.groups import MethodLog
 from sundog.control.replies.optional import NotRequired
 
@@ -61,6 +62,7 @@ class ConfigurationCheck(TypedDict):
     lacks: NotRequired[Annotated[dict[str, list[str]], "The missing prerequisites among the warnings, by group."]]
     missing_data: NotRequired[Annotated[dict[str, str], "Between nodes only: the data that the node lacks, by group."]]
     unfit: NotRequired[Annotated[list[str], "The groups that could not start on the node."]]
+    findings: NotRequired[Annotated[dict[str, list[ReadinessFinding]], "The findings of each group that has any."]]
 
 
 class CheckReply(Reply):

@@ -3,6 +3,7 @@
 from typing import Annotated, Optional, TypedDict
 
 from sundog.control.replies.common import Reply
+from sundog.control.replies.optional import NotRequired
 from sundog.json_types import Plain
 
 
@@ -156,6 +157,17 @@ class ObstaclesReply(Reply):
     obstacles: Annotated[list[str], "A description of each."]
 
 
+class ReadinessFinding(TypedDict):
+    """One result of the check whether a group could start on a node."""
+
+    code: Annotated[str, "The kind of finding, such as `storage-missing`."]
+    resource: Annotated[str, "The resource. Empty if the finding concerns the node or the whole group."]
+    severity: Annotated[str, "`error`, `unknown`, `warning` or `notice`."]
+    text: Annotated[str, "A description."]
+    remedy: Annotated[str, "The next step. It may be empty."]
+    applies_to: Annotated[str, "The starts that it affects: `any`, `failover` or `switchover`."]
+
+
 class PreflightRow(TypedDict):
     """Whether one node could start one group."""
 
@@ -163,6 +175,7 @@ class PreflightRow(TypedDict):
     node: Annotated[str, "The node."]
     state: Annotated[str, "`ready`, `unfit`, `active` or `unknown`."]
     problems: Annotated[list[str], "The missing prerequisites."]
+    findings: NotRequired[Annotated[list[ReadinessFinding], "The same with codes, and the notices."]]
 
 
 class PreflightReply(Reply):

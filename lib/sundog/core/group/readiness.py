@@ -10,14 +10,15 @@ from sundog.messages import join, msg
 #: Severities.
 ERROR = "error"  # the start would fail, or would be refused
 UNKNOWN = "unknown"  # a check could not be made
-WARNING = "warning"  # the group would start all the same
+WARNING = "warning"  # the group would start, but the node needs a repair
+NOTICE = "notice"  # the group would start, but a resource lacks something that it can do without
 
 #: The starts to which a finding applies.
 ANY_START = "any"
 FAILOVER = "failover"  # the owner is lost, and has not stopped the group
 SWITCHOVER = "switchover"  # the owner has stopped the group
 
-#: The codes on which Sundog itself decides. docs/reference/readiness.md lists all codes.
+#: The codes on which Sundog itself decides. docs/reference/failover-tests.md lists all codes.
 ACTIVE_HERE = "active-here"
 ADOPTABLE = "adoptable"
 CANNOT_FENCE = "cannot-fence"
@@ -43,6 +44,11 @@ class Finding(NamedTuple):
         return self.severity == ERROR and self.applies_to in (ANY_START, start)
 
     @property
+    def is_obstacle(self) -> bool:
+        """Whether every start would fail, or might. The node is then not ready."""
+        return self.severity in (ERROR, UNKNOWN) and self.applies_to == ANY_START
+
+    @property
     def advice(self) -> str:
         """The text with its remedy."""
         return msg("{what}; {remedy}", what=self.text, remedy=self.remedy) if self.remedy else self.text
@@ -53,6 +59,20 @@ class Finding(NamedTuple):
 
 def describe_findings(findings: Iterable[Finding]) -> str:
     return join("; ", map(str, findings))
+
+
+def describe_obstacles(found: Mapping[str, Iterable[Finding]]) -> dict[str, str]:
+    """Return the groups for which the node is not ready, each with the reasons."""
+    reasons = {name: describe_findings(one for one in findings if one.is_obstacle) for name, findings in found.items()}
+    return {name: reason for name, reason in reasons.items() if reason}
+
+
+def without_repeats(findings: Iterable[Finding]) -> list[Finding]:
+    """Keep the first of the findings that several checks have made."""
+    first: dict[tuple[str, str], Finding] = {}
+    for one in findings:
+        first.setdefault((one.resource, one.advice), one)
+    return list(first.values())
 
 
 def not_checked(reason: str, remedy: str = "") -> Finding:

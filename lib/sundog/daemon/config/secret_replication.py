@@ -9,15 +9,12 @@ import json
 from functools import partial
 from typing import Any, Callable, Mapping, NamedTuple, Optional, TypeVar
 
-from sundog.config.model import Cluster
 from sundog.core.ledger.ledger import Member
 from sundog.daemon.tasks import Alarm, in_thread, next_aligned
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.peer_requests import PeerClient
-from sundog.resource import trait
-from sundog.secret.credential_files import find_named_paths
-from sundog.secret.store import MODIFIED, SecretStore, SecretUpdate
+from sundog.secret.store import SecretStore, SecretUpdate
 from sundog.system import host_speed
 
 #: Offers that become due within this interval are sent together.
@@ -59,7 +56,7 @@ class SecretReplicator:
         self._alarm = Alarm(loop)
         self._semaphore = asyncio.Semaphore(_MAX_CONCURRENT)
         self._last_error = ""
-        self._wrong_values: dict[str, str] = {}  # the states of those secrets, from the last `check_files`
+        self.wrong_values: dict[str, str] = {}  # the states of those secrets, from the last `check_files`
         self.on_changed: Callable[[], None] = lambda: None
 
     async def call(self, method: Callable[..., Result], *arguments: Any) -> Result:
@@ -72,33 +69,9 @@ class SecretReplicator:
         if not self._has_secrets.is_set():
             return
         try:
-            self._wrong_values = await self.call(self.store.find_wrong_values)
+            self.wrong_values = await self.call(self.store.find_wrong_values)
         except SundogError as error:
             self._log_error(error)
-
-    def problems(self) -> list[str]:
-        """Describe each secret that failed the last check, with the remedy."""
-        return [_describe_wrong_value(name, state) for name, state in self._wrong_values.items()]
-
-    def find_unready_groups(self, cluster: Cluster) -> dict[str, str]:
-        """Return the groups whose start needs a secret that is lost or outdated here, each with the reason.
-
-        An edited file prevents no start, because its value may be the right one.
-        """
-        reasons = {
-            self.store.path(name): _describe_wrong_value(name, state)
-            for name, state in self._wrong_values.items()
-            if state != MODIFIED
-        }
-        if not reasons:
-            return {}
-        return {
-            group.name: reasons[path]
-            for group in cluster.groups.values()
-            for resource in group.resources
-            if self._peers.name in group.nodes and not trait(resource.type, "MAY_FINISH_LATER")
-            for path in find_named_paths(reasons, resource.params, cluster.files)
-        }
 
     async def run(self) -> None:
         """Send offers as they become due, once this node has any secret."""
@@ -183,11 +156,3 @@ class SecretReplicator:
         if str(error) != self._last_error:
             self._last_error = str(error)
             self._log("SECRET-FAILED", "error", msg("this node cannot store secrets: {error}", error=error))
-
-
-def _describe_wrong_value(name: str, state: str) -> str:
-    if state == MODIFIED:
-        return msg("secret {name} differs from the cluster's value: run 'sundog secret set {name}'", name=name)
-    return msg(
-        "secret {name} is missing or outdated: start a node that has it, or run 'sundog secret set {name}'", name=name
-    )

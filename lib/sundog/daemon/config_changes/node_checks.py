@@ -7,28 +7,33 @@ coordinator from starting. Any other problem is a warning.
 import asyncio
 from dataclasses import replace
 from functools import partial
-from typing import Any, Callable, Mapping, Protocol
+from typing import Any, Awaitable, Mapping, Optional, Protocol, Sequence, TypeVar
 
 from sundog import alert
 from sundog.config.fault_tolerance import no_redundancy_warnings
 from sundog.config.model import Cluster, Group, Resource, ZooKeeperHolder
 from sundog.core.cause import legacy
+from sundog.core.group import readiness
+from sundog.core.group.readiness import Finding
 from sundog.core.lead import cluster_stop
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE
 from sundog.core.recovery.local import transitive_dependencies
 from sundog.daemon.config.rollout import ConfigRollout
+from sundog.daemon.config.secret_replication import SecretReplicator
 from sundog.daemon.config_changes.impact import changed_resources, owner
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.state_machine_types import with_dependents
+from sundog.daemon.health_reports.node_findings import find_lost_secrets
 from sundog.daemon.tasks import in_thread
 from sundog.errors import ConfigProblem, SundogError
 from sundog.fence.parts.required_files import check_fence_files
 from sundog.messages import join, msg
 from sundog.peer_requests import PeerClient
 from sundog.resource import RESOURCES
-from sundog.resource.parts.config_change_checks import PlannedResource, PrecheckProblem
+from sundog.resource.parts.config_change_checks import PlannedResource, describe_adoption
 from sundog.resource.parts.platform_limits import describe_host_limits
+from sundog.resource.parts.preflight import GroupCheck
 from sundog.system import host_speed
 from sundog.system.async_wait import wait_for
 
@@ -39,12 +44,14 @@ _NETWORK_MARGIN_S = 10.0
 _BASE_RESOURCE_PREFIXES = ("pool ", "dataset ", "mountpoint ", "vnic ")
 
 NodeCheckResult = dict[str, Any]
+Result = TypeVar("Result")
 
 
 class NodeCheckContext(Coordinator, Protocol):
     execution: GroupExecutor
     peers: PeerClient
     rollout: ConfigRollout
+    secrets: SecretReplicator
 
 
 async def check_all_nodes(daemon: NodeCheckContext, new: Cluster) -> dict[str, NodeCheckResult]:
@@ -94,88 +101,74 @@ async def check_local_node(daemon: NodeCheckContext, source: str, files: Mapping
     old = daemon.rollout.cluster
     active = daemon.execution.active()
     groups = _groups_new_to_node(old, new, daemon.name)
-    plans = _plan_checks(daemon, new, groups)
     try:
-        preflight_problems = await dry_start(daemon, new, _filter_for_preflight(groups, plans))
-        precheck_findings = await _run_with_timeout(daemon, partial(daemon.execution.host.precheck, plans, new.files))
+        found = await _run_checks(daemon, new, _plan_checks(daemon, new, groups))
     except SundogError as error:
         return _unchecked_result(str(error))
-    missing_data = {finding.group: finding.text for finding in precheck_findings if finding.is_missing_data}
-    findings = [
-        *(finding for finding in precheck_findings if not finding.is_missing_data),
-        *(PrecheckProblem(group, text, False) for group, problems in preflight_problems.items() for text in problems),
-    ]
-    is_error = {
-        _describe_finding(finding): finding.is_conflict or finding.group in active
-        for finding in reversed(findings)
-        if not finding.is_adoptable
-    }
-    missing: dict[str, list[str]] = {}
-    for finding in dict.fromkeys(findings):
-        if not finding.is_adoptable and not is_error[_describe_finding(finding)]:
-            missing.setdefault(finding.group, []).append(finding.text)
-    warnings = [text for text in reversed(is_error) if not is_error[text]]
-    alert_warnings = await in_thread(daemon.loop, partial(_alert_warnings, new))
-    fence_warnings = await in_thread(daemon.loop, partial(check_fence_files, new, daemon.name))
-    fatal = await in_thread(daemon.loop, partial(_coordinator_start_errors, old, new))
-    return {
-        "checked": True,
-        "errors": [text for text in reversed(is_error) if is_error[text]] + fatal,
-        "warnings": note_adoptions(findings, warnings) + alert_warnings + fence_warnings,
-        "lacks": missing,
-        **({"missing_data": missing_data} if missing_data else {}),
-        "unfit": sorted(
-            {finding.group for finding in findings} - {finding.group for finding in findings if finding.is_adoptable}
-        ),
-    }
+    result: NodeCheckResult = {"checked": True, "errors": [], "warnings": [], "lacks": {}, "unfit": [], "findings": {}}
+    for group in groups:
+        findings = [*found.get(group.name, ()), *find_lost_secrets(daemon.secrets, group, new.files)]
+        if findings:
+            _add_findings(result, group.name, readiness.without_repeats(findings), group.name in active)
+    result["unfit"].sort()
+    result["warnings"] += await in_thread(daemon.loop, partial(_alert_warnings, new))
+    result["warnings"] += await in_thread(daemon.loop, partial(check_fence_files, new, daemon.name))
+    result["errors"] += await in_thread(daemon.loop, partial(_coordinator_start_errors, old, new))
+    return result
 
 
-def note_adoptions(findings: list[PrecheckProblem], warnings: list[str]) -> list[str]:
-    """Return the warnings, with a note in place of each advice to stop a resource that its group will adopt."""
-    adoptable = [finding for finding in findings if finding.is_adoptable]
-    return [
-        next((_describe_adoption(finding) for finding in adoptable if _advises_stop(warning, finding)), warning)
-        for warning in warnings
-    ]
+def _add_findings(result: NodeCheckResult, group: str, findings: Sequence[Finding], is_active: bool) -> None:
+    """Sort a group's findings into errors and warnings. Missing data counts only if every node lacks it."""
+    result["findings"][group] = [one._asdict() for one in findings]
+    adoptable = {one.resource: one for one in findings if one.code == readiness.ADOPTABLE}
+    if not adoptable and any(one.code != readiness.DATA_MISSING for one in findings):
+        result["unfit"].append(group)
+    for one in (one for one in findings if one.code != readiness.ADOPTABLE):
+        text = msg("group {group}: {text}", group=group, text=str(one))
+        if one.code == readiness.DATA_MISSING:
+            result.setdefault("missing_data", {})[group] = str(one)
+        elif is_active or one.code == readiness.CONFLICT:
+            result["errors"].append(text)
+        else:
+            stray = adoptable.get(one.resource)
+            # A type without codes shows by its stop command that it means the same thing.
+            if stray and (one.code == readiness.ACTIVE_HERE or one.remedy == stray.remedy != ""):
+                text = describe_adoption(group, str(stray._replace(remedy="")))
+            result["warnings"].append(text)
+            result["lacks"].setdefault(group, []).append(str(one))
 
 
-def _describe_finding(finding: PrecheckProblem) -> str:
-    return msg("group {group}: {text}", group=finding.group, text=finding.text)
+def _read_findings(result: NodeCheckResult, group: Group) -> list[Finding]:
+    """Return a node's findings for a group, whatever release the node runs."""
+    if "findings" in result:
+        return list(map(readiness.read_finding, result["findings"].get(group.name, ())))
+    lacks = result.get("lacks", {group.name: legacy.warnings_about(group.name, result["warnings"])})
+    names = [one.name for one in group.resources]
+    return [readiness.read_sentence(text, resources=names) for text in lacks.get(group.name, ())]
 
 
-def _advises_stop(warning: str, finding: PrecheckProblem) -> bool:
-    subject = _describe_finding(finding).replace(finding.text, finding.text.partition(": ")[0] + ": ")
-    return warning.startswith(subject) and finding.stop_command in warning.split("; ")
-
-
-def _describe_adoption(finding: PrecheckProblem) -> str:
-    return msg(
-        "group {group}: {text}; if it is active on no other host, leave it so, and the group adopts it",
-        group=finding.group,
-        text=finding.text,
-    )
+async def _run_checks(
+    daemon: NodeCheckContext, cluster: Cluster, checks: Sequence[GroupCheck]
+) -> dict[str, list[Finding]]:
+    checks = [one._replace(known=daemon.node.resource_identities(one.group.name)) for one in checks]
+    run = partial(daemon.execution.host.check_readiness, cluster, daemon.name, checks)
+    return dict(await limit_check_time(daemon.name, in_thread(daemon.loop, run)))
 
 
 async def dry_start(daemon: NodeCheckContext, cluster: Cluster, groups: list[Group]) -> dict[str, list[str]]:
-    """Return, by group, the problems that would keep it from starting on this node. Raises SundogError."""
-    identities = {group.name: daemon.node.resource_identities(group.name) for group in groups}
-    return dict(
-        await _run_with_timeout(
-            daemon, partial(daemon.execution.host.dry_start, cluster, daemon.name, groups, identities)
-        )
-    )
+    """Return the findings of the groups as sentences. This is a released name, which Sundog no longer uses."""
+    found = await _run_checks(daemon, cluster, [GroupCheck(group) for group in groups])
+    return {name: list(map(str, findings)) for name, findings in found.items()}
 
 
-async def _run_with_timeout(daemon: NodeCheckContext, check: Callable[[], Any]) -> Any:
+async def limit_check_time(node: str, check: Awaitable[Result], within_s: Optional[float] = None) -> Result:
+    """Wait for a check of this node. Raises SundogError."""
+    seconds = min(host_speed.scale(CHECK_TIMEOUT_S), within_s or float("inf"))
     try:
-        return await wait_for(in_thread(daemon.loop, check), host_speed.scale(CHECK_TIMEOUT_S))
+        return await wait_for(check, seconds)
     except asyncio.TimeoutError:
         raise SundogError(
-            msg(
-                "the checks on {node} did not finish within {seconds:g} s",
-                node=daemon.name,
-                seconds=host_speed.scale(CHECK_TIMEOUT_S),
-            ),
+            msg("the checks on {node} did not finish within {seconds:g} s", node=node, seconds=seconds),
             msg("check whether 'zpool import' hangs there"),
         ) from None
 
@@ -204,7 +197,7 @@ def _groups_new_to_node(old: Cluster, new: Cluster, node: str) -> list[Group]:
     return groups
 
 
-def _plan_checks(daemon: NodeCheckContext, new: Cluster, groups: list[Group]) -> list[PlannedResource]:
+def _plan_checks(daemon: NodeCheckContext, new: Cluster, groups: list[Group]) -> list[GroupCheck]:
     """Decide which checks can run on this node for each resource of `groups`."""
     old = daemon.rollout.cluster
     active = daemon.execution.active()
@@ -214,7 +207,7 @@ def _plan_checks(daemon: NodeCheckContext, new: Cluster, groups: list[Group]) ->
     # A resource that the cluster already knows may be active without a permit. That is not for this check to report.
     claimed = {held for group in old.groups.values() for held in group.holds}
     claimed.update(held for entry in daemon.node.ledger.groups.values() for held in entry.exclusive_resources)
-    plans = []
+    checks = []
     for reduced in groups:
         group = new.groups[reduced.name]
         online = (
@@ -224,20 +217,21 @@ def _plan_checks(daemon: NodeCheckContext, new: Cluster, groups: list[Group]) ->
             if group.name in active
             else set()
         )
+        stopped = []
         for resource in reduced.resources:
             has_preflight = running.isdisjoint(resource.local_holds) and not any(
                 argument in unwritten for argument in resource.param_values
             )
-            plans.append(
-                PlannedResource(
-                    group,
-                    resource,
-                    has_preflight,
-                    _has_prerequisites_online(group, resource, online),
-                    claimed.isdisjoint(resource.local_holds),
-                )
+            is_supported = _has_prerequisites_online(group, resource, online)
+            plan = PlannedResource(
+                group, resource, has_preflight, is_supported, claimed.isdisjoint(resource.local_holds)
             )
-    return plans
+            checks.append(GroupCheck(group, plan.select_hooks(), only=[resource]))
+            if has_preflight:
+                stopped.append(resource)
+        if stopped or reduced.monitors:
+            checks.append(GroupCheck(replace(group, monitors=reduced.monitors), only=stopped))
+    return checks
 
 
 def _has_prerequisites_online(group: Group, resource: Resource, online: set[str]) -> bool:
@@ -254,15 +248,6 @@ def _has_prerequisites_online(group: Group, resource: Resource, online: set[str]
     )
 
 
-def _filter_for_preflight(groups: list[Group], plans: list[PlannedResource]) -> list[Group]:
-    skipped = {(item.group.name, item.resource.name) for item in plans if not item.has_preflight}
-    reduced = [
-        replace(group, resources=tuple(item for item in group.resources if (group.name, item.name) not in skipped))
-        for group in groups
-    ]
-    return [group for group in reduced if group.resources or group.monitors]
-
-
 def _refuse_unstartable_groups(daemon: NodeCheckContext, new: Cluster, results: Mapping[str, NodeCheckResult]) -> None:
     """Add an error for each group that is meant to start, but could start on none of its nodes."""
     ledger = daemon.node.ledger
@@ -276,11 +261,11 @@ def _refuse_unstartable_groups(daemon: NodeCheckContext, new: Cluster, results: 
             and all(name in results[node].get("unfit", ()) for node in group.nodes)
         ):
             first = results[group.nodes[0]]
-            missing = (
-                first["lacks"].get(name, []) if "lacks" in first else legacy.warnings_about(name, first["warnings"])
+            missing = readiness.describe_findings(
+                one for one in _read_findings(first, group) if one.code != readiness.DATA_MISSING
             )
             first["errors"].append(
-                msg("group {name} could start on none of its nodes: {missing}", name=name, missing=join("; ", missing))
+                msg("group {name} could start on none of its nodes: {missing}", name=name, missing=missing)
             )
 
 
@@ -301,10 +286,11 @@ def _report_unready_copies(daemon: NodeCheckContext, new: Cluster, results: Mapp
             )
             if not result["checked"]:
                 result["warnings"].append(effect)
-            # Nodes send each problem as "RESOURCE: TEXT", so that form must not change.
-            for problem in result.get("lacks", {}).get(name, ()):
-                if problem.partition(": ")[0] == group.replica.resource:
-                    result["errors"].append(msg("{effect}; {problem}", effect=effect, problem=problem))
+            if name not in result.get("lacks", ()):
+                continue  # on the owner, the findings are errors already
+            for one in _read_findings(result, group):
+                if one.resource == group.replica.resource and one.is_obstacle:
+                    result["errors"].append(msg("{effect}; {problem}", effect=effect, problem=str(one)))
 
 
 def _report_missing_data(daemon: NodeCheckContext, new: Cluster, results: Mapping[str, NodeCheckResult]) -> None:

@@ -6,24 +6,17 @@ instances, and checks each resource and monitor. Nothing is powered off, importe
 
 import asyncio
 from datetime import datetime, timedelta
-from typing import Any, Mapping, Protocol, Sequence
+from typing import Any, Optional, Protocol, Sequence
 
-from sundog import platforms, runtime
-from sundog.config.model import Group
+from sundog import runtime
 from sundog.core.group import readiness
 from sundog.core.group.readiness import Finding
-from sundog.daemon.config.secret_replication import SecretReplicator
-from sundog.daemon.config_changes.impact import owner
-from sundog.daemon.config_changes.node_checks import CHECK_TIMEOUT_S, NodeCheckContext, dry_start
+from sundog.core.ledger import formats
+from sundog.daemon.config_changes.node_checks import CHECK_TIMEOUT_S, NodeCheckContext, limit_check_time
 from sundog.daemon.fencing import Fencer
-from sundog.daemon.protection.host_health import HostHealth
-from sundog.daemon.scsi_reservations import ScsiReservations
-from sundog.daemon.strays.local_scan import StrayScanner
-from sundog.daemon.tasks import in_thread
+from sundog.daemon.standby_readiness import Readiness
 from sundog.errors import SundogError
 from sundog.messages import join, msg
-from sundog.platforms.service_manager import ServiceManager
-from sundog.units import FAILED, UnitStates
 
 READY = "ready"
 NOT_READY = "unfit"
@@ -37,108 +30,78 @@ ResultRow = dict[str, Any]
 
 class PreflightContext(NodeCheckContext, Protocol):
     fencer: Fencer
-    host_health: HostHealth
-    identity_problem: str
-    secrets: SecretReplicator
-    reservations: ScsiReservations
-    strays: StrayScanner
+    readiness: Readiness
 
 
-def make_row(group: str, node: str, state: str, problems: Sequence[str] = ()) -> ResultRow:
-    return {"group": group, "node": node, "state": state, "problems": list(problems)}
+def make_row(
+    group: str, node: str, state: str, problems: Sequence[str] = (), findings: Sequence[Finding] = ()
+) -> ResultRow:
+    plain = [one._asdict() for one in findings]
+    return {"group": group, "node": node, "state": state, "problems": list(problems), "findings": plain}
 
 
-async def run_local_preflight(daemon: PreflightContext, names: Sequence[str]) -> list[ResultRow]:
+def _make_unchecked_row(group: str, node: str, reason: str) -> ResultRow:
+    return make_row(group, node, UNKNOWN, [reason], [readiness.not_checked(reason)])
+
+
+async def run_local_preflight(
+    daemon: PreflightContext, names: Sequence[str], tests_fencing: bool = True, within_s: Optional[float] = None
+) -> list[ResultRow]:
     """Return one result for each of the named groups that may run on this node."""
-    cluster = daemon.rollout.cluster
-    active = set(daemon.execution.active())
-    local_groups = [group for group in cluster.groups.values() if group.name in names and daemon.name in group.nodes]
-    standby_groups = [group for group in local_groups if group.name not in active]
+    groups = daemon.rollout.cluster.groups
+    local = [name for name in groups if name in names and daemon.name in groups[name].nodes]
     try:
-        start_problems, states, fences = await asyncio.gather(
-            dry_start(daemon, cluster, standby_groups),
-            in_thread(daemon.loop, daemon.execution.manager.states),
-            daemon.fencer.test(by_operator=False),
-        )
+        if tests_fencing:
+            await daemon.fencer.test(by_operator=False)
+        found = await limit_check_time(daemon.name, daemon.readiness.check_now(local), within_s)
     except SundogError as error:
-        return [make_row(group.name, daemon.name, UNKNOWN, [str(error)]) for group in local_groups]
-    await daemon.secrets.check_files()
-    active.update(daemon.execution.active())  # a group that began to start in the meantime looked like a leftover
-    node_problems = [
-        daemon.host_health.unready_reason,
-        daemon.identity_problem,
-        *daemon.secrets.problems(),
-        *daemon.reservations.start_problems(),
-        "" if daemon.rollout.version is not None else msg("this node does not have the active configuration"),
-    ]
+        return [_make_unchecked_row(name, daemon.name, str(error)) for name in local]
 
-    def result_for(group: Group) -> ResultRow:
-        if group.name in active:
-            return make_row(group.name, daemon.name, ACTIVE)
-        problems = [
-            *filter(None, node_problems),
-            *_fence_problems(owner(daemon.node.ledger, group.name) or "", fences),
-            *_unit_problems(daemon.execution.manager, group, states, daemon.rollout.layout_errors),
-            *start_problems.get(group.name, ()),
-            *daemon.strays.register.problems(group.name),
-        ]
-        return make_row(group.name, daemon.name, NOT_READY if problems else READY, problems)
+    def result_for(name: str) -> ResultRow:
+        if name not in found:
+            return make_row(name, daemon.name, ACTIVE)
+        problems = [str(one) for one in found[name] if one.severity != readiness.NOTICE]
+        return make_row(name, daemon.name, NOT_READY if problems else READY, problems, found[name])
 
-    return [result_for(group) for group in local_groups]
+    return list(map(result_for, local))
+
+
+async def request_preflight(
+    daemon: PreflightContext, node: str, names: Sequence[str], within_s: float, tests_fencing: bool = True
+) -> list[ResultRow]:
+    """Check any node afresh, and return a result for each named group."""
+    reply: ResultRow
+    if node == daemon.name:
+        reply = {"preflight": await run_local_preflight(daemon, names, tests_fencing, within_s)}
+    elif node not in daemon.peers.up():
+        reply = {"error": msg("it is not up")}
+    elif not tests_fencing and daemon.node.ledger.format < formats.FIFTH:
+        reply = {"error": msg("not every node is known to run a Sundog version that supports forecasts")}
+    else:
+        options = {} if tests_fencing else {"skip_fencing": True}
+        request = {"op": "preflight", "groups": list(names), "here": True, **options}
+        reply = (await daemon.peers.ask_all(request, [node], within_s))[node]
+    rows = {row["group"]: row if "findings" in row else _read_legacy_row(row) for row in reply.get("preflight", ())}
+    reason = reply.get("error", msg("it has a different configuration"))
+    return [rows.get(name) or _make_unchecked_row(name, node, reason) for name in names]
+
+
+def _read_legacy_row(row: ResultRow) -> ResultRow:
+    """An earlier release does not say which of its problems would prevent a start."""
+    findings = [readiness.read_sentence(text, readiness.UNKNOWN) for text in row["problems"]]
+    return make_row(row["group"], row["node"], row["state"], row["problems"], findings)
 
 
 async def check_node(
-    daemon: PreflightContext, node: str, names: Sequence[str], within_s: float = CHECK_TIMEOUT_S
+    daemon: PreflightContext,
+    node: str,
+    names: Sequence[str],
+    within_s: float = CHECK_TIMEOUT_S,
+    tests_fencing: bool = True,
 ) -> dict[str, tuple[Finding, ...]]:
     """Check a node afresh, and return the findings for each named group. A failure to check is a finding too."""
-    reply: ResultRow
-    if node == daemon.name:
-        reply = {"preflight": await run_local_preflight(daemon, names)}
-    else:
-        request = {"op": "preflight", "groups": list(names), "here": True}
-        reply = (await daemon.peers.ask_all(request, [node], within_s))[node]
-    found = {
-        row["group"]: tuple(readiness.read_sentence(text, readiness.UNKNOWN) for text in row["problems"])
-        for row in reply.get("preflight", ())
-    }
-    missing = readiness.not_checked(reply.get("error", msg("it has a different configuration")))
-    return {name: found.get(name, (missing,)) for name in names}
-
-
-def _fence_problems(node: str, fences: Mapping[str, list[ResultRow]]) -> list[str]:
-    errors = [level["error"] for level in fences.get(node, ()) if level["state"] != "operator"]
-    return (
-        [msg("no fence device of {node} is reachable from this node: {errors}", node=node, errors=errors[0])]
-        if errors and all(errors)
-        else []
-    )
-
-
-def _unit_problems(manager: ServiceManager, group: Group, states: UnitStates, refused: Mapping[str, str]) -> list[str]:
-    platform = platforms.current()
-    if group.name in refused:
-        return [
-            msg(
-                "its {units_noun} cannot be set up: {refused}",
-                units_noun=platform.units_noun,
-                refused=refused[group.name],
-            )
-        ]
-    problems = []
-    for unit in group.units:
-        name = manager.name_of(unit)
-        if unit not in states:
-            problems.append(
-                msg(
-                    "{missing}; the next 'sundog apply' or reboot creates it",
-                    missing=platform.commands.describe_missing(name),
-                )
-            )
-        elif states[unit].state is FAILED:
-            problems.append(
-                platform.commands.describe_failed(unit.resource or msg("group {group}", group=group.name), name)
-            )
-    return problems
+    rows = await request_preflight(daemon, node, names, within_s, tests_fencing)
+    return {row["group"]: tuple(map(readiness.read_finding, row["findings"])) for row in rows}
 
 
 def night_number(now: float, minutes: int) -> int:

@@ -19,6 +19,7 @@ from sundog.daemon.groups import recovery_script
 from sundog.daemon.groups.direct_stops import DirectStopper
 from sundog.daemon.groups.external_stops import active_dependents
 from sundog.daemon.groups.host_service_watch import HostServiceWatch
+from sundog.daemon.groups.readiness_queries import ReadinessQueries
 from sundog.daemon.groups.restart_tracking import HAS_STOPPED
 from sundog.daemon.groups.shutdown_query import ShutdownQuery
 from sundog.daemon.groups.state_machine import (
@@ -51,7 +52,6 @@ from sundog.errors import SundogError
 from sundog.messages import join, msg
 from sundog.platforms.service_manager import ServiceManager
 from sundog.resource import trait
-from sundog.resource.parts import config_change_checks
 from sundog.scripts.variables import (
     GROUP_RESTART,
     RECONFIGURED,
@@ -68,25 +68,10 @@ LogFunction = Callable[..., None]
 _SHUTDOWN_QUERY_TIMEOUT_S = 10.0  # a method waits 15 s for a reply
 
 
-class GroupHost(StopQueries):
+class GroupHost(StopQueries, ReadinessQueries):
     """What the executor and the checks of a change need from the host. Each call blocks and may raise SundogError."""
 
     manager: ServiceManager
-
-    def dry_start(
-        self, cluster: Cluster, node: str, groups: Sequence[Group], known: Mapping[str, Mapping[str, str]]
-    ) -> dict[str, list[str]]:
-        """Return, by group, the prerequisites that this host lacks to start and monitor it. Changes nothing."""
-        return {}
-
-    def precheck(
-        self, plans: Sequence[config_change_checks.PlannedResource], files: Mapping[str, str]
-    ) -> list[config_change_checks.PrecheckProblem]:
-        """Return the problems, beyond those of `dry_start`, that would fail the starts of these resources.
-
-        Changes nothing.
-        """
-        return []
 
 
 class GroupExecutor:

@@ -1,24 +1,31 @@
 """The coordinator's operations on this host, built on the platform and the types in resource/. All calls block."""
 
+import contextlib
 import copy
 import threading
-from functools import partial
-from typing import Callable, Mapping, Optional, Sequence
+from functools import cache, partial
+from typing import Callable, Iterator, Mapping, Optional, Sequence
 
 from sundog import platforms, resource, runtime
-from sundog.config.fields import Cidr, PoolName
+from sundog.config.fields import PoolName
 from sundog.config.model import Cluster, Group, Resource
 from sundog.config.sections import scsi_fencing
+from sundog.core.group.readiness import ERROR, Finding
 from sundog.daemon.groups import stop_blockers
 from sundog.daemon.groups.execution import GroupHost
+from sundog.daemon.groups.readiness_queries import Identities
 from sundog.drill import leftovers
 from sundog.errors import SundogError
-from sundog.kinds import Activity, Problem, defect
-from sundog.messages import join, msg, strerror
+from sundog.kinds import Activity, defect
+from sundog.messages import msg, strerror
 from sundog.platforms.addresses import NextHop
 from sundog.resource.parts import activity_checks
-from sundog.resource.parts.config_change_checks import PlannedResource, PrecheckProblem, check_planned_resources
-from sundog.resource.parts.preflight import cache_commands, find_standby_warnings, run_preflight, tidy_standby
+from sundog.resource.parts.preflight import (
+    GroupCheck,
+    cache_commands,
+    run_check,
+    tidy_standby,
+)
 from sundog.solaris.host import Host
 from sundog.solaris.storage import zfs, zpool
 from sundog.system.run import CommandNotRun, CommandResult, Run, run
@@ -65,32 +72,6 @@ class HostOperations(GroupHost):
         """Stop a resource without the service manager, to clean up after a failed start."""
         raise NotImplementedError
 
-    def find_unready_groups(
-        self, cluster: Cluster, node: str, active: tuple[str, ...], known: Mapping[str, Mapping[str, str]] = {}
-    ) -> dict[str, str]:
-        """Return the groups that this node could not run now, with the reasons. Groups that are active here are
-        skipped.
-
-        `known` holds the resource identities of each group.
-        """
-        raise NotImplementedError
-
-    def find_standby_warnings(self, group: Group, known: Mapping[str, str]) -> dict[str, list[Problem]]:
-        """Return by resource what this node lacks, although it could run the group."""
-        return {}
-
-    def find_groups_without_network(self, cluster: Cluster, node: str, active: tuple[str, ...]) -> dict[str, str]:
-        """Like `unfit`, but check only the network. This is fast, whereas `unfit` may read every disk of the host."""
-        return {}
-
-    def find_failing_groups(
-        self, cluster: Cluster, asked: Mapping[str, Sequence[Resource]], known: Mapping[str, Mapping[str, str]]
-    ) -> set[str]:
-        """Return the groups in which one of the given resources fails its preflight or is on a datalink
-        that is down.
-        """
-        return set()
-
     def check_activity(self, questions: Sequence[activity_checks.ActivityQuery]) -> dict[int, Optional[Activity]]:
         """Return the activity of these resources on this host, by position. A check that fails has no entry."""
         return dict.fromkeys(range(len(questions)))
@@ -106,7 +87,7 @@ class HostOperations(GroupHost):
         raise NotImplementedError
 
     def cancel_checks(self) -> None:
-        """Cancel the commands that `unfit` runs in another thread, because their results are no longer needed."""
+        """Cancel the commands of the checks in other threads, because their results are no longer needed."""
         raise NotImplementedError
 
 
@@ -194,85 +175,37 @@ class LocalHostOperations(HostOperations):
     def lingering(self, group: Group) -> dict[str, str]:
         return stop_blockers.find_lingering_processes(self._caching_host(), group, self.manager)
 
-    def find_unready_groups(
-        self, cluster: Cluster, node: str, active: tuple[str, ...], known: Mapping[str, Mapping[str, str]] = {}
-    ) -> dict[str, str]:
-        waiting = [group for group in cluster.groups.values() if node in group.nodes and group.name not in active]
+    def tidy_standby(self, groups: Sequence[Group], known: Identities) -> None:
         with self._check_lock:
-            tidy_standby(self._check_host, waiting, known)
-        problems_by_group = self._find_problems(cluster, node, waiting, known)
-        return {name: join("; ", problems) for name, problems in problems_by_group.items() if problems}
+            tidy_standby(self._check_host, groups, known)
 
-    def find_standby_warnings(self, group: Group, known: Mapping[str, str]) -> dict[str, list[Problem]]:
-        return find_standby_warnings(self._check_host, group, known)
-
-    def dry_start(
-        self, cluster: Cluster, node: str, groups: Sequence[Group], known: Mapping[str, Mapping[str, str]]
-    ) -> dict[str, list[str]]:
-        problems = self._find_problems(cluster, node, groups, known) if groups else {}
-        return {
-            group.name: list(dict.fromkeys([*problems[group.name], *_missing_prerequisites(cluster, group)]))
-            for group in groups
-        }
-
-    def precheck(self, plans: Sequence[PlannedResource], files: Mapping[str, str]) -> list[PrecheckProblem]:
-        return check_planned_resources(Host(cache_commands(self._check_host.run, self._cancelled.is_set)), plans, files)
-
-    def _find_problems(
-        self, cluster: Cluster, node: str, groups: Sequence[Group], known: Mapping[str, Mapping[str, str]]
-    ) -> dict[str, list[str]]:
+    def check_readiness(
+        self, cluster: Cluster, node: str, checks: Sequence[GroupCheck], reads_disks: bool = True
+    ) -> dict[str, list[Finding]]:
         host = Host(cache_commands(self._check_host.run, self._cancelled.is_set))
-        with self._check_lock:
-            unguarded = _find_unfenced_disks(host, cluster, node, groups)
-            found = {
-                group.name: [*run_preflight(host, group, known.get(group.name, {})), *unguarded[group.name]]
-                for group in groups
+        found: dict[str, list[Finding]] = {check.group.name: [] for check in checks}
+        with self._check_lock if reads_disks and checks else contextlib.nullcontext():
+            for check in checks:
+                found[check.group.name] += run_check(host, check, cluster.files)
+            if not reads_disks:
+                return found
+            for group, finding in _find_unfenced_disks(host, cluster, node, checks):
+                found[group].append(finding)
+        self._add_service_causes({check.group.name: check.group for check in checks}, found)
+        return found
+
+    def _add_service_causes(self, groups: Mapping[str, Group], found: Mapping[str, list[Finding]]) -> None:
+        """Name first a service of the host that may explain why a resource has failed its check."""
+        failed = {(name, one.resource): one for name in found for one in found[name] if one.is_obstacle}
+        with contextlib.suppress(SundogError):
+            problems = self.manager.find_host_service_problems([groups[name] for name in dict(failed.keys())])
+            causes = {
+                unit.group: Finding(one.code, "", failed[unit.group, unit.resource].severity, one.describe())
+                for unit, one in problems.items()
+                if (unit.group, unit.resource) in failed
             }
-        causes = self._find_service_causes([group for group in groups if found[group.name]], found)
-        return {
-            group: [*causes.get(group, ()), *(msg("{name}: {text}", name=name, text=text) for name, text in problems)]
-            for group, problems in found.items()
-        }
-
-    def _find_service_causes(
-        self, groups: Sequence[Group], found: Mapping[str, Sequence[tuple[str, str]]]
-    ) -> dict[str, list[str]]:
-        """Name, by group, a service of the host that may explain why a resource has failed its preflight."""
-        try:
-            problems = self.manager.find_host_service_problems(groups)
-        except SundogError:
-            return {}
-        return {
-            unit.group: [one.describe()] for unit, one in problems.items() if unit.resource in dict(found[unit.group])
-        }
-
-    def find_groups_without_network(self, cluster: Cluster, node: str, active: tuple[str, ...]) -> dict[str, str]:
-        host = Host(cache_commands(self._check_host.run, self._cancelled.is_set))
-        reasons: dict[str, str] = {}
-        for group in cluster.groups.values():
-            addresses = tuple(
-                one
-                for one in group.resources
-                if any(
-                    isinstance(value, Cidr) or getattr(value, "exclusive", "") == "vnic" for value in one.param_values
-                )
-            )
-            if node in group.nodes and group.name not in active:
-                for name, text in run_preflight(host, group, only=addresses)[:1]:
-                    reasons[group.name] = msg("{name}: {text}", name=name, text=text)
-        return reasons
-
-    def find_failing_groups(
-        self, cluster: Cluster, asked: Mapping[str, Sequence[Resource]], known: Mapping[str, Mapping[str, str]]
-    ) -> set[str]:
-        host = Host(cache_commands(self._check_host.run, self._cancelled.is_set))
-        with self._check_lock:
-            return {
-                name
-                for name, resources in asked.items()
-                if run_preflight(host, cluster.groups[name], known[name], only=resources)
-                or stop_blockers.has_link_down(host, resources)
-            }
+            for name, cause in causes.items():
+                found[name].insert(0, cause)
 
     def check_activity(self, questions: Sequence[activity_checks.ActivityQuery]) -> dict[int, Optional[Activity]]:
         return activity_checks.check_resources(
@@ -296,27 +229,6 @@ class LocalHostOperations(HostOperations):
         return run(argv, timeout_s=timeout_s, input=input, over=self._cancelled.is_set)
 
 
-def _missing_prerequisites(cluster: Cluster, group: Group) -> list[str]:
-    """Return the commands, packages and password files that the group's resources and monitors need but the
-    host lacks.
-    """
-    from sundog import monitor
-
-    hooks = ((one, resource.hook(one.type, "lacks")) for one in group.resources)
-    try:
-        return [
-            *(
-                msg("{name}: {text}", name=one.name, text=text)
-                for one, lacks in hooks
-                if lacks
-                for text in lacks(one.params, cluster.files)
-            ),
-            *(text for one in group.monitors for text in monitor.lacks(one)),
-        ]
-    except OSError as error:
-        return [msg("{filename}: {error}", filename=error.filename or group.name, error=strerror(error))]
-
-
 def _was_started_at_boot(host: Host, one: Resource) -> bool:
     try:
         return bool(resource.module(one.type).came_up(host, one.params))
@@ -335,55 +247,41 @@ def _stop_resource(host: Host, one: Resource, unit_name: str) -> None:
 
 
 def _find_unfenced_disks(
-    host: Host, cluster: Cluster, node: str, groups: Sequence[Group]
-) -> dict[str, list[tuple[str, str]]]:
-    """Return, by group, the pools and disks that SCSI fencing would not protect from this node.
+    host: Host, cluster: Cluster, node: str, checks: Sequence[GroupCheck]
+) -> Iterator[tuple[str, Finding]]:
+    """Yield, with their groups, the pools and disks that SCSI fencing would not protect from this node.
 
-    A successful fence would prove nothing for those disks. All pools are listed in one call, because each listing reads
-    every disk of the host.
+    A successful fence would prove nothing for those disks, so even a doubt is an error.
     """
-    problems: dict[str, list[tuple[str, str]]] = {group.name: [] for group in groups}
     if not scsi_fencing.disks_to_register(cluster, node):
-        return problems
-    fragile = [
-        (group.name, one, value)
-        for group in groups
-        for one in group.resources
+        return
+    list_pools = cache(partial(zpool.importable_by_name, host.run))
+    remedy = msg("add it to fence.{node}", node=node)
+    fragile = (
+        (check.group.name, one.name, value)
+        for check in checks
+        if "preflight" in check.hooks
+        for one in check.resources
         for value in one.param_values
         if getattr(value, "fragile", False)
-    ]
-    pools = [held for held in fragile if isinstance(held[2], PoolName)]
-    for group, one, disk in fragile:
-        if not isinstance(disk, PoolName) and scsi_fencing.unfenced_disks(cluster, node, (disk,)):
-            problems[group].append(
-                (
-                    one.name,
-                    msg("the scsi fence of {node} does not list {disk}; add it to fence.{node}", node=node, disk=disk),
-                )
+    )
+    for group, name, value in fragile:
+        if not isinstance(value, PoolName):
+            if scsi_fencing.unfenced_disks(cluster, node, (value,)):
+                text = msg("the scsi fence of {node} does not list {disk}", node=node, disk=value)
+                yield group, Finding("disk-unfenced", name, ERROR, text, remedy)
+            continue
+        try:
+            pool = list_pools().get(value)
+        except SundogError as error:
+            text = msg("cannot determine the disks of pool {pool}: {error}", pool=value, error=error)
+            yield group, Finding("disk-unfenced", name, ERROR, text)
+            continue
+        if disks := scsi_fencing.unfenced_disks(cluster, node, pool.working_disks if pool else ()):
+            text = msg(
+                "pool {pool} is on {disks}, which the scsi fence of {node} does not list",
+                pool=value,
+                disks=", ".join(disks),
+                node=node,
             )
-    if not pools:
-        return problems
-    try:
-        listed = zpool.importable_by_name(host.run)
-    except SundogError as error:
-        for group, one, pool in pools:
-            problems[group].append(
-                (one.name, msg("cannot determine the disks of pool {pool}: {error}", pool=pool, error=error))
-            )
-        return problems
-    for group, one, pool in pools:
-        disks = scsi_fencing.unfenced_disks(cluster, node, listed[pool].working_disks if pool in listed else ())
-        if disks:
-            problems[group].append(
-                (
-                    one.name,
-                    msg(
-                        "pool {pool} is on {disks}, which the scsi fence of {node} does not list; add it to "
-                        "fence.{node}",
-                        pool=pool,
-                        disks=", ".join(disks),
-                        node=node,
-                    ),
-                )
-            )
-    return problems
+            yield group, Finding("disk-unfenced", name, ERROR, text, remedy)

@@ -39,14 +39,6 @@ def _call_hook(host: Host, resource: Resource, hook_name: str) -> Any:
         raise defect(resource.type, error) from error
 
 
-def has_link_down(host: Host, resources: Sequence[Resource]) -> bool:
-    """Return whether any of the resources is on a datalink that is down, which preflight accepts.
-
-    Raises SundogError.
-    """
-    return any(_call_hook(host, resource, "links_down") for resource in resources)
-
-
 def find_unstoppable(host: Host, group: Group) -> str:
     """Describe a resource that only a host reset can release, such as a lost pool, or return "".
 

@@ -11,24 +11,24 @@ from sundog.alertd.status_report import LatestReport
 from sundog.config.hypervisors import VirtualMachine
 from sundog.control.replies.replicas import ReplicaInfo
 from sundog.core.cause import codes
+from sundog.core.group.readiness import Finding
 from sundog.core.group.service_verdict import FAILED, UNVERIFIED, Verdict
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import ONLINE
 from sundog.core.vote import voters
 from sundog.daemon.config.rollout import ConfigRollout
-from sundog.daemon.config.secret_replication import SecretReplicator
-from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.drills.controller import DrillController
 from sundog.daemon.fencing import Fencer
 from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.state_machine import ACTIVE
 from sundog.daemon.health_reports import disk_space
+from sundog.daemon.health_reports.node_findings import HostFindingsContext, list_host_findings
 from sundog.daemon.health_reports.pool_data_errors import DataErrorMonitor
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.daemon.protection.host_health import HostHealth
 from sundog.daemon.quorum.pinger import Pinger
-from sundog.daemon.scsi_reservations import ScsiReservations
+from sundog.daemon.standby_readiness import Readiness
 from sundog.daemon.tasks import in_thread
 from sundog.daemon.timestamps.group_state_times import GroupTimestamps
 from sundog.errors import SundogError
@@ -42,8 +42,6 @@ from sundog.solaris.virtual_machine import detect_virtual_machine
 from sundog.system.run import run
 from sundog.text import clean
 
-#: The coordinator asks failfast for its state every 2 s.
-FAILFAST_TIMEOUT_S = 10.0
 #: The reports of all nodes travel in one message. Each node gets an equal share of this many problems.
 MAX_PROBLEMS = 1000
 _DETECTION_INTERVAL_S = 3600.0
@@ -51,7 +49,7 @@ _MAX_MESSAGE_CHARS = 400
 _MAX_ERROR_CHARS = 200
 
 
-class LocalReportContext(Coordinator, Protocol):
+class LocalReportContext(HostFindingsContext, Protocol):
     alerting: LatestReport
     data_errors: DataErrorMonitor
     drills: DrillController
@@ -61,11 +59,9 @@ class LocalReportContext(Coordinator, Protocol):
     group_timestamps: GroupTimestamps
     health_tracker: HealthTracker
     host_health: HostHealth
-    identity_problem: str
     pinger: Pinger
-    reservations: ScsiReservations
+    readiness: Readiness
     rollout: ConfigRollout
-    secrets: SecretReplicator
     shutdown_wait_reason: str
 
     def find_verdict(self, group: str) -> Optional[Verdict]: ...
@@ -84,7 +80,6 @@ class LocalReportBuilder:
         self._daemon = daemon
         self._space = space_watch
         self._name = daemon.name
-        self._started_at = daemon.loop.time()
         self._machine: Optional[VirtualMachine] = None
 
     async def detect_hypervisor(self) -> None:
@@ -117,6 +112,7 @@ class LocalReportBuilder:
             problems=self._limit_problems(problems),
             resources=resources,
             verdicts=verdicts,
+            readiness=self._limit_findings(daemon.readiness.findings()),
             awaited_services={
                 name: tuple(awaited)
                 for name, track in daemon.execution.tracks.items()
@@ -167,6 +163,20 @@ class LocalReportBuilder:
                 )
             ]
         return tuple(problem._replace(message=clean(problem.message, _MAX_MESSAGE_CHARS)) for problem in kept)
+
+    def _limit_findings(self, found: Mapping[str, list[Finding]]) -> dict[str, tuple[Finding, ...]]:
+        """Make the texts safe. Beyond this node's share, keep only the codes and severities, which groups share."""
+        room = MAX_PROBLEMS // len(self._daemon.cluster.nodes)
+        limited: dict[tuple[Finding, ...], tuple[Finding, ...]] = {}
+        for findings in dict.fromkeys(tuple(each) for each in found.values() if each):
+            room -= len(findings)
+            limited[findings] = tuple(
+                one._replace(text=clean(one.text, _MAX_MESSAGE_CHARS), remedy=clean(one.remedy, _MAX_MESSAGE_CHARS))
+                if room >= 0
+                else one._replace(resource="", text=one.code, remedy=f"sundog preflight --node {self._name}")
+                for one in findings
+            )
+        return {name: limited[tuple(findings)] for name, findings in found.items() if findings}
 
     def _list_verdicts(self) -> dict[str, Verdict]:
         """Return the verdict on each group that is online here, or that has failed and stops or starts here."""
@@ -247,10 +257,8 @@ class LocalReportBuilder:
             )
         reasons = [
             *(problem.text for problem in daemon.host_health.problems.values()),
-            daemon.identity_problem,
-            *daemon.secrets.problems(),
+            *map(str, list_host_findings(daemon)),
             daemon.shutdown_wait_reason,
-            *daemon.reservations.start_problems(),
         ]
         if daemon.failfast_settings.state.get("watchdog") == "failing":
             reasons.append(msg("the watchdog of its management controller does not accept commands"))
@@ -309,7 +317,7 @@ class LocalReportBuilder:
                     node=name,
                 ),
             )
-        if daemon.loop.time() - (daemon.failfast_settings.replied_at or self._started_at) > FAILFAST_TIMEOUT_S:
+        if daemon.readiness.is_failfast_silent():
             yield Problem(
                 "failfast-down",
                 "failfast",

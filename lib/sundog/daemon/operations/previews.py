@@ -27,38 +27,24 @@ async def find_blockers(call: ClientCall, group: str, resources: list[str]) -> A
     }
 
 
-async def run_preflight(call: ClientCall, groups: list[str], node: str, here: bool) -> Answer:
+async def run_preflight(
+    call: ClientCall, groups: list[str], node: str, here: bool, skip_fencing: bool = False
+) -> Answer:
     daemon = call.daemon
     cluster = call.daemon.rollout.cluster
     names = list(dict.fromkeys(groups or cluster.groups))
     if here:
-        return {"ok": True, "preflight": await preflight.run_local_preflight(daemon, names)}
+        return {"ok": True, "preflight": await preflight.run_local_preflight(daemon, names, not skip_fencing)}
     if node and node not in cluster.nodes:
         raise SundogError(msg("there is no node {node}", node=node), msg("see 'sundog node list'"))
     wanted = [(name, host) for name in names for host in _require_group(call, name).nodes if node in ("", host)]
-    hosts = {host for _, host in wanted}
-    local, replies = await asyncio.gather(
-        preflight.run_local_preflight(daemon, names if daemon.name in hosts else ()),
-        daemon.peers.ask_all(
-            {"op": "preflight", "groups": names, "here": True},
-            [host for host in daemon.peers.up() if host in hosts],
-            2 * node_checks.CHECK_TIMEOUT_S,
-        ),
+    hosts = dict.fromkeys(host for _, host in wanted)
+    within_s = 2 * node_checks.CHECK_TIMEOUT_S
+    replies = await asyncio.gather(
+        *(preflight.request_preflight(daemon, host, names, within_s, not skip_fencing) for host in hosts)
     )
-    results = {
-        (row["group"], row["node"]): row
-        for rows in (local, *(peer_reply.get("preflight", ()) for peer_reply in replies.values()))
-        for row in rows
-    }
-    errors = {host: reply.get("error", msg("it has a different configuration")) for host, reply in replies.items()}
-    return {
-        "ok": True,
-        "preflight": [
-            results.get((name, host))
-            or preflight.make_row(name, host, preflight.UNKNOWN, [errors.get(host, msg("it is not up"))])
-            for name, host in wanted
-        ],
-    }
+    results = {(row["group"], row["node"]): row for rows in replies for row in rows}
+    return {"ok": True, "preflight": [results[key] for key in wanted]}
 
 
 async def run_rehearsal(call: ClientCall, faults: int) -> Answer:

@@ -10,6 +10,7 @@ from sundog import polling, runtime
 from sundog.config.fields import quoted
 from sundog.config.site_loss import forecast_site_losses
 from sundog.control.replies.sites import SiteGroupPlan, SiteLoss, SitePlan
+from sundog.core.group.readiness import SWITCHOVER, describe_findings
 from sundog.core.lead import maintenance, site_plan
 from sundog.core.lead.site_plan import BLOCKED, LEFT_OFFLINE, MOVE, RUNS, START, STAYS, SiteStep
 from sundog.core.ledger.ledger import NEW_ENTRY
@@ -79,11 +80,12 @@ async def _build_report(daemon: Daemon, request: str) -> Answer:
         encoded = {name: json.dumps(encode_message(copy)) for name, copy in copies.items()}
         clocks = daemon.replication.bridge.estimate_source_clocks()
         return {"ok": True, "not_ready": dict(daemon.node.not_ready), "copies": encoded, "source_clocks": clocks}
-    cluster = daemon.rollout.cluster
-    active = daemon.execution.active()
-    groups = [group for group in cluster.groups.values() if daemon.name in group.nodes and group.name not in active]
-    problems = await node_checks.dry_start(daemon, cluster, groups)
-    not_ready = {name: join("; ", each) for name, each in problems.items() if each}
+    found = await node_checks.limit_check_time(daemon.name, daemon.readiness.check_now(daemon.rollout.cluster.groups))
+    not_ready = {
+        name: reason
+        for name, findings in found.items()
+        if (reason := describe_findings(one for one in findings if one.is_obstacle or one.prevents(SWITCHOVER)))
+    }
     return {"ok": True, "not_ready": not_ready, "copies": {}, "source_clocks": {}}
 
 

@@ -13,6 +13,7 @@ from sundog.errors import ConfigProblem
 from sundog.kinds import Problem
 from sundog.messages import msg
 from sundog.resource.parts import zone_requirements
+from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.host import Host
 
 SYSTEM_DIRECTORIES = ("/usr/bin/", "/usr/sbin/", "/usr/lib/", "/bin/", "/sbin/", "/lib/")
@@ -71,7 +72,8 @@ def require_executable(command: str) -> None:
 
 
 def _missing_program(program: str) -> Problem:
-    return Problem(
+    return CodedProblem(
+        "software-missing",
         msg("this host has no {program}, which the resource runs", program=program),
         msg("install it here as well, or keep it on the group's pool"),
     )

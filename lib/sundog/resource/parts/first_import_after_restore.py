@@ -14,6 +14,7 @@ from sundog.directories import make_directory
 from sundog.errors import ConfigProblem
 from sundog.kinds import FIRST_IMPORT, Permit, Problem, accept
 from sundog.messages import msg
+from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.host import Host
 from sundog.solaris.storage import zpool
 
@@ -88,14 +89,16 @@ def import_problems(pool: str, listed: Sequence[zpool.ImportablePool], known: Ma
     guid = pending_pools().get(pool, "")
     if len(named) > 1:
         return [
-            Problem(
+            CodedProblem(
+                "storage-mismatch",
                 msg("after a restore, this host sees {count} pools named {pool}", count=len(named), pool=pool),
                 msg("rename those that are not current: zpool import ID NEWNAME && zpool export NEWNAME"),
             )
         ]
     if guid not in ("", candidate.guid):
         return [
-            Problem(
+            CodedProblem(
+                "storage-mismatch",
                 msg(
                     "pool {pool} has GUID {guid}, and the restored backup has {backup_guid}",
                     pool=pool,
@@ -107,14 +110,16 @@ def import_problems(pool: str, listed: Sequence[zpool.ImportablePool], known: Ma
         ]
     if candidate.state == "DEGRADED":
         return [
-            Problem(
+            CodedProblem(
+                "storage-unusable",
                 msg("after a restore, pool {pool} is missing a device, which may hold newer data", pool=pool),
                 msg("connect all its disks; or, to serve it as it is: {command}", command=accept()),
             )
         ]
     if candidate.is_imported_elsewhere or "last accessed by another system" in candidate.status:
         return [
-            Problem(
+            CodedProblem(
+                "storage-unusable",
                 msg(
                     "pool {pool} was not exported before the restore, and another host may still write to it", pool=pool
                 ),

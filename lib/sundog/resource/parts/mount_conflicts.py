@@ -6,6 +6,7 @@ from sundog.kinds import Problem
 from sundog.messages import msg
 from sundog.replication.store import is_in_copy, store_name
 from sundog.resource.parts.pool_mounting import MAX_LISTED
+from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.storage import zfs, zpool
 from sundog.solaris.storage.dataset_trees import describe_tree
 from sundog.solaris.storage.pool_disk_cache import is_below
@@ -34,7 +35,7 @@ def find_mount_conflicts(run: Run, pool: str, mountpoints: Sequence[str]) -> lis
                 mountpoint=other.mountpoint,
                 tree=describe_tree(pool),
             )
-            problems.append(Problem(what, f"zfs set mountpoint=none {other.name}"))
+            problems.append(CodedProblem("mountpoint-in-use", what, f"zfs set mountpoint=none {other.name}"))
     return problems[:MAX_LISTED]
 
 

@@ -15,6 +15,7 @@ from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Condition, Problem, State
 from sundog.messages import join, msg
 from sundog.resource.parts import stop_blockers
+from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.host import Host
 from sundog.solaris.storage import mnttab
 from sundog.system.run import CommandFailed, CommandResult
@@ -222,11 +223,12 @@ def mountpoint_problems(host: Host, source: str, mountpoint: str) -> list[Proble
         try:
             refuse_symlink(mountpoint)
         except ConfigProblem as error:
-            return [Problem(error.what, error.remedy)]
+            return [CodedProblem("mountpoint-in-use", error.what, error.remedy)]
         return []
     if current.source == source:
         return [
-            Problem(
+            CodedProblem(
+                "active-here",
                 msg(
                     "{source} is mounted on {mountpoint} here although its group does not run here",
                     source=source,
@@ -236,7 +238,8 @@ def mountpoint_problems(host: Host, source: str, mountpoint: str) -> list[Proble
             )
         ]
     return [
-        Problem(
+        CodedProblem(
+            "mountpoint-in-use",
             msg(
                 "{source} is mounted on {mountpoint} here, the mount point of {expected}",
                 source=current.source,

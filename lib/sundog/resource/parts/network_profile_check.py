@@ -8,6 +8,7 @@ import os
 
 from sundog.kinds import Problem
 from sundog.messages import msg
+from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris import smf
 from sundog.solaris.host import Host
 
@@ -23,7 +24,8 @@ def profile_problems(host: Host) -> list[Problem]:
         if instance is None or instance.state == smf.DISABLED:
             return []
         return [
-            Problem(
+            CodedProblem(
+                "network-unusable",
                 msg("{nwam} is enabled on this host, and removes addresses that it did not configure", nwam=NWAM),
                 f"svcadm disable {NWAM}; svcadm enable svc:/network/physical:default",
             )
@@ -34,7 +36,8 @@ def profile_problems(host: Host) -> list[Problem]:
         row[1] for row in rows if len(row) > 2 and row[0] == "ncp" and row[2] == "online" and row[1] != FIXED_PROFILE
     ]
     return [
-        Problem(
+        CodedProblem(
+            "network-unusable",
             msg("network profile {name} is reactive: it removes addresses that it did not configure", name=name),
             msg(
                 "netadm enable -p ncp {fixed_profile}, and configure this host's addresses with ipadm",

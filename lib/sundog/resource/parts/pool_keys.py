@@ -10,6 +10,7 @@ from typing import Iterator, Mapping
 from sundog.kinds import Problem
 from sundog.messages import msg
 from sundog.resource.parts import exec_program_checks, zone_requirements
+from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.host import Host
 from sundog.solaris.storage import zfs, zpool
 from sundog.solaris.storage.dataset_trees import describe_tree
@@ -54,7 +55,8 @@ def key_file_problems(pool: str, known: Mapping[str, str]) -> Iterator[Problem]:
     """Yield a problem for each recorded key file that is missing on this host."""
     for path in known.get(identity_key(pool), "").split():
         if not os.path.exists(path):
-            yield Problem(
+            yield CodedProblem(
+                "key-unusable",
                 msg("this host has no {path}, an encryption key of {tree}", path=path, tree=describe_tree(pool)),
                 msg("copy it from the host that has the pool, and make it readable only by root"),
             )

@@ -1,20 +1,73 @@
-"""Runs the preflight of each resource of a group, to find out whether this standby is ready to run the group."""
+"""The runner of readiness checks: calls the hooks of resource types, and converts their results to findings.
+
+The checks change nothing. Callers differ only in the hooks that they select.
+"""
 
 import contextlib
 import re
 import threading
-from typing import Callable, Mapping, Optional, Sequence
+from typing import Any, Callable, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog import platforms, resource
+from sundog.config.fields import Cidr
 from sundog.config.model import Group, Resource
-from sundog.errors import SundogError
+from sundog.core.group import readiness
+from sundog.core.group.readiness import ERROR, NOTICE, UNKNOWN, WARNING, Finding
+from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Problem, defect
 from sundog.messages import edit, msg, strerror
+from sundog.resource.parts import activity_checks
+from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.host import Host
 from sundog.system.log import log
-from sundog.system.run import CommandResult, Run, never_cancelled
+from sundog.system.run import CommandFailed, CommandMissing, CommandResult, Run, never_cancelled
 
 _COMMAND_FOR_GROUP = re.compile(r"\b(accept|online) GROUP")
+
+#: The selections of hooks. "monitors" stands for the prerequisites of the group's monitors.
+ON_STANDBY = ("preflight", "lacks", "monitors")
+ADVISORY = ("standby_warnings",)
+AFTER_FAILURE = ("preflight", "links_down")
+
+
+class _Hook(NamedTuple):
+    arguments: tuple[str, ...]
+    code: str  # for a problem that has none
+    severity: str = ERROR
+
+
+_HOOKS = {
+    "preflight": _Hook(("host", "params", "known"), "prerequisite-missing"),
+    "prerequisites": _Hook(("host", "params", "known", "files"), "prerequisite-missing"),
+    "lacks": _Hook(("params", "files"), "prerequisite-missing"),
+    "check_start": _Hook(("host", "params", "files"), "start-refused"),
+    "conflicts": _Hook(("host", "params"), readiness.CONFLICT),
+    "missing_data": _Hook(("host", "params"), readiness.DATA_MISSING),
+    "links_down": _Hook(("host", "params"), readiness.LINK_DOWN),
+    "standby_warnings": _Hook(("host", "params", "known"), "prerequisite-missing", NOTICE),
+}
+
+
+class GroupCheck(NamedTuple):
+    """The hooks to call for a group. `known` has its resource identities, and `only` selects resources."""
+
+    group: Group
+    hooks: Sequence[str] = ON_STANDBY
+    known: Mapping[str, str] = {}
+    only: Optional[Sequence[Resource]] = None
+
+    @property
+    def resources(self) -> Sequence[Resource]:
+        return self.group.resources if self.only is None else self.only
+
+    def of_network(self) -> "GroupCheck":
+        """Reduce the check to addresses and VNICs. That is fast, whereas a pool's check reads every disk."""
+        only = [
+            one
+            for one in self.resources
+            if any(isinstance(value, Cidr) or getattr(value, "exclusive", "") == "vnic" for value in one.param_values)
+        ]
+        return self._replace(hooks=("preflight",), only=only)
 
 
 def cache_commands(run: Run, over: Callable[[], bool] = never_cancelled) -> Run:
@@ -27,7 +80,7 @@ def cache_commands(run: Run, over: Callable[[], bool] = never_cancelled) -> Run:
     locks: dict[tuple[str, ...], threading.Lock] = {}
 
     def cached_run(argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> CommandResult:
-        key = tuple(argv)
+        key = (*argv, input or "")
         with locks.setdefault(key, threading.Lock()):
             if over() or key not in results:
                 results[key] = run(argv, timeout_s=timeout_s, input=input)
@@ -36,58 +89,107 @@ def cache_commands(run: Run, over: Callable[[], bool] = never_cancelled) -> Run:
     return cached_run
 
 
-def run_preflight(
-    host: Host, group: Group, known: Mapping[str, str] = {}, only: Optional[Sequence[Resource]] = None
-) -> list[tuple[str, str]]:
-    """Return the group's problems on this host, each as (resource name, message).
+def run_check(host: Host, check: GroupCheck, files: Mapping[str, str] = {}) -> list[Finding]:
+    """Return the group's findings on this host. `files` are those of the configuration. Raises nothing."""
+    group = check.group
+    known = check.known
+    if check.resources and not {"preflight", "prerequisites"}.isdisjoint(check.hooks):
+        known = {**known, **provided_by_group(host, group)}
+    findings: list[Finding] = []
+    for config in check.resources:
+        if "activity" in check.hooks:
+            findings += _find_adoptable(host, config)
+        for name in filter(_HOOKS.__contains__, check.hooks):
+            findings += run_hook(host, config, name, known, files)
+    if "monitors" in check.hooks and group.monitors:
+        findings += _check_monitors(group)
+    return readiness.without_repeats(
+        one._replace(text=_name_group(one.text, group.name), remedy=_name_group(one.remedy, group.name))
+        for one in findings
+    )
 
-    `known` has the group's resource identities. `only` limits the check to these resources.
-    """
-    problems: list[tuple[str, str]] = []
-    checked = group.resources if only is None else only
-    known = {**known, **provided_by_group(host, group)} if checked else known
-    for config in checked:
+
+def run_hook(
+    host: Host, config: Resource, name: str, known: Mapping[str, str] = {}, files: Mapping[str, str] = {}
+) -> list[Finding]:
+    """Call one hook, if the resource's type has it. Raises nothing."""
+    arguments = {"host": host, "params": config.params, "known": known, "files": files}
+    try:
+        return [_read_problem(config, name, one) for one in _call_hook(config, name, arguments)]
+    except Exception as error:  # noqa: BLE001  # a bug in one type must not abort the checks of all groups
+        finding = _read_error(config.name, config.type, error)
+        is_refusal = name == "check_start" and isinstance(error, SundogError) and not isinstance(error, CommandFailed)
+        if is_refusal or isinstance(error, ConfigProblem):
+            finding = finding._replace(code=_HOOKS[name].code, severity=ERROR)
+        return [finding._replace(severity=NOTICE) if name in ADVISORY else finding]
+
+
+def _call_hook(config: Resource, name: str, arguments: Mapping[str, Any]) -> Iterator[object]:
+    if name == "preflight":
+        unsupported = resource.platform_problems(config.type, config.params, platforms.current().name)
+        yield from (CodedProblem("unsupported", one.what, one.remedy) for one in unsupported)
+        if unsupported:
+            return
+    if name in ("preflight", "lacks"):
+        yield from (
+            CodedProblem("software-missing", one.what, one.remedy) for one in resource.RESOURCES.lacking(config.type)
+        )
+    hook = resource.hook(config.type, name)
+    if hook is not None:
+        yield from hook(*(arguments[one] for one in _HOOKS[name].arguments)) or ()
+
+
+def _read_problem(config: Resource, name: str, problem: object) -> Finding:
+    """Convert one result of a hook: a problem with or without a code, or a plain text."""
+    hook = _HOOKS[name]
+    text, remedy = problem if isinstance(problem, Problem) else (problem, "")
+    if name == "links_down":
+        text = msg("link {link} is down", link=text)
+    finding = Finding(hook.code, config.name, hook.severity, str(text), str(remedy or ""))
+    if not isinstance(problem, CodedProblem) or hook.code in (readiness.CONFLICT, readiness.DATA_MISSING):
+        return finding
+    finding = finding._replace(code=problem.code)
+    if name in ADVISORY and resource.trait(config.type, "MAY_FINISH_LATER") and not config.watch.on:
+        # Only a health check finishes what a start has left pending, so this start tolerates nothing.
+        return finding._replace(severity=ERROR if problem.fails_switchover else UNKNOWN)
+    return finding._replace(severity=ERROR, applies_to=readiness.SWITCHOVER) if problem.fails_switchover else finding
+
+
+def _read_error(name: str, type_name: str, error: Exception) -> Finding:
+    if isinstance(error, OSError):
+        subject = error.filename or msg("it cannot be checked")
+        error = SundogError(msg("{filename}: {error}", filename=subject, error=strerror(error)))
+    if not isinstance(error, SundogError):
+        error = defect(type_name, error)
+        return Finding("type-defective", name, UNKNOWN, error.what, error.remedy)
+    text = str(SundogError(error.what, said=error.said))
+    if isinstance(error, CommandMissing):
+        return Finding("software-missing", name, ERROR, text, error.remedy)
+    return Finding(readiness.NOT_CHECKED, name, UNKNOWN, text, error.remedy)
+
+
+def _find_adoptable(host: Host, config: Resource) -> Iterator[Finding]:
+    """Find a resource that was started here by hand. Its preflight fails, but the group's start takes it over."""
+    if activity_checks.has_activity_check(config):
+        active = activity_checks.check_resources(host, [(config, {})]).get(0)
+        if active is not None and active.adoptable:
+            text = msg("{what} outside the cluster", what=active.what)
+            yield Finding(readiness.ADOPTABLE, config.name, NOTICE, text, active.remedy)
+
+
+def _check_monitors(group: Group) -> Iterator[Finding]:
+    from sundog import monitor
+
+    for config in group.monitors:
         try:
-            resource_problems = resource.platform_problems(config.type, config.params, platforms.current().name) or [
-                *resource.RESOURCES.lacking(config.type),
-                *resource.module(config.type).preflight(host, config.params, known),
-            ]
-            problems += [(config.name, _name_group(str(problem), group.name)) for problem in resource_problems]
-        except SundogError as error:
-            problems.append((config.name, str(error)))
-        except OSError as error:
-            problems.append(
-                (
-                    config.name,
-                    msg(
-                        "{filename}: {error}",
-                        filename=error.filename or msg("it cannot be checked"),
-                        error=strerror(error),
-                    ),
-                )
-            )
-        except Exception as error:  # noqa: BLE001  # a bug in one type must not abort the checks of all groups
-            problems.append((config.name, str(defect(config.type, error))))
-    return problems
+            yield from (Finding("monitor-unusable", "", WARNING, text) for text in monitor.lacks(config))
+        except Exception as error:  # noqa: BLE001 (as above)
+            yield _read_error("", config.type, error)._replace(severity=WARNING)
 
 
 def _name_group(text: str, group: str) -> str:
     """Complete the commands in a message. A type does not know which group it is checked for (`kinds.own_group`)."""
     return edit(text, lambda part: _COMMAND_FOR_GROUP.sub(rf"\1 {group}", part))
-
-
-def find_standby_warnings(host: Host, group: Group, known: Mapping[str, str]) -> dict[str, list[Problem]]:
-    """Return by resource what this standby lacks, although it could take the group over."""
-    warnings = {}
-    for config in group.resources:
-        try:
-            hook = resource.hook(config.type, "standby_warnings")
-            warnings[config.name] = hook(host, config.params, known) if hook is not None else []
-        except SundogError as error:
-            warnings[config.name] = [Problem(error.what, error.remedy)]
-        except Exception as error:  # noqa: BLE001  # a bug in one type must not abort the checks of all groups
-            warnings[config.name] = [Problem(str(defect(config.type, error)))]
-    return {name: problems for name, problems in warnings.items() if problems}
 
 
 def provided_by_group(host: Host, group: Group) -> dict[str, str]:
@@ -117,3 +219,23 @@ def tidy_standby(host: Host, groups: Sequence[Group], known: Mapping[str, Mappin
                         prepare(host, config.params, known.get(group.name, {}))
             except Exception as error:  # noqa: BLE001 (as above)
                 log(f"sundog: cannot clean up after {group.name}.{config.name} on this host: {error}")
+
+
+# ---- released names, which Sundog itself no longer uses
+
+
+def run_preflight(
+    host: Host, group: Group, known: Mapping[str, str] = {}, only: Optional[Sequence[Resource]] = None
+) -> list[tuple[str, str]]:
+    return [(one.resource, one.advice) for one in run_check(host, GroupCheck(group, ("preflight",), known, only))]
+
+
+def find_standby_warnings(host: Host, group: Group, known: Mapping[str, str]) -> dict[str, list[Problem]]:
+    warnings: dict[str, list[Problem]] = {}
+    for one in run_check(host, GroupCheck(group, ADVISORY, known)):
+        warnings.setdefault(one.resource, []).append(Problem(one.text, one.remedy))
+    return warnings
+
+
+def has_link_down(host: Host, resources: Sequence[Resource]) -> bool:
+    return any(run_hook(host, one, "links_down") for one in resources)

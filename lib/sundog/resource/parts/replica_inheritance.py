@@ -10,6 +10,7 @@ from typing import Mapping, NamedTuple
 
 from sundog.kinds import Problem, own_group
 from sundog.messages import join, msg
+from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.host import Host
 from sundog.solaris.storage import zfs
 from sundog.system.run import CommandFailed
@@ -65,7 +66,8 @@ def _describe_difference(dataset: str, prop: str, value: str, wanted: str) -> Pr
         "if the group is offline and the change is intended, run '{command}'",
         command=f"sundog group accept {own_group()}",
     )
-    return Problem(
+    return CodedProblem(
+        "storage-mismatch",
         msg(
             "{dataset} inherits {prop}={value} from {parent} on this host, unlike on its last owner",
             dataset=dataset,

@@ -14,6 +14,7 @@ from sundog.messages import msg
 from sundog.replication.store import store_name
 from sundog.resource.parts import mount_conflicts, pool_mounting, stop_blockers
 from sundog.resource.parts.name_lists import abbreviate_names
+from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.host import Host
 from sundog.solaris.storage import zfs, zpool
 from sundog.solaris.storage.dataset_trees import is_in_tree
@@ -73,32 +74,41 @@ def pool_problems(host: Host, dataset: ReplicatedDataset) -> Iterator[Problem]:
         listed = zpool.importable_by_name(host.run).get(pool)
         if listed is not None and listed.missing_logs:
             missing = zpool.PoolLogMissing(pool, listed.missing_logs)
-            yield Problem(missing.what, missing.remedy)
+            yield CodedProblem("log-device-missing", missing.what, missing.remedy)
         # The replication service may have imported the pool between the two listings.
         if listed is None and not zfs.has_dataset(host.run, pool):
-            yield Problem(
+            yield CodedProblem(
+                "storage-missing",
                 msg("this host has no pool {pool} for its copy of {dataset}", pool=pool, dataset=dataset),
                 msg("create one on its local disks: zpool create {pool} DISK", pool=pool),
             )
         return
     if health not in zpool.WORKING_STATES:
-        yield Problem(msg("pool {pool} is {health} on this host", pool=pool, health=health), f"zpool status {pool}")
+        yield CodedProblem(
+            "storage-unusable",
+            msg("pool {pool} is {health} on this host", pool=pool, health=health),
+            f"zpool status {pool}",
+        )
         return
     for option in zpool.import_options(host.run, pool):
         # The replication service imports the pool again.
-        yield Problem(
-            msg("pool {pool} is imported with {option} on this host", pool=pool, option=option), f"zpool export {pool}"
+        yield CodedProblem(
+            "storage-unusable",
+            msg("pool {pool} is imported with {option} on this host", pool=pool, option=option),
+            f"zpool export {pool}",
         )
     yield from damage_problems(host.run, dataset)
     parent = dataset.rpartition("/")[0]
     if parent != pool and not zfs.has_dataset(host.run, parent):
-        yield Problem(
+        yield CodedProblem(
+            "storage-missing",
             msg("this host has no {parent}, the parent of {dataset}", parent=parent, dataset=dataset),
             f"zfs create -p {parent}",
         )
     others = _list_other_datasets(host, dataset) if _is_imported_at_boot(host, pool) else []
     if others:
-        yield Problem(
+        yield CodedProblem(
+            "starts-outside-cluster",
             msg(
                 "this host imports pool {pool} at boot, and would mount {dataset} outside the cluster",
                 pool=pool,
@@ -121,7 +131,8 @@ def damage_problems(run: Run, dataset: str) -> Iterator[Problem]:
     errors = find_errors(run, dataset.partition("/")[0])
     if damage.is_damaged_standby(run, dataset, errors) and not damage.is_damage_accepted(run, dataset):
         store = store_name(dataset)
-        yield Problem(
+        yield CodedProblem(
+            "storage-unusable",
             msg("this host's copy of {dataset} may have data errors", dataset=dataset),
             msg(
                 "see 'sundog health'; if no better copy is left, run 'zfs set sundog:accept-damage=on {store}'",
@@ -147,7 +158,7 @@ def mountpoint_problems(host: Host, dataset: str) -> list[Problem]:
             try:
                 pool_mounting.refuse_occupied(host.run, dataset, system.mountpoint, places)
             except pool_mounting.MountpointNotEmpty as error:
-                problems.append(Problem(error.what, error.remedy))
+                problems.append(CodedProblem("mountpoint-in-use", error.what, error.remedy))
     return problems
 
 

@@ -10,6 +10,7 @@ from sundog.kinds import Condition, Permit, Problem, State
 from sundog.messages import msg
 from sundog.resource import service
 from sundog.resource.parts.mount_operations import refuse_symlink
+from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris import smf
 from sundog.solaris.host import Host
 from sundog.solaris.storage import shares
@@ -81,9 +82,17 @@ def server_problems(host: Host, server: str, package: str) -> list[Problem]:
     """Check that the server is installed and not in maintenance. It need not run, because the start enables it."""
     instance = smf.read_states(host.run, server).get(server)
     if instance is None:
-        return [Problem(msg("this host has no {server}", server=server), f"pkg install {package}")]
+        return [
+            CodedProblem("software-missing", msg("this host has no {server}", server=server), f"pkg install {package}")
+        ]
     return (
-        [Problem(msg("{server} is in maintenance on this host", server=server), f"svcs -x {server}")]
+        [
+            CodedProblem(
+                "host-service-failed",
+                msg("{server} is in maintenance on this host", server=server),
+                f"svcs -x {server}",
+            )
+        ]
         if instance.state == smf.MAINTENANCE
         else []
     )

@@ -10,6 +10,7 @@ from sundog.config.zone_config_field import ZoneDescription
 from sundog.kinds import Problem
 from sundog.messages import msg
 from sundog.resource.parts import zonepath_parent
+from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.zone.brands import BRANDS, get_brand
 from sundog.solaris.zone.zones import Zone
 from sundog.text import shorten
@@ -405,7 +406,8 @@ def mismatch_problem(zone: str, text: str, existing: Zone) -> Optional[Problem]:
         zone=zone,
     )
     if path and "%" not in path and os.path.normpath(path) != os.path.normpath(existing.path):
-        return Problem(
+        return CodedProblem(
+            "zone-unusable",
             msg(
                 "zone {zone} was created by hand on this host, with the zonepath {path}; "
                 "the group's is at {group_path}",
@@ -416,7 +418,8 @@ def mismatch_problem(zone: str, text: str, existing: Zone) -> Optional[Problem]:
             remedy,
         )
     if brand and existing.brand and brand != existing.brand:
-        return Problem(
+        return CodedProblem(
+            "zone-unusable",
             msg(
                 "zone {zone} was created by hand on this host, of brand {brand}; the group's is of brand {group_brand}",
                 zone=zone,

@@ -7,6 +7,7 @@ from sundog import platforms
 from sundog.kinds import Problem, accept
 from sundog.messages import msg
 from sundog.resource.parts import stop_blockers, zone_file, zonepath_parent
+from sundog.resource.parts.problems import CodedProblem
 from sundog.resource.parts.zone_attach import has_files
 from sundog.solaris import os_release
 from sundog.solaris.host import Host
@@ -85,7 +86,8 @@ def requirement_problems(host: Host, name: str, known: Mapping[str, str], text: 
     if wanted not in ("", ANY_RELEASE):
         local_release = os_release.read_release(host.run)
         if os_release.is_later(wanted, local_release):
-            yield Problem(
+            yield CodedProblem(
+                "installation-differs",
                 msg(
                     "zone {name} has the packages of {wanted}, and this host is older: {local_release}",
                     name=name,
@@ -101,7 +103,8 @@ def requirement_problems(host: Host, name: str, known: Mapping[str, str], text: 
     zonepath = zone_file.zonepath(name, text)
     for path in rest.split():
         if path == zonepath and not has_files(path):
-            yield Problem(
+            yield CodedProblem(
+                "zone-unusable",
                 msg(
                     "zone {name} is at {path}, on the local disks of its owner, and cannot move to this host",
                     name=name,
@@ -110,7 +113,8 @@ def requirement_problems(host: Host, name: str, known: Mapping[str, str], text: 
                 msg("move it to the group's pool, and correct its file: zoneadm -z {name} move PATH", name=name),
             )
         elif path in paths and not os.path.exists(path) or path in datasets and not zfs.has_dataset(host.run, path):
-            yield Problem(
+            yield CodedProblem(
+                "file-missing",
                 msg("zone {name} uses {path}, which does not exist on this host", name=name, path=path),
                 msg("create it here as well, or keep it on the group's pool"),
             )
@@ -151,7 +155,8 @@ def missing_link_problems(host: Host, name: str, wanted: Sequence[str]) -> Itera
     existing = {*dladm.list_datalinks(host.run), *ipadm.list_interfaces(host.run)} if wanted else set()
     for link_name in wanted:
         if link_name not in existing:
-            yield Problem(
+            yield CodedProblem(
+                "link-missing",
                 msg(
                     "zone {name} uses link {link_name}, which does not exist on this host",
                     name=name,
@@ -172,7 +177,8 @@ def used_link_problems(host: Host, name: str, borrowed: Sequence[str]) -> Iterat
     interfaces = ipadm.list_interfaces(host.run) if borrowed else {}
     for link_name in borrowed:
         if interfaces.get(link_name, "disabled") != "disabled":
-            yield Problem(
+            yield CodedProblem(
+                "network-unusable",
                 msg(
                     "zone {name} needs link {link_name} for itself, and this host has an IP interface on it",
                     name=name,

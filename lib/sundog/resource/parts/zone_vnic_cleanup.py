@@ -11,6 +11,7 @@ from sundog.errors import SundogError
 from sundog.kinds import Problem
 from sundog.messages import msg
 from sundog.resource.parts import zone_file
+from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.host import Host
 from sundog.solaris.net import dladm
 from sundog.solaris.zone import zones
@@ -43,7 +44,8 @@ def delete_vnics(host: Host, zone: str, texts: Sequence[str]) -> None:
 def leftover_problems(host: Host, zone: str, texts: Sequence[str]) -> Iterator[Problem]:
     """Yield a problem for each VNIC that is left of a zone that is not up here. Raises CommandFailed."""
     for name in find_vnics(host, zone, texts):
-        yield Problem(
+        yield CodedProblem(
+            "network-unusable",
             msg(
                 "VNIC {name} of zone {zone} is on this host although the zone does not run here, and can keep "
                 "this host from reaching the zone",

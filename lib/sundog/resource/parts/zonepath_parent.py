@@ -9,6 +9,7 @@ from typing import Optional, Sequence
 
 from sundog.kinds import Problem
 from sundog.messages import msg
+from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.host import Host
 from sundog.solaris.storage import mnttab
 from sundog.solaris.zone.brands import BRANDS
@@ -31,7 +32,8 @@ def parent_problem(zone: str, zonepath: str) -> Problem:
         remedy=REMEDY,
         above=above,
     )
-    return Problem(
+    return CodedProblem(
+        "zone-unusable",
         msg(
             "zone {zone} cannot be attached: {above}, the parent of its zonepath, is not the mount point of a "
             "dataset outside the boot environment",

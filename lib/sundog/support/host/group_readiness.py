@@ -9,14 +9,15 @@ from dataclasses import replace
 from sundog import platforms
 from sundog.config.fields import FileName
 from sundog.config.model import Cluster, Resource
+from sundog.core.group.readiness import describe_obstacles
 from sundog.kinds import CARRIED
-from sundog.messages import join, msg
+from sundog.messages import msg
 from sundog.solaris.host import Host
 
 
 def find_unstartable_groups(cluster: Cluster, name: str, host: Host) -> list[str]:
     """Return a message, with reasons, for each group that this host, `name`, could not run. Raises CommandFailed."""
-    from sundog.resource.parts.preflight import cache_commands, run_preflight
+    from sundog.resource.parts.preflight import GroupCheck, cache_commands, run_check
 
     states = platforms.current().make_service_manager(host.run).states()
     local_groups = {
@@ -30,17 +31,10 @@ def find_unstartable_groups(cluster: Cluster, name: str, host: Host) -> list[str
         for group in cluster.at_node(name).groups.values()
         if name in group.nodes and group.name not in local_groups
     ]
-    problems_by_group = {
-        group.name: [
-            msg("{resource}: {text}", resource=resource, text=text)
-            for resource, text in run_preflight(cached_host, group)
-        ]
-        for group in candidates
-    }
+    found = {group.name: run_check(cached_host, GroupCheck(group, ("preflight",))) for group in candidates}
     return [
-        msg("group {group} could not start here now: {problems}", group=group, problems=join("; ", problems))
-        for group, problems in problems_by_group.items()
-        if problems
+        msg("group {group} could not start here now: {problems}", group=group, problems=reason)
+        for group, reason in describe_obstacles(found).items()
     ]
 
 

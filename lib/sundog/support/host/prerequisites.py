@@ -62,22 +62,11 @@ def check_alerts_and_remote_clusters(cluster: Cluster) -> list[str]:
 def check_resources_and_monitors(cluster: Cluster, name: str) -> list[str]:
     """Return the missing prerequisites of the resources and monitors that may run on this node."""
     from sundog import monitor
-    from sundog.resource import RESOURCES, hook
+    from sundog.resource.parts.preflight import GroupCheck, run_check
+    from sundog.solaris.host import Host
 
-    problems: list[object] = []
-    for config in (config for group in cluster.groups.values() if name in group.nodes for config in group.resources):
-        find_missing = hook(config.type, "lacks")
-        problems += [
-            *RESOURCES.lacking(config.type),
-            *(find_missing(config.params, cluster.files) if find_missing is not None else ()),
-        ]
-    problems += [
-        text
-        for group in cluster.groups.values()
-        if name in group.nodes
-        for config in group.monitors
-        for text in monitor.lacks(config)
-    ]
+    checks = [GroupCheck(group, ("lacks", "monitors")) for group in cluster.groups.values() if name in group.nodes]
+    problems = [finding.advice for check in checks for finding in run_check(Host(), check, cluster.files)]
     problems += [text for config in cluster.monitors for text in monitor.lacks(config)]
     return list(dict.fromkeys(map(str, problems)))
 

@@ -1,7 +1,6 @@
 """The preview of a new group says that a pool imported by hand may stay, and does not advise an export."""
 
-from sundog.daemon.config_changes.node_checks import note_adoptions
-from sundog.resource.parts.config_change_checks import PrecheckProblem
+from sundog.resource.parts.config_change_checks import PrecheckProblem, note_legacy_adoptions
 
 
 def test_the_note_replaces_only_the_advice_to_stop_an_adoptable_resource():
@@ -12,6 +11,6 @@ def test_the_note_replaces_only_the_advice_to_stop_an_adoptable_resource():
     ]
     others = ["group web: data: this host has no hostid", "group web: logs: it is imported; zpool export logs"]
     advice = "group web: data: pool tank is imported here; zpool export tank; but if another host has it, halt"
-    note, *rest = note_adoptions(findings, [advice, *others])
+    note, *rest = note_legacy_adoptions(findings, [advice, *others])
     assert note.startswith("group web: data: pool tank") and note.endswith("the group adopts it")
     assert rest == others

@@ -124,10 +124,11 @@ def test_a_change_that_fails_leaves_every_group_running(play, monkeypatch):
     async def scene(cluster, ann):
         file = ann.file(cluster.text("/bin/other").replace("second", "third"))
         owner = cluster["n1"].smf
-        owner.dry_start = lambda *_: {"web": ["app: no such user"], "web2": ["app: no such program"]}
+        owner.problems = {"web": "app: no such user", "web2": "app: no such program"}
         told = await ann.run_json("apply", file, "--yes")
         assert told["error"] == "n1: group web: app: no such user" and cluster.entry("n3").epoch == 1
         assert told["diff"]["hosts"]["n1"]["warnings"] == ["group web2: app: no such program"]
+        owner.problems = {}
         cluster["n3"].run.bundle_store.put = full
         assert (await ann.run_json("apply", file, "--yes", "--no-check"))["error"] == "no space left"
         assert (cluster.owner(), cluster.owner("web2")) == ("n1", "n2")
@@ -228,7 +229,7 @@ def test_preflight_on_request_and_at_night(play, monkeypatch):
 
     async def scene(cluster, ann):
         assert "3 of 3 standbys are ready" in (await ann.run_command("preflight"))[1]
-        cluster["n2"].smf.dry_start = lambda *_: {"web": ["app: no such user"]}
+        cluster["n2"].smf.problems = {"web": "app: no such user"}
         del cluster["n3"].smf.now[Unit("web")]
         told = await ann.run_json("preflight", "web")
         assert not told["ok"] and [one["state"] for one in told["preflight"]] == ["active", "unfit", "unfit"]

@@ -2,7 +2,6 @@
 
 import asyncio
 from dataclasses import replace
-from functools import partial
 from pathlib import Path
 from typing import Mapping
 from unittest.mock import AsyncMock
@@ -10,10 +9,12 @@ from unittest.mock import AsyncMock
 import pytest
 
 from sundog.config.model import ZooKeeperHolder
+from sundog.core.group.readiness import ERROR, Finding
 from sundog.daemon.config_changes import node_checks
 from sundog.kinds import Activity
 from sundog.resource import zpool
 from sundog.resource.parts import config_change_checks
+from sundog.resource.parts.preflight import run_check
 from unit.daemon.config_changes.test_impact import OLD, cluster
 from unit.daemon.config_changes.test_previews import mock_daemon_on_n2
 from unit.scripted import host
@@ -23,15 +24,27 @@ NO_DATASET = (1, "", "cannot open 'tank/none': dataset does not exist\n")
 
 
 def check_results(
-    old: str, new: str, running: Mapping[str, dict[str, str]] = {"web": {}}, preflight: Mapping[str, list[str]] = {}
+    old: str,
+    new: str,
+    running: Mapping[str, dict[str, str]] = {"web": {}},
+    preflight: Mapping[str, list[str]] = {},
+    code: str = "storage-missing",
 ) -> dict[str, node_checks.NodeCheckResult]:
+    def check_readiness(config, node, checks):
+        found = {
+            name: [Finding(code, text.split(": ")[0], ERROR, text.split(": ")[1]) for text in texts]
+            for name, texts in preflight.items()
+        }
+        for check in (one for one in checks if "preflight" not in one.hooks):
+            found.setdefault(check.group.name, []).extend(run_check(host(zfs=NO_DATASET)[0], check, config.files))
+        return found
+
     async def asked() -> dict[str, node_checks.NodeCheckResult]:
         daemon = mock_daemon_on_n2(cluster(old))
         daemon.rollout.parse_config = AsyncMock(return_value=cluster(new))
         daemon.rollout.save_to_history = AsyncMock()
         daemon.execution.active.return_value = tuple(running)
-        daemon.execution.host.dry_start.return_value = preflight
-        daemon.execution.host.precheck = partial(config_change_checks.check_planned_resources, host(zfs=NO_DATASET)[0])
+        daemon.execution.host.check_readiness = check_readiness
         daemon.execution.states = running.__getitem__
         daemon.peers.up.return_value = ["n1"]
         daemon.peers.ask_all = AsyncMock(
@@ -124,7 +137,7 @@ NO_POOL = {"db": ["data: this host has no pool tank"]}
 def test_running_group_gets_no_replica_while_a_standby_lacks_the_pool(
     monkeypatch: pytest.MonkeyPatch, old: str, preflight: Mapping[str, list[str]], is_refused: bool
 ) -> None:
-    monkeypatch.setattr(config_change_checks, "check_planned_resources", lambda *_: [])
+    monkeypatch.setattr(config_change_checks.PlannedResource, "select_hooks", lambda _: ())
     errors = node_checks.format_errors(check_results(old, REPLICATED, preflight=preflight))
     assert ("n2: group db would stop" in errors) == is_refused
 
@@ -133,3 +146,18 @@ def test_new_replica_warns_of_a_standby_that_was_not_checked(monkeypatch: pytest
     monkeypatch.setattr(node_checks, "check_local_node", AsyncMock(return_value=None))
     found = check_results(OLD, REPLICATED)
     assert "group db would stop" in found["n2"]["warnings"][-1] and not node_checks.format_errors(found)
+
+
+@pytest.mark.parametrize("code", ["active-here", "hostid-missing"])
+def test_only_the_advice_to_stop_an_adoptable_resource_is_replaced(monkeypatch: pytest.MonkeyPatch, code: str) -> None:
+    new = OLD + "  new: {nodes: [n2], resources: {data: {type: zpool, pool: made}}}\n"
+    monkeypatch.setattr(zpool, "activity", lambda *_: Activity("imported", "zpool export made", adoptable=True))
+    (warning,) = check_results(OLD, new, preflight={"new": ["data: any wording"]}, code=code)["n2"]["warnings"]
+    assert warning.endswith("the group adopts it") == (code == "active-here")
+
+
+@pytest.mark.parametrize("fields", [{"lacks": NO_POOL}, {}], ids=["with lacks", "only warnings"])
+def test_sentences_of_an_earlier_release_become_findings(fields: dict) -> None:
+    reply = {"warnings": ["group db: data: this host has no pool tank"], **fields}
+    (finding,) = node_checks._read_findings(reply, cluster(OLD).groups["db"])
+    assert finding == Finding("unspecified", "data", ERROR, "this host has no pool tank")

@@ -10,11 +10,11 @@ from sundog.cli.parts.dry_run import format_preview
 from sundog.config.diff import diff
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.placement.forecast import stable_ledger
-from sundog.daemon.config_changes import group_request_preview, preflight
+from sundog.daemon.config_changes import group_request_preview
 from sundog.daemon.config_changes.impact import forecast_impacts
 from sundog.daemon.config_changes.plan import make_plan
+from sundog.daemon.health_reports.node_findings import find_unfenceable_nodes
 from sundog.errors import ConfigProblem
-from sundog.units import STOPPED, UnitStatus
 from unit.daemon.config_changes.test_impact import OLD, cluster
 
 TOGETHER = OLD.replace("[n2, n1], after", "[n1, n2], together")
@@ -28,7 +28,7 @@ def mock_daemon_on_n2(configured):
     daemon = Mock(loop=asyncio.get_running_loop(), forecast_lock=asyncio.Lock(), identity_problem="")
     daemon.name = "n2"
     daemon.host_health.unready_reason = ""
-    daemon.secrets = Mock(check_files=AsyncMock(), problems=list)
+    daemon.secrets = Mock(wrong_values={})
     daemon.journal.path = "journal"
     daemon.rollout.cluster = configured
     daemon.node.ledger = stable_ledger(configured)
@@ -102,19 +102,5 @@ def test_no_change_stops_a_suspended_group_that_runs_after_the_changed_one():
     ],
 )
 def test_standby_is_not_ready_if_no_fence_device_of_owner_is_reachable(node, errors, ready):
-    async def rows():
-        daemon = mock_daemon_on_n2(cluster(OLD))
-        db = daemon.rollout.cluster.groups["db"]
-        daemon.execution.host.dry_start.return_value = {}
-        daemon.strays.register.problems.return_value = []
-        daemon.reservations.start_problems.return_value = []
-        daemon.execution.manager.states.return_value = dict.fromkeys(
-            (db.unit, db.resources[0].unit("db")), UnitStatus(STOPPED)
-        )
-        daemon.fencer.test = AsyncMock(
-            return_value={node: [{"state": state, "error": error} for state, error in errors.items()]}
-        )
-        return await preflight.run_local_preflight(daemon, ["db"])
-
-    verdict = ("ready",) if ready else ("unfit", ["no fence device of n1 is reachable from this node: no answer"])
-    assert asyncio.run(rows()) == [preflight.make_row("db", "n2", *verdict)]
+    devices = {node: [{"state": state, "error": error} for state, error in errors.items()]}
+    assert ("n1" not in find_unfenceable_nodes(cluster(OLD), devices)) == ready

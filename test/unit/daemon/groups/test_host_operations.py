@@ -21,6 +21,7 @@ from sundog.errors import SundogError
 from sundog.platforms import processes
 from sundog.resource import exec as exec_type
 from sundog.resource import floating_ip, zone, zpool
+from sundog.resource.parts.preflight import GroupCheck
 from sundog.solaris.host import Host
 from sundog.system.run import CommandFailed, CommandNotRun, CommandResult
 from unit import scripted
@@ -167,9 +168,8 @@ def test_failed_pool_listing_is_no_proof_that_the_disks_are_fenced() -> None:
     fenced = replace(cluster, fence={"n1": (FenceLevel("scsi", Scsi(("/dev/rdsk/c0t1d0s2",), "shop")),)})
     assert "cannot determine the disks of pool tank" in host.find_unready_groups(fenced, "n1", ())["web"]
     address = Resource("ip", "floating-ip", (), floating_ip.Params(Cidr("10.0.0.9/24")))  # has no interface
-    assert host_operations._find_unfenced_disks(host._check_host, fenced, "n1", [Group("db", ("n1",), (address,))]) == {
-        "db": []
-    }
+    checks = [GroupCheck(Group("db", ("n1",), (address,)))]
+    assert not list(host_operations._find_unfenced_disks(host._check_host, fenced, "n1", checks))
 
 
 def test_missing_datalink_is_reported_without_reading_the_disks() -> None:

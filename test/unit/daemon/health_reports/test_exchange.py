@@ -10,6 +10,7 @@ from sundog.daemon.groups import progress
 from sundog.daemon.health_reports import aggregator, disk_space, exchange, local_report
 from sundog.daemon.history_store import HistoryStore
 from sundog.daemon.monitors import monitord_liveness
+from sundog.daemon.standby_readiness import FAILFAST_TIMEOUT_S
 from sundog.health import assessment, core_evidence
 from sundog.resource.parts import smf_instances
 from sundog.terminal.formatting import TerminalSize
@@ -129,7 +130,7 @@ def test_problem_on_one_node_is_reported_by_all(tmp_path, monkeypatch):
 
         with monkeypatch.context() as patch:
             patch.setattr(cluster["n3"].failfast, "ignores", lambda datagram: True)
-            cluster["n3"].run.daemon.failfast_settings.replied_at -= local_report.FAILFAST_TIMEOUT_S
+            cluster["n3"].run.daemon.failfast_settings.replied_at -= FAILFAST_TIMEOUT_S
             _, _, on_n3 = await wait_for_health(cluster, "degraded", [("failfast-down", "failfast", "n3")])
             assert "kill -9" in on_n3["problems"][0]["remedy"]
 
@@ -311,7 +312,7 @@ def test_a_standby_whose_failfast_hangs_is_not_ready(tmp_path, monkeypatch):
         await wait_until_healthy(cluster)
         for node in ("n2", "n3"):
             monkeypatch.setattr(cluster[node].failfast, "ignores", lambda datagram: True)
-            cluster[node].run.daemon.failfast_settings.replied_at -= local_report.FAILFAST_TIMEOUT_S
+            cluster[node].run.daemon.failfast_settings.replied_at -= FAILFAST_TIMEOUT_S
         for status in await wait_for_health(
             cluster,
             "degraded",

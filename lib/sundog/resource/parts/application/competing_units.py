@@ -8,6 +8,7 @@ from sundog.linux import systemctl
 from sundog.linux.host_unit import is_started_at_boot
 from sundog.messages import msg
 from sundog.resource.parts.application.server import Application
+from sundog.resource.parts.problems import CodedProblem
 from sundog.system.log import log
 
 _PROPERTIES = ("ActiveState", "UnitFileState", "WantedBy", "RequiredBy", "ExecStart", "Environment")
@@ -28,7 +29,8 @@ def stop_competing_units(server: Application, timeout_s: float) -> None:
 def check_competing_units(server: Application) -> list[Problem]:
     """The remedy is a mask, because the upgrade of a package may start a unit that is only disabled."""
     return [
-        Problem(
+        CodedProblem(
+            "starts-outside-cluster",
             msg(
                 "service {name} is enabled on this host, and runs {title} without its group",
                 name=name,

@@ -14,6 +14,7 @@ from sundog.resource.parts.application.processes import list_processes
 from sundog.resource.parts.application.server import Application, Installation
 from sundog.resource.parts.application.survey.host_paths import find_missing
 from sundog.resource.parts.exec_program_checks import ON_HOST, ON_SHARED_STORAGE
+from sundog.resource.parts.problems import CodedProblem
 
 
 class ServerRequirements(NamedTuple):
@@ -71,7 +72,7 @@ def check_standby(server: Application, known: Mapping[str, str]) -> list[Problem
     try:
         _check_user_and_programs(server, required)
     except ConfigProblem as error:
-        problems.append(Problem(error.what, error.remedy))
+        problems.append(CodedProblem("installation-differs", error.what, error.remedy))
     return problems + find_missing(server, known, is_essential=True)
 
 

@@ -16,6 +16,7 @@ from sundog.messages import msg
 from sundog.resource.parts import host_dependencies, unit_processes
 from sundog.resource.parts.application.server import Application
 from sundog.resource.parts.application.shell import ServerShell
+from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris import smf
 from sundog.solaris.host import Host
 from sundog.system.log import log
@@ -101,7 +102,8 @@ def check_competing_services(server: Application) -> list[Problem]:
 
         return check_competing_units(server)
     return [
-        Problem(
+        CodedProblem(
+            "starts-outside-cluster",
             msg(
                 "service {fmri} is enabled on this host, and runs {title} without its group",
                 fmri=fmri,

@@ -19,6 +19,7 @@ from sundog.resource.parts.ocf.agent import OcfAgent
 from sundog.resource.parts.ocf.exit_codes import OcfCode
 from sundog.resource.parts.ocf.meta_data import DEFAULT_TIMEOUT_S, AgentMissing, read_meta_data
 from sundog.resource.parts.ocf.parameter_checks import check_parameters
+from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.host import Host
 
 #: From this level on, validate-all also checks that the host is suitable.
@@ -60,7 +61,11 @@ def review_parameters(agent: OcfAgent) -> list[ReviewFinding]:
 def list_errors(agent: OcfAgent) -> list[Problem]:
     """Return the parameters that the agent's meta-data does not allow. Raises SundogError."""
     findings = check_parameters(agent.params, read_meta_data(agent))
-    return [Problem(finding.what, finding.remedy) for finding in findings if finding.severity == ERROR]
+    return [
+        CodedProblem("settings-invalid", finding.what, finding.remedy)
+        for finding in findings
+        if finding.severity == ERROR
+    ]
 
 
 def locate_files(host: Host, agent: OcfAgent) -> dict[str, str]:
@@ -82,7 +87,7 @@ def check_standby(agent: OcfAgent, known: Mapping[str, str]) -> list[Problem]:
     try:
         problems += list_errors(agent)
     except ConfigProblem as error:
-        problems.append(Problem(error.what, error.remedy))
+        problems.append(CodedProblem("software-missing", error.what, error.remedy))
     if problems or agent.params.validate != "all" or not _has_files_here(agent, known):
         return problems
     if "validate-all" not in read_meta_data(agent).actions:
@@ -91,7 +96,11 @@ def check_standby(agent: OcfAgent, known: Mapping[str, str]) -> list[Problem]:
     if result.is_success or result.code == OcfCode.ERR_UNIMPLEMENTED:
         return []
     return [
-        Problem(str(result), msg("correct that; if the resource can start here all the same, set validate: meta-data"))
+        CodedProblem(
+            "settings-invalid",
+            str(result),
+            msg("correct that; if the resource can start here all the same, set validate: meta-data"),
+        )
     ]
 
 
@@ -102,7 +111,7 @@ def _check_secrets(agent: OcfAgent) -> Iterator[Problem]:
         try:
             read_password(secret.value)
         except ConfigProblem as error:
-            yield Problem(error.what, error.remedy)
+            yield CodedProblem("key-unusable", error.what, error.remedy)
 
 
 def _list_paths(agent: OcfAgent) -> list[str]:

@@ -15,6 +15,7 @@ from sundog.resource.parts.application.facts import PathRole, ServerPath
 from sundog.resource.parts.application.server import Application
 from sundog.resource.parts.application.survey.files import PathTrace
 from sundog.resource.parts.application.survey.storage import StorageMap, StoragePlace
+from sundog.resource.parts.problems import CodedProblem
 
 #: The record is part of the ledger. The least important paths are left out of a longer one.
 MAX_RECORD_LENGTH = 1000
@@ -102,7 +103,8 @@ def find_missing(server: Application, known: Mapping[str, str], is_essential: bo
 def _describe_missing(server: Application, missing: HostPath) -> Problem:
     what = msg("{title} uses {path}, which this host lacks", title=server.title, path=missing.path)
     if missing.role == PathRole.DATA:
-        return Problem(
+        return CodedProblem(
+            "file-missing",
             what,
             msg(
                 "move that data to the group's storage, or if it has moved or is lost, run '{command}'",
@@ -110,7 +112,9 @@ def _describe_missing(server: Application, missing: HostPath) -> Problem:
             ),
         )
     if missing.role == PathRole.START:
-        return Problem(
-            what, msg("create it here as well, or if it is no longer used, run '{command}'", command=accept())
+        return CodedProblem(
+            "file-missing",
+            what,
+            msg("create it here as well, or if it is no longer used, run '{command}'", command=accept()),
         )
-    return Problem(what, msg("create it here as well, or keep it on the group's pool"))
+    return CodedProblem("file-missing", what, msg("create it here as well, or keep it on the group's pool"))
