@@ -12,7 +12,7 @@ import time
 
 from sunlab import getopt, platform
 from sunlab.fs import mount_table
-from sunlab.storage import datasets, devices, multihost, shares, smbserver, unmount_wait, zpool_output
+from sunlab.storage import datasets, devices, multihost, renamed_disks, shares, smbserver, unmount_wait, zpool_output
 
 ZFS_FUSE_ZPOOL = "/usr/lib/sunlab/zfs-fuse/zpool"
 #: With this environment, an import mounts nothing (storage/zfs_fuse_shim.c).
@@ -258,6 +258,8 @@ def export_or_destroy(argv: list[str]) -> int:
             return 1
     multihost_disks = {pool: disks_of(pool) for pool in pools if os.path.exists(f"{multihost.RUN}/{pool}")}
     result = run(*argv)
+    for pool in () if result.status else pools:
+        renamed_disks.forget(pool)
     for pool, disks in multihost_disks.items():
         if not result.status:
             multihost.stop(pool)
@@ -426,6 +428,7 @@ def run_status(argv: list[str]) -> int:
         from sunlab.storage import missing_logs
 
         result.out = missing_logs.mark_stand_ins(result.out)
+    result.out = renamed_disks.rename_in_status(result.out)
     return result.print_output()
 
 
@@ -456,7 +459,11 @@ def run_set(argv: list[str]) -> int:
 
 def run_with_devices(argv: list[str]) -> ZpoolResult:
     """Run a subcommand that takes devices, and convert the device names in its arguments and its output."""
-    result = run(argv[0], *devices.expand_device_names(argv[1:]))
+    paths = devices.expand_device_names(argv[1:])
+    translated = renamed_disks.translate_arguments(argv[0], paths, lambda pool: run("status", pool).out)
+    result = run(argv[0], *translated)
+    for path, known in zip(paths, translated):
+        result.err = result.err.replace(known, path)
     if not result.status and argv[0] in ("create", "add", "attach", "replace"):
         devices.relabel(argv[1:])
     if not result.status and ("log" in argv or argv[0] in ("attach", "detach", "replace", "remove")):

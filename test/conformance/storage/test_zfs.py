@@ -167,6 +167,32 @@ def test_failed_export_leaves_the_pool_unshared(host: Target, pool: str) -> None
     assert "already shared" in host.fails(f"zfs share {pool}")
 
 
+@illumos
+@row("ZPOOL-SHARES-02", "zfs_main.c, zfs_do_create")
+def test_new_file_system_inherits_its_share(host: Target, pool: str) -> None:
+    features.require(host, features.NFS_SERVER)
+    host.do(f"zfs set sharenfs=on {pool}")
+    assert host.do(f"zfs create {pool}/child 2>&1") == ""
+    host.do(f"grep '^/{pool}/child' /etc/dfs/sharetab")
+    assert "already exists" in host.fails(f"zfs create {pool}/child")
+
+
+@illumos
+@row("ZPOOL-DEVICE-02", "libzfs_pool.c, zpool_vdev_name and zpool_find_vdev; the disk needs a device ID")
+def test_status_renames_a_disk_whose_path_is_gone(host: Target, pool: str, disk: str) -> None:
+    short = disk.rpartition("/")[2]
+    links = "/var/tmp/conflinks"
+    host.do(f"rm -rf {links}; mkdir {links}; ln -s {disk} {links}")
+    for _ in range(2):
+        host.do(f"zpool export {pool} && zpool import -o cachefile=none -d {links} {pool}")
+        assert links in host.do(f"zpool status {pool}")
+        assert "no such device in pool" in host.fails(f"zpool offline {pool} {short}")
+        host.do(f"mv {links} {links}.aside; zpool status {pool}; mv {links}.aside {links}")
+        assert links not in host.do(f"zpool status {pool}")
+        assert host.fails(f"zpool offline {pool} {short}") == f"cannot offline {short}: no valid replicas\n"
+    host.do(f"rm -r {links}")
+
+
 @both
 @row("ZPOOL-SPARE-01", "zpool(8), hot spares; libzfs_pool.c, zpool_export_common")
 def test_pool_with_an_active_shared_spare_is_not_exported(host: Target) -> None:
