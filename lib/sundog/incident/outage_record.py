@@ -85,7 +85,7 @@ def find_outages(history: Sequence[Entry], now: float) -> list[Outage]:
         for name in names:
             if name not in groups:
                 groups[name] = _GroupState(name, losses, groups)
-            groups[name].advance(step)
+            groups[name].advance(step, stopwatch.doubts_s.get(entry_fields.clock_id(entry), 0.0))
     now_at = stopwatch.now(now, history.now if isinstance(history, History) else None)
     found = [outage for group in groups.values() for outage in group.outages(now_at, len(history))]
     for loss in find_quorum_losses(steps)[-1:]:
@@ -160,6 +160,7 @@ class _GroupState:
         self._closed: list[Outage] = []
         self._open: Optional[_OpenOutage] = None
         self._ended: Optional[_OpenOutage] = None  # the outage that ended at `_served_at`, with the group online
+        self._unbounded: Optional[Outage] = None  # its figures, before its unverified end made them a lower bound
         self._node = ""
         self._served_at = _NEVER
         self._clock = ""  # of its latest record
@@ -184,7 +185,9 @@ class _GroupState:
         outage = _OpenOutage(_Step(*report), beginning._replace(at=max(beginning.at, self._served_at)), owner)
         return [self._describe(outage, now_at, end)._replace(is_planned=False, is_presumed=True)]
 
-    def advance(self, step: _Step) -> None:
+    def advance(self, step: _Step, doubt_s: float) -> None:
+        """Follow a record. Its distance from those on an earlier clock may be wrong by `doubt_s`."""
+        known_s = None if self._open is None else self._open.seen_at - self._open.beginning.at
         entry = step.entry
         code = entry["code"]
         if code in (SERVICE_DOWN, SERVICE_STOPS):
@@ -212,9 +215,18 @@ class _GroupState:
             if code == SERVICE_DOWN or cause.code in _FAILURES:
                 self._open.failure = cause
         if entry.get("group") and not entry.get("own"):
+            if doubt_s and self._clock != entry_fields.clock_id(entry) and (known_s is not None or entry.get("unseen")):
+                self._deduct_doubt(step, doubt_s, known_s or 0.0)
             self._clock = entry_fields.clock_id(entry)
             self._code = code
             self._changed = step.position
+
+    def _deduct_doubt(self, step: _Step, doubt_s: float, known_s: float) -> None:
+        """Make a lower bound of an outage that began on an earlier clock, where it had lasted for `known_s`."""
+        outage = self._open
+        if outage is not None:
+            least_s = max(known_s, self._losses.find_least_absence_s(outage.node, step.entry))
+            outage.beginning = Beginning(min(outage.beginning.at + doubt_s, step.at - least_s), True)
 
     # ---- what the owner has seen
 
@@ -258,6 +270,7 @@ class _GroupState:
             # No check has confirmed its end, and the ledger may have registered the start late.
             last = self._closed[-1]
             known_s = min(last.downtime_s, round(max(started_at - self._ended.beginning.at, 0.0), 3))
+            self._unbounded = self._unbounded or last
             self._closed[-1] = last._replace(downtime_s=known_s, is_lower_bound=True)
 
     def _on_unhealthy(self, step: _Step) -> None:
@@ -381,6 +394,8 @@ class _GroupState:
         if outage is None:
             if self._served_at == _NEVER and not self._code and _is_recovery(step.entry):
                 beginning = beginning._replace(is_unseen=True)  # its failure has left the history
+            if self._unbounded is not None and beginning.at < self._served_at + _AT_ONCE_S and not beginning.is_unseen:
+                self._closed[-1] = self._unbounded  # this outage counts all the time that was in doubt
             self._node = self._serving_node(step)
             outage = self._open = _OpenOutage(step, beginning, self._node)
         elif outage.is_only_ordered or beginning.at < outage.beginning.at:
@@ -397,7 +412,7 @@ class _GroupState:
         outage = self._open
         if outage is None and node and node == self._node and self._has_owner_reported:
             return  # the ledger repeats what the owner has said
-        self._open = self._ended = None
+        self._open = self._ended = self._unbounded = None
         self._node = node
         self._served_at = at = step.at - ago_s
         if outage is None or (not outage.source and at - outage.beginning.at < REPORTED_AFTER_S):

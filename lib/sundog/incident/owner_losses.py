@@ -94,12 +94,16 @@ class OwnerLosses:
         if heard is not None:
             return heard
         if "heard_s" in entry:
-            noticed = Beginning(at - max(entry["heard_s"], self._rebooted_s.get(node, 0.0)), True)
+            noticed = Beginning(at - self.find_least_absence_s(node, entry), True)
         else:
             heard_at = min(self._down.get(node, at), at - entry_fields.silent_s(entry))
             noticed = Beginning(heard_at, has_rebooted or self._is_cold_start(at, entry, clock))
         gaps = [Beginning(one.heard_at, one.clock != clock) for one in self._reports if not one.node]
         return min([noticed, *gaps])
+
+    def find_least_absence_s(self, node: str, entry: Entry) -> float:
+        """Return for how long the nodes that run at this entry have been without the lost boot of an owner."""
+        return max(float(entry.get("heard_s", 0.0)), self._rebooted_s.get(node, 0.0))
 
     def _is_cold_start(self, at: float, entry: Entry, previous_clock: str) -> bool:
         clock = entry_fields.clock_id(entry)

@@ -40,12 +40,18 @@ class Stopwatch:
 
     A leader that has just booted begins a new clock, and its time of day may be wrong. If another node has recorded the
     same version of the ledger on the old clock, those two entries are a better bridge.
+
+    A clock begins at the time of day, so an entry shows how far the wall clock has been set since. A reboot may or may
+    not undo that, which leaves the length of a bridge in doubt.
     """
 
     def __init__(self) -> None:
         self._offsets: dict[str, float] = {}  # clock ID -> the offset from its readings to the common scale
         self._last_at: Optional[float] = None
         self._last_wall = 0.0
+        self._last_set_s = 0.0
+        #: By clock ID: how far the bridge to that clock may be wrong, if that matters.
+        self.doubts_s: dict[str, float] = {}
         self._shared_clocks: set[str] = set()
         self._last_change: Optional[Entry] = None
 
@@ -54,7 +60,12 @@ class Stopwatch:
         at = self._by_wall_clock(wall)
         if "clock" in entry:
             clock, shown = entry["clock"]
-            self._offsets.setdefault(clock, at - shown)
+            set_s = abs(wall - shown)
+            if clock not in self._offsets:
+                self._offsets[clock] = at - shown
+                doubt_s = max(self._last_set_s + set_s, self._last_wall - wall)
+                if doubt_s > _LEDGER_DELAY_S and self._last_at is not None:
+                    self.doubts_s[clock] = doubt_s
             if "ledger" in entry and not (entry.get("own") or entry.get("late") or entry.get("skipped")):
                 self._align_clocks(entry)
             at = shown + self._offsets[clock]
@@ -62,6 +73,7 @@ class Stopwatch:
                 self._shared_clocks.add(clock)
             elif self._shared_clocks and clock not in self._shared_clocks:
                 return float(at)
+            self._last_set_s = set_s
         self._last_at = at
         self._last_wall = wall
         return at
@@ -75,6 +87,7 @@ class Stopwatch:
             readings = dict([change["clock"], other["clock"]])
             old, new = (clock for clock in self._offsets if clock in readings)
             offset = self._offsets[old] + readings[old] - readings[new]
+            self.doubts_s.pop(new, None)
             if abs(offset - self._offsets[new]) > _LEDGER_DELAY_S:
                 self._offsets[new] = offset
 

@@ -7,6 +7,9 @@ from virtual.judge.sequence import JudgedSequence
 pytestmark = [pytest.mark.slow, pytest.mark.full]
 
 SEEDS = {
+    "takeover of a group whose check had failed": 731554187,
+    "reboot of all nodes undoes a step of the clock": 731554425,
+    "failure that dates back to an unverified start": 731554437,
     "offline order during a stop for a shutdown": 412900011,
     "start that ends while a new coordinator has no lease": 412900019,
 }

@@ -188,6 +188,8 @@ class GroupComparison:
         """Return the length of the outage's first part, of which no node can have kept any evidence."""
         client = self._client
         began_at = outage.shared_from
+        if self._has_lost_all_clocks(outage):
+            return max(one.find_last_end(outage.ended_at) for one in client.absent.values()) - outage.began_at
         seen_at = client.unchecked[outage.node].extend_forward(began_at, 2 * CHECK_INTERVAL_S)
         if client.unchecked[outage.node].seconds_within(began_at - CHECK_INTERVAL_S, began_at):
             seen_at = max(seen_at, began_at + _PRECISION_S)  # the first check may not have run yet
@@ -198,6 +200,11 @@ class GroupComparison:
                     return 0.0  # this node heard the owner's last heartbeat
             seen_at = max(min(one.find_last_end(outage.ended_at) for one in client.absent.values()), seen_at)
         return min(seen_at, outage.ended_at) - began_at
+
+    def _has_lost_all_clocks(self, outage):
+        """Return whether no node ran throughout the outage, and no time of day can measure the gap."""
+        absences = (one.seconds_within(outage.began_at, outage.ended_at) for one in self._client.absent.values())
+        return self._faults.has_set_clock and all(absences)
 
     def _find_unproven_service_s(self, outage):
         """Return how long the group served just before and after the outage, while no evidence of it could be kept."""
