@@ -19,7 +19,7 @@ from sundog.core.ledger import maintenance as ledger_maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, STOPPING, GroupEntry, Ledger
 from sundog.core.ledger.replicas import ON_CONSENT, ON_IN_STEP
 from sundog.core.messages.effects import JournalMessage as Line
-from sundog.daemon.recent_outages import SETTLE_S, RecentOutages
+from sundog.daemon.recent_outages import NO_QUERIES, SETTLE_S, OwnerQueries, RecentOutages
 from sundog.incident import entry_fields
 from sundog.incident.cluster_clock import ClusterClock
 from sundog.incident.history_files import FILE
@@ -324,15 +324,18 @@ class HistoryRecorder:
             self._resumed[name] = before.maintenance[name], self.clock.reading().seconds
         self._release_withheld(after)
         if after.format < formats.FOURTH:
-            self._log_outages(leads)
-
-    def _log_outages(self, leads: bool) -> None:
-        self.outages.log_ended(leads, SETTLE_S if self._ledger().format >= formats.FOURTH else 0.0)
+            self.outages.log_ended(leads, 0.0)
 
     # ---- the leader
 
     def check_leader(
-        self, now: float, leader: str, version: int, waits: Callable[[], str], speaks: Callable[[], bool] = lambda: True
+        self,
+        now: float,
+        leader: str,
+        version: int,
+        waits: Callable[[], str],
+        speaks: Callable[[], bool] = lambda: True,
+        owners: OwnerQueries = NO_QUERIES,
     ) -> None:
         """Report the loss or the return of a leader. Called periodically.
 
@@ -347,7 +350,8 @@ class HistoryRecorder:
             self._report_leader(leader)
         elif now >= self._leader_seen_at + NO_LEADER_DELAY_S:
             self._report_no_leader(now - self._leader_seen_at, waits, speaks)
-        self._log_outages(leader == self._node)
+        settle_s = SETTLE_S if self._ledger().format >= formats.FOURTH else 0.0
+        self.outages.log_ended(leader == self._node, settle_s, owners)
         if not leader and now >= self._leader_seen_at + _ISOLATION_S:
             self._was_isolated = True
         self._leader_seen_at = now if leader or self._leader_seen_at == float("inf") else self._leader_seen_at

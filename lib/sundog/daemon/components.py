@@ -208,6 +208,7 @@ class Daemon(LocalNode):
             self.defects,
             lambda: explain_no_leader(self) or explain_election(self),
             lambda: self.deadline.at,
+            lambda group, node: self.board.is_verifying(group, node),
         )
         history_feed.check_quorum = QuorumLossReporter(self, self.history_recorder, history_feed.contacts).check_quorum
         self.history_recorder.last_round_at = lambda group: self.replication.bridge.last_round_at(group)

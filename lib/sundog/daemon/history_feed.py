@@ -7,6 +7,7 @@ from sundog.core.ledger.ledger import OFFLINE, GroupEntry, Ledger
 from sundog.daemon.cluster_history import HistoryRecorder
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.health_reports.exception_guard import HISTORY, InternalErrors
+from sundog.daemon.recent_outages import NO_QUERIES, OwnerQueries
 from sundog.daemon.timestamps.boot_contacts import BootContacts
 from sundog.daemon.timestamps.group_state_times import GroupTimestamps
 from sundog.daemon.timestamps.node_state_times import NodeTimestamps
@@ -30,9 +31,10 @@ class HistoryFeed:
         defects: InternalErrors,
         explain_no_leader: Callable[[], str],
         reset_at: Callable[[], Optional[float]],
+        is_verifying: Callable[[str, str], bool] = NO_QUERIES.is_verifying,
     ) -> None:
         self.contacts = BootContacts()
-        recorder.outages.has_heard = lambda node: node == daemon.name or self.contacts.has_heard(node)
+        self._owners = OwnerQueries(lambda node: node == daemon.name or self.contacts.has_heard(node), is_verifying)
         #: Called periodically with the time, and with whether this host is about to be reset.
         self.check_quorum: Callable[[float, bool], None] = lambda now, is_resetting: None
         self._first_wait_s: Optional[float] = 0.0  # for this coordinator's first leader; None once that is over
@@ -166,4 +168,5 @@ class HistoryFeed:
                 daemon.node.ledger.version,
                 self._explain_no_leader,
                 lambda: all(daemon.name <= other for other in self._node_timestamps.recently_seen(now)),
+                self._owners,
             )

@@ -5,7 +5,7 @@ only the end of one group's history.
 """
 
 from collections import deque
-from typing import Any, Callable, Optional
+from typing import Any, Callable, NamedTuple, Optional
 
 from sundog.incident import entry_fields, history_merge
 from sundog.incident.cluster_clock import ClusterClock
@@ -49,14 +49,22 @@ def select_recent(stored: list[Entry]) -> list[Entry]:
     return [record for position, record in enumerate(history) if position not in dropped]
 
 
+class OwnerQueries(NamedTuple):
+    """Questions about the node on which an outage has ended. They show whether more of its records are to come."""
+
+    #: Returns whether a node is this one, or has been heard since this coordinator started.
+    has_heard: Callable[[str], bool] = lambda node: True
+    #: Returns whether a group awaits the results of its checks on a node.
+    is_verifying: Callable[[str, str], bool] = lambda group, node: False
+
+
+NO_QUERIES = OwnerQueries()
+
+
 class RecentOutages:
     def __init__(self, clock: ClusterClock, log: Callable[..., None]) -> None:
         self._clock = clock
         self._log = log
-        #: Returns whether a node is this one, or has been heard since this coordinator started.
-        self.has_heard: Callable[[str], bool] = lambda node: True
-        #: Returns whether a group awaits its first checks on a node.
-        self.is_verifying: Callable[[str, str], bool] = lambda group, node: False
         self._verifying_at: dict[str, float] = {}
         self._started_at = clock.monotonic()
         self._of_nodes: list[Entry] = []
@@ -103,7 +111,7 @@ class RecentOutages:
         outages = {group: outage for group in self._of_groups if (outage := self.find_open(group))}
         return {group: one.failed_checks for group, one in outages.items() if one.failed_checks and not one.is_planned}
 
-    def log_ended(self, leads: bool, settle_s: float) -> None:
+    def log_ended(self, leads: bool, settle_s: float, owners: OwnerQueries = NO_QUERIES) -> None:
         """Log the outages that have ended, and again if late evidence changes their downtime.
 
         Any node may be the next leader, so each follows an outage until the history says that it has been logged.
@@ -129,10 +137,11 @@ class RecentOutages:
                     due_at = max(now - age_s, self._leads_since) + settle_s
                     self._due[group] = min(self._due.get(group, now + settle_s), due_at)
                     continue
-                if not self.has_heard(outage.target):  # that node may have logged it, and died since
+                if not owners.has_heard(outage.target):  # that node may have logged it, and died since
                     self._due.setdefault(group, now + SETTLE_S)
                     continue
-                if settle_s and age_s < _FIRST_CHECKS_S and outage is outages[-1] and self._awaits_checks(outage, now):
+                may_change = settle_s and age_s < _FIRST_CHECKS_S and outage is outages[-1]
+                if may_change and self._awaits_checks(outage, now, owners):
                     self._due[group] = now + SETTLE_S / 2
                     continue
                 self._remember_logged(group, outage.to_plain())
@@ -140,9 +149,9 @@ class RecentOutages:
                     self._log_outage(outage)
             self._trim(group, history, min((one.first for one in needed), default=len(history)))
 
-    def _awaits_checks(self, outage: Outage, now: float) -> bool:
+    def _awaits_checks(self, outage: Outage, now: float, owners: OwnerQueries) -> bool:
         """Return whether the first checks after the outage, or the owner's records about them, are still to come."""
-        if self.is_verifying(outage.group, outage.target):
+        if owners.is_verifying(outage.group, outage.target):
             self._verifying_at[outage.group] = now
         return now < self._verifying_at.get(outage.group, float("-inf")) + SETTLE_S
 

@@ -33,12 +33,9 @@ def has_quorum(node: Node, now: float) -> bool:
     return node.lease_until is not None and now < node.lease_until
 
 
-def heard_nodes(node: Node, now: float, after: float = NEVER) -> list[str]:
-    """Return the node itself and the others that it exchanges frames with, in the order of the configuration.
-
-    Only frames that arrived later than `after` count.
-    """
-    since = max(now - node.links.patience_s, after)
+def heard_nodes(node: Node, now: float) -> list[str]:
+    """Return the node itself and the others that it exchanges frames with, in the order of the configuration."""
+    since = now - node.links.patience_s
     return [
         name
         for name in node.cluster.nodes

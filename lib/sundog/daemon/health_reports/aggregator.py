@@ -13,7 +13,7 @@ from sundog.config.fence_offers import offer_devices
 from sundog.config.hypervisors import VirtualMachine
 from sundog.config.model import Cluster
 from sundog.control.replies.status import ClusterHealth, HealthProblem, NodeReportAge
-from sundog.core.cause.codes import CHECK_PENDING, Cause
+from sundog.core.cause.codes import CHECK_INCONCLUSIVE, CHECK_PENDING, Cause
 from sundog.core.ledger.incarnation import first_start_of_boot
 from sundog.core.ledger.ledger import ONLINE, Ledger
 from sundog.core.placement.constraints import NodeConditions
@@ -89,11 +89,8 @@ class HealthAggregator:
         self._newest: dict[str, tuple[int, float]] = {}  # node -> incarnation and clock of its last message
         self._unheard: set[str] = set()
         self._unheard_until = 0.0
-        self._had_quorum_at = 0.0
-        self._quorum_lost_at = 0.0
         self._onsets = Onsets()
         self.services = ServiceTimes(daemon.history_recorder.outages.find_last_evidence)
-        daemon.history_recorder.outages.is_verifying = self._is_verifying
         self._standbys = StandbySearch(self._clock)
         self._latest: Optional[Assessment] = None
 
@@ -110,9 +107,10 @@ class HealthAggregator:
         now = self._clock()
         return {name: item.report for name, item in self._reports.items() if self._is_current(name, item, now)}
 
-    def _is_verifying(self, group: str, node: str) -> bool:
+    def is_verifying(self, group: str, node: str) -> bool:
+        """Return whether the node's checks of the group run, and have neither passed nor failed."""
         verdicts = self.current_reports().get(node, NodeReport()).verdicts or {}
-        return group in verdicts and verdicts[group].cause.code == CHECK_PENDING
+        return group in verdicts and verdicts[group].cause.code in (CHECK_PENDING, CHECK_INCONCLUSIVE)
 
     def node_uuids(self) -> dict[str, str]:
         """Return the UUID in the last report of each node, even if that report has expired."""
@@ -182,22 +180,15 @@ class HealthAggregator:
         return failures
 
     def _follow_unheard_nodes(self, now: float, has_quorum: bool) -> set[str]:
-        """Return the nodes that have been silent since before the quorum returned. Their reports prove nothing.
+        """Return the nodes that have not reported since the quorum returned. Their old reports prove nothing.
 
         The ledger keeps them as members until the new leader has waited for their leases.
         """
-        cluster = self._daemon.cluster
-        if has_quorum:
-            self._had_quorum_at = now
-        else:
-            self._quorum_lost_at = self._had_quorum_at
+        if not has_quorum:
             self._unheard = set(self._reports) - {self._name}
-            self._unheard_until = now + 2 * cluster.timing.timeout_s
-        if now > self._unheard_until:
+            self._unheard_until = now + 2 * self._daemon.cluster.timing.timeout_s
+        elif now > self._unheard_until:
             self._unheard = set()
-        if self._unheard:
-            heard = core_evidence.heard_nodes(self._daemon.node, now, self._quorum_lost_at)
-            self._unheard.difference_update(name for name in heard if not self._daemon.node.has_rebooted(name))
         return self._unheard if has_quorum else set()
 
     def _find_rebooted_members(self) -> set[str]:
@@ -330,6 +321,7 @@ class HealthAggregator:
             self._receive_collected(message["collected"], now)
         self._newest[sender] = stamp
         self._reports[sender] = own
+        self._unheard.discard(sender)
         self.older.discard(sender)
 
     def _receive_collected(self, collected: Mapping[str, Any], now: float) -> None:
@@ -342,5 +334,7 @@ class HealthAggregator:
         older = set(map(str, collected["older"]))
         onsets = evidence_codec.read_onsets(collected["onsets"], now)
         self._reports.update(reports)
+        if view.is_of_leader:
+            self._unheard.difference_update(reports)
         self._view, self.older = view, older - {self._name}
         self._onsets.adopt(onsets)
