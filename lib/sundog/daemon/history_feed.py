@@ -15,6 +15,8 @@ from sundog.journal.writer import Entry
 
 #: An owner without a leader records that it still runs when this fraction of the timeout is left until its reset.
 _LAST_FRACTION = 0.25
+#: It does so again within this time before the reset, however long the timeout is.
+_LAST_S = 2.0
 #: A follower that has not heard a lost owner for more than this many leases may only have been cut off from it.
 _WITNESS_WAITS = 3
 
@@ -40,7 +42,8 @@ class HistoryFeed:
         self._first_wait_s: Optional[float] = 0.0  # for this coordinator's first leader; None once that is over
         self._disputed: dict[str, tuple[float, str]] = {}  # node that was still heard -> when which leader lost it
         self._reset_at = reset_at
-        self._led_at = float("inf")  # when this node last had a leader, until it has reported the loss
+        self._led_at = float("inf")  # when this node last had a leader
+        self._reported_at = float("-inf")  # when it last recorded the owners
         self._daemon = daemon
         self._recorder = recorder
         self._node_timestamps = node_timestamps
@@ -142,11 +145,14 @@ class HistoryFeed:
             return
         if self._first_wait_s is not None:
             self._first_wait_s = now - self._node_timestamps.began_at
-        is_ending = self._is_resetting(now)
-        if now < self._led_at + (0 if is_ending else wait_s):
+        occasions = [self._led_at + wait_s]
+        if (reset_at := self._reset_at()) is not None:
+            left_s = _LAST_FRACTION * daemon.cluster.timing.timeout_s
+            occasions += [reset_at - left_s, reset_at - min(left_s, _LAST_S)]
+        if not any(self._reported_at <= max(at, self._led_at) < now for at in occasions):
             return
-        self._led_at = float("inf")
-        heard = {daemon.name: 0.0} if is_ending else {}
+        self._reported_at = now
+        heard = {daemon.name: 0.0} if self._is_resetting(now) else {}
         for entry in ledger.groups.values():
             owner = entry.owner or ""
             if entry.state != OFFLINE and owner != daemon.name and not ledger.is_detached(owner, entry.boot_id):
