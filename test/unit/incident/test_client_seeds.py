@@ -12,6 +12,8 @@ SEEDS = {
     "failure that dates back to an unverified start": 731554437,
     "offline order during a stop for a shutdown": 412900011,
     "start that ends while a new coordinator has no lease": 412900019,
+    "the last node resets itself": 412900110,
+    "failure is confirmed while a stop method runs": 412900152,
 }
 
 

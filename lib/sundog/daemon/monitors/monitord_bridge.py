@@ -533,16 +533,12 @@ class HealthTracker:
         return online, online and id(online.group), self._results.revision, self.liveness.is_hung
 
     def failed_checks(self, group: str) -> Iterator[Cause]:
-        """Yield the checks that make a resource of the group unhealthy now."""
+        """Yield the checks that make a resource of the group unhealthy now, even if its recovery is deferred."""
         online = self._online.get(group)
         if online is None:
             return
-        # `apply` rolls back at a bad result even while that is deferred, and the rollback discards the result.
-        is_on_probation = bool(self._ledger().groups.get(group, GroupEntry()).probation)
         for resource in online.group.resources:
-            failure = self._failures.get((group, resource.name))
-            if is_on_probation or (failure is not None and failure.run == online.run):
-                yield from self._failed_checks_of(online, resource.name)
+            yield from self._failed_checks_of(online, resource.name)
 
     def _failed_checks_of(self, online: OnlineRun, resource: str) -> Iterator[Cause]:
         """Include the monitors that have failed with the resource's own check, which monitord reports as unknown."""
@@ -587,9 +583,9 @@ class HealthTracker:
     def date_failure(self, group: str, failure: Cause) -> tuple[float, bool]:
         """Return how many seconds ago a check's failure began, and whether it may have begun unseen before that."""
         check = failure.monitor or failure.resource
-        failing_s = self.failing_for_s(group, failure.resource)
-        if failure.code == CLIENTS_BLOCKED:
-            failing_s = self._results.failing_for_s(self._online[group], check)
+        failing_s = self._results.failing_for_s(self._online[group], check)
+        if failure.code != CLIENTS_BLOCKED:
+            failing_s = self.failing_for_s(group, failure.resource) or failing_s
         is_unseen = self._has_begun_with_monitord(failing_s)
         run = self.bad_results.find(group, check)
         if not is_unseen or run is None or failure.code == CLIENTS_BLOCKED:
