@@ -67,7 +67,7 @@ daemon:        alert alertd config control core drill failfast fence health inci
 pacemaker:     alert alertd config control core daemon health incident journal monitord system
 backup:        config control core daemon journal linux net peer_requests quorum resource secret solaris system
 cli:           alertd backup codes config control core health incident joining language monitor monitord net quorum
-               linux pacemaker
+               linux pacemaker peer_requests
                clusterpro console rehearsal resource scripts secret solaris support system terminal trial
 """
 LAYERS = {layer: [] for layer in f"{SHARED} {INDEPENDENT}".split()} | {

@@ -38,8 +38,6 @@ class Faults:
     def __init__(self, cluster, random):
         self.cluster = cluster
         self.random = random
-        #: The nodes on which `apply` found no coordinator, and only installed a file with another timeout.
-        self.configured_locally = set()
         self.taken_offline = set()  # groups
         self.maintenance_until = 0.0  # when the last order with `--for` expires
         self.hindered_stops = set()  # the nodes and groups whose stops were made to fail
@@ -88,9 +86,7 @@ class Faults:
         name = self.random.choice(self.changes)
         path = self.cluster.tmp_path / f"{name}-{number}.yaml"
         path.write_text(changes[name])
-        ran = await self.run_command(machine, f"apply {path} --yes --json")
-        if ran.status == 0 and ran.json().get("installed") and name == "timeout":
-            self.configured_locally.add(machine.name)
+        await self.run_command(machine, f"apply {path} --yes --json")
 
     async def svcadm(self, machine):
         groups = [unit for unit in machine.smf.now if not unit.resource]

@@ -14,6 +14,7 @@ from sundog.cli.apply import is_installed
 from sundog.config.install import DIRECTORY, install
 from sundog.errors import SundogError
 from sundog.fence.parts.power_control import create_device
+from sundog.joining.node_paths import NodePaths
 from sundog.message_codec import attach, restore
 from sundog.monitord.health_state import INSPECT, UNKNOWN, ProbeResult
 from sundog.monitord.probe import ProbeOutcome
@@ -103,6 +104,8 @@ _REPLACEMENTS = {
     "sundog.alertd.main.spawner": SimpleNamespace(prepare=_nothing),
     "sundog.cli.apply.install": lambda source, files, into: install(source, files, _on_machine(into)),
     "sundog.cli.apply.is_installed": lambda cluster, into: is_installed(cluster, _on_machine(into)),
+    "sundog.cli.local.stopped_member.NodePaths": lambda: NodePaths(_machine().paths.etc, _machine().paths.var),
+    "sundog.cli.local.stopped_member._has_active_resources": lambda: bool(_machine().active_groups()),
     "sundog.control.audit_user_name.os": SimpleNamespace(geteuid=lambda: 0, getlogin=lambda: "root", environ={}),
     "sundog.daemon.config.bundle_store_and_transfer.create_certificate": lru_cache(None)(create_certificate),
     "sundog.daemon.fence_devices.guest_checks.read_system_uuid": lambda run: getattr(_machine(), "uuid", ""),

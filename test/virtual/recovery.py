@@ -3,7 +3,6 @@
 import asyncio
 
 from simulation.checks import exemptions
-from sundog.config.install import install
 from sundog.core.ledger.ledger import OFFLINE
 
 _POLL_S = 0.5
@@ -109,8 +108,6 @@ class RecoveryJudge:
             is_behind = machine.run.node.cluster.digest != self._cluster.invariants.latest.config_digest
             if not machine.has_power and self._is_left_off(machine):
                 excused[machine] = exemptions.LEFT_OFF
-            elif is_behind and machine.is_running and machine.name in self._faults.configured_locally:
-                excused[machine] = exemptions.LOCAL_TIMEOUT
             elif is_behind and _is_member(machine) and self._list_unchanged_groups(machine):
                 excused[machine] = exemptions.FAILED_CHANGE
         return excused
@@ -127,13 +124,6 @@ class RecoveryJudge:
         """Do what the manual says, which ends the exemption. The outputs of all nodes can then be compared."""
         if exemption == exemptions.LEFT_OFF:
             machine.power_on()
-        elif exemption == exemptions.LOCAL_TIMEOUT:
-            self._faults.configured_locally.remove(machine.name)
-            configs = (one.run.node.cluster for one in self._cluster.machines)
-            active = next((one for one in configs if one.digest == self._cluster.invariants.latest.config_digest), None)
-            assert active, "agreement: no node has the active configuration"
-            install(active.source, active.files, machine.paths.etc)
-            machine.terminate()
         else:
             for group in self._list_unchanged_groups(machine):
                 self._faults.hindered_stops.remove((machine.name, group))

@@ -6,14 +6,30 @@ import tempfile
 from typing import Iterable, Optional
 
 from sundog.atomic_files import sync_directory
+from sundog.config import offline_change
+from sundog.config.install import DIRECTORY, FILE
+from sundog.config.load import parse
+from sundog.config.model import Cluster
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.frames import Block
+from sundog.daemon.config.bundle_store_and_transfer import BundleStore
 from sundog.daemon.vote_store import VoteStore
 from sundog.directories import RUN
+from sundog.errors import SundogError
+from sundog.resource import parameters
 from sundog.secret.store import VAR
 
 #: The votes, and the files whose numbering depends on the old ledger.
-_LEDGER_FILES = ("ledger", "ledger.count", "incarnation", "holders", "bundles", "configurations")
+_LEDGER_FILES = (
+    "ledger",
+    "ledger.count",
+    "incarnation",
+    "holders",
+    "bundles",
+    "configurations",
+    "configurations.replaced",
+    offline_change.FILE,
+)
 #: Files of the current boot. If `incarnation` stayed, the next vote file would count as the replacement of a lost one,
 #: which cannot start a new cluster.
 _BOOT_FILES = ("incarnation", "key", "name")
@@ -33,6 +49,15 @@ def stored_ledger(var: str = VAR) -> Optional[Ledger]:
     with contextlib.closing(VoteStore(path)) as store:
         stored = store.load()
     return newest_ledger(stored.blocks.values(), stored.ledger)
+
+
+def stored_configuration(digest: str, var: str = VAR) -> Optional[Cluster]:
+    """Return the coordinator's copy of a configuration, or None if it has no usable one."""
+    with contextlib.suppress(OSError, SundogError):
+        bundle = BundleStore(os.path.join(var, "bundles"), DIRECTORY).get(digest)
+        if bundle is not None:
+            return parse(bundle.source, name=FILE, types=parameters(), files=bundle.files)
+    return None
 
 
 def move_votes_aside(var: str = VAR, run: str = RUN) -> bool:

@@ -88,6 +88,8 @@ def make_plan(
     step(msg("asking the other nodes"))
     _decide_on_votes(plan, options.votes)
     _plan_files(plan, has_key)
+    if plan.votes == KEEP:
+        plan.warnings += _superseded_configuration_warnings(plan)
     if plan.votes == RESET and backup.key is not None:
         step(msg("checking that no cluster uses the quorum devices"))
         survey = clear_quorum_devices.QuorumDeviceSurvey(
@@ -208,6 +210,20 @@ def _plan_files(plan: RestorePlan, has_key: bool) -> None:
         )
         for entry in plan.files
         if restore_staging.owner_ids(entry) is None
+    ]
+
+
+def _superseded_configuration_warnings(plan: RestorePlan) -> list[str]:
+    ledger = ledger_and_vote_files.stored_ledger()
+    if ledger is None or ledger.config_digest in ("", plan.cluster.digest):
+        return []
+    return [
+        msg(
+            "configuration {version} stays active, and is not that of the backup; when the coordinator has "
+            "reinstalled it, 'sundog apply {path}' activates the backup's",
+            version=ledger.config_version,
+            path=os.path.join(install.DIRECTORY, install.PREVIOUS_SUBDIR, install.FILE),
+        )
     ]
 
 

@@ -15,7 +15,7 @@ from sundog.cli.parts import completion, config_change, dialogue, export_version
 from sundog.cli.parts.cause_codes import is_unknown_operation
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.cli.parts.comment_option import comment_option
-from sundog.config.install import DIRECTORY, EDITED_SUBDIR, FILE, PREVIOUS_SUBDIR, files_to_write, install
+from sundog.config.install import DIRECTORY, files_to_write, install
 from sundog.config.model import Cluster
 from sundog.config.script_files import file_bytes
 from sundog.control.client import PACEMAKER_FILE, NoDaemon, Refused
@@ -84,6 +84,7 @@ def command(
     That node keeps retrying, and does not run the group until it succeeds.
 
     If no coordinator runs on this host, the files are only installed here, and take effect when the coordinator starts.
+    A change that the cluster would undo is refused, with the exit status 3.
 
     \b
     Examples:
@@ -106,8 +107,11 @@ def command(
                 ),
                 msg("Pacemaker keeps the configuration of this cluster; change it with pcs or crm"),
             ) from None
+        from sundog.cli.local.stopped_member import prepare_installation
+
+        is_this_host = os.path.abspath(into) == DIRECTORY
+        needs_other_nodes = is_this_host and prepare_installation(cluster, yes, comment)
         session.record_change(not is_installed(cluster, into))
-        was_configured = os.path.exists(os.path.join(into, FILE))
         path = install(cluster.source, cluster.files, into)
         key_problem = "" if cluster.single else find_key_problem(cluster.key_file)
         missing_secrets = find_missing_secrets(cluster)
@@ -126,8 +130,8 @@ def command(
                 "host": [key_problem, *missing_secrets] if key_problem else missing_secrets,
             },
         )
-        if was_configured:
-            _warn_of_restore(into)
+        if needs_other_nodes:
+            _warn_of_remaining_steps(path)
         return
     stop = config_change.confirm_change(session, change, file, yes)
     should_verify = config_change.is_interactive(session) if rollback is None else rollback
@@ -172,14 +176,11 @@ def _describe_installation(path: str, key_problem: str) -> str:
     return template.format(problem=key_problem, path=path, command=platforms.current().commands.enable_sundog())
 
 
-def _warn_of_restore(directory: str) -> None:
-    """Warn that a local installation does not change the ledger, which decides on the active configuration."""
+def _warn_of_remaining_steps(path: str) -> None:
     text = "sundog: " + msg(
-        "warning: if this cluster has already run with another configuration, the coordinator may "
-        "restore that one, and move these files to {previous} or {edited}; to change the cluster, "
-        "apply them again while the coordinator runs",
-        previous=os.path.join(directory, PREVIOUS_SUBDIR),
-        edited=os.path.join(directory, EDITED_SUBDIR),
+        "warning: this offline change is not complete: install the file on every node, enable the coordinators, and "
+        "then run 'sundog apply {path}' on one node",
+        path=path,
     )
     dialogue.echo(text, err=True)
 

@@ -5,11 +5,13 @@ import time
 import click
 
 from sundog.cli.local.config_file import new_warnings
+from sundog.cli.local.stopped_member import read_active_digest
 from sundog.cli.parts import dialogue
 from sundog.cli.parts.command_context import EXITS, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.site_options import home_site_option, site_option
 from sundog.config.model import Cluster
 from sundog.config.sections.heartbeat_links import is_in_subnets
+from sundog.control.client import NoDaemon
 from sundog.errors import SundogError
 from sundog.joining import host_discovery, invitation_code
 from sundog.joining.admission import JoiningHost
@@ -61,6 +63,8 @@ def command(session: Session, port: int, hosts: int, site: str, home_site: str) 
     require_cluster_mode()
     home = InvitingCluster(session.control, PLACES, Host(), site, home_site)
     cluster = home.cluster()
+    if len(cluster.nodes) == 1 and session.control.running() is None and read_active_digest(PLACES):
+        raise NoDaemon(msg("no coordinator runs here, and its next start would remove the new nodes again"))
     guests = accept_joiners(session, home, cluster, port, hosts)
     new = home.cluster()
     joined = {guest.name: list(new.nodes[guest.name].addresses) for guest in guests}

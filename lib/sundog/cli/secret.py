@@ -127,7 +127,7 @@ def _change(session: Session, name: str, value: Optional[str], force: bool, dry_
 def _change_locally(name: str, value: Optional[str], force: bool, dry_run: bool) -> SecretChangeReply:
     """Change the secret while no coordinator runs. The coordinator distributes it when it starts."""
     from sundog.backup.offline_audit_log import record
-    from sundog.cli.local import config_file
+    from sundog.cli.local import config_file, stopped_member
     from sundog.secret.credential_files import check_against
     from sundog.secret.store import SecretStore
 
@@ -136,7 +136,8 @@ def _change_locally(name: str, value: Optional[str], force: bool, dry_run: bool)
     store = SecretStore()
     here = os.uname().nodename.split(".")[0]
     store.check_change(name, value)
-    changed = not dry_run and store.change(name, value, current_user_label())
+    newest = None if dry_run or cluster is None else stopped_member.find_newest_secret(cluster, name)
+    changed = not dry_run and store.change(name, value, current_user_label(), newest)
     if changed:
         record(
             "ASKED",

@@ -232,8 +232,8 @@ HOSTS: dict[str, JournalCode] = {
         ERROR,
         "the node",
         "cluster.yaml was edited in place while groups ran on this node, and the coordinator then "
-        "restarted. The groups keep the previous configuration, and the edited files are in "
-        "/etc/sundog/edited",
+        "restarted; or an offline change could not be applied. The groups keep the previous configuration, and the "
+        "edited files are in /etc/sundog/edited",
         msg(
             "compare the edited files with the active configuration; to use them, run 'sundog apply "
             "/etc/sundog/edited/cluster.yaml'"

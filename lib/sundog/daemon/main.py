@@ -27,13 +27,14 @@ from sundog.core.messages.events import Boot
 from sundog.core.node import Node
 from sundog.daemon.boot_identity import load_boot_id, load_stored_state, set_aside_cloned_vote_file
 from sundog.daemon.components import Daemon
-from sundog.daemon.config import manual_edits
+from sundog.daemon.config import key_history, manual_edits
 from sundog.daemon.config.bundle_store_and_transfer import Bundle, BundleStore, ConfigStoreError
 from sundog.daemon.config.node_name_and_key import NodeIdentity
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config.secret_replication import SecretReplicator
 from sundog.daemon.config.unit_setup_failures import LayoutReports
 from sundog.daemon.config_changes import preflight
+from sundog.daemon.config_changes.startup_reconciliation import ConfigReplaced, StartupReconciler
 from sundog.daemon.control_server import ControlServer
 from sundog.daemon.drills.controller import DrillController
 from sundog.daemon.effect_handlers import SplitBrainLost
@@ -165,9 +166,10 @@ class DaemonRun:
         elif host_speed.is_slow():
             leave_realtime_class()  # no lease depends on the coordinator, and the methods need the processor
         restrict_permissions(paths.etc, self.cluster.files)
+        is_first_start = not os.path.exists(os.path.join(paths.run, "incarnation"))  # in this boot
+        key_history.keep_current(self.cluster.key_file, paths.var, is_first_start)
         self.identity = NodeIdentity(paths.run, self.cluster, self._has_active_units, name)
         self.name, self.key = self.identity.name, self.identity.key
-        is_first_start = not os.path.exists(os.path.join(paths.run, "incarnation"))  # in this boot
         self._cloned_vote_file = (
             set_aside_cloned_vote_file(paths.var, host.file_system_id(paths.var)) if is_first_start else ""
         )
@@ -211,7 +213,7 @@ class DaemonRun:
         if self.crash is not None:
             log_line("".join(traceback.format_exception(type(self.crash), self.crash, self.crash.__traceback__)))
             return RETRY
-        if isinstance(self.exit_reason, SplitBrainLost):
+        if isinstance(self.exit_reason, (SplitBrainLost, ConfigReplaced)):
             return RETRY
         return OK if self.exit_reason is None else MISCONFIGURED
 
@@ -265,7 +267,9 @@ class DaemonRun:
         if needs_layout:
             # Do this while heartbeats run: the groups here have a lease, and defining units may outlast it.
             self.daemon.rollout.catch_up(self._lay_out, set(self.cluster.groups) - set(adopted), refused)
+        reconciler = StartupReconciler(self.daemon, self.paths.var, bool(self._cloned_vote_file))
         self.daemon.start(adopted)
+        self.daemon.start_task(reconciler.run())
         self.daemon.start_task(self.daemon.strays.run())
         self.daemon.start_task(self.daemon.host_shutdown.start_cluster_after_boot())
         self.daemon.start_task(self.shutdown.follow_host_shutdown())

@@ -111,7 +111,7 @@ def bring_up(host: Host, params: Params, permit: Permit) -> None:
         raise ConfigProblem(problem.what, problem.remedy)
     if state == "running":
         return
-    if existing is not None and state == "installed" and needs_reattach(host, existing):
+    if existing is not None and state == "installed" and (_is_reverted(params) or needs_reattach(host, existing)):
         state = release_zone(host, params.zone, get_brand(existing.brand))
     if state == "unavailable" and has_config_changed(params):
         # Its configuration can only be deleted when it is detached (zonecfg(8)).
@@ -190,7 +190,11 @@ def mismatch_problem(params: Params, existing: Optional[zones.Zone]) -> Optional
 def has_config_changed(params: Params) -> bool:
     """Return whether the zone's file differs from the one from which this host's zone was configured."""
     previous = zone_file.read_text(os.path.join(CONFIG_COPIES_DIR, params.zone))
-    return previous is not None and previous != read_config(params)
+    return previous is not None and (previous != read_config(params) or _is_reverted(params))
+
+
+def _is_reverted(params: Params) -> bool:
+    return manual_zonecfg_edits.is_reverted(params.zone, os.path.join(CONFIG_COPIES_DIR, params.zone))
 
 
 def configure_zone(host: Host, params: Params, existing: Optional[zones.Zone]) -> None:
@@ -206,16 +210,16 @@ def configure_zone(host: Host, params: Params, existing: Optional[zones.Zone]) -
     by_hand = existing is not None and previous is None
     if zone_file.sets_autoboot(text) or by_hand and zones.has_autoboot(host.run, params.zone):
         raise autoboot_error(params.zone)
-    if existing is not None and previous in (None, text):
+    if existing is not None and not has_config_changed(params):
         return
     for what, remedy in zone_file.find_errors(text):
         raise ConfigProblem(msg("zone {zone}: {what}", zone=params.zone, what=what), remedy)
-    manual_zonecfg_edits.delete_baseline(copy)
     if existing is not None:
         zone_vnic_cleanup.delete_vnics(
             host, params.zone, config_versions(params)
         )  # the brand would reuse a VNIC of the old configuration unchanged
         zones.delete_config(host.run, params.zone)
+    manual_zonecfg_edits.delete_baseline(copy)
     try:
         zones.configure(host.run, params.zone, ensure_file_with_text(text, path, f"{copy}~"))
     except CommandFailed:
@@ -383,6 +387,7 @@ def tidy(host: Host, params: Params) -> None:
             zone_vnic_cleanup.delete_vnics(host, params.zone, config_versions(params))
         if new_admins and existing is not None and existing.state == "configured":
             configure_zone(host, params, existing)
+            manual_zonecfg_edits.save_baseline(host, params.zone, os.path.join(CONFIG_COPIES_DIR, params.zone))
 
 
 def prepare_standby(host: Host, params: Params, known: Mapping[str, str]) -> None:

@@ -48,7 +48,6 @@ FENCED_FROM_DISKS = Exemption("fenced from its disks")
 
 # One node may lag behind until every group serves. These excuse no downtime.
 LEFT_OFF = Exemption("left off by its fencer")
-LOCAL_TIMEOUT = Exemption("locally edited timeout")
 FAILED_CHANGE = Exemption("failed stop in a change")
 
 # A stable host may be reset.

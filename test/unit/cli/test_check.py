@@ -342,18 +342,6 @@ def test_apply_without_a_coordinator_installs_the_files_here(file: Path, capsys:
     ]
 
 
-@pytest.mark.parametrize("options", [(), ("--json",)])
-def test_apply_without_a_coordinator_warns_that_an_earlier_configuration_may_return(
-    file: Path, capsys: pytest.CaptureFixture[str], options: tuple[str, ...]
-) -> None:
-    etc = file.parent / "etc"
-    assert sundog(file, "apply", str(file), "--into", str(etc), *options) == 0
-    assert "may restore" not in capsys.readouterr().err
-    file.write_text(f"# changed\n{GOOD}")
-    assert sundog(file, "apply", str(file), "--into", str(etc), *options) == 0
-    assert f"may restore that one, and move these files to {etc}/before or {etc}/edited" in capsys.readouterr().err
-
-
 def test_apply_installs_nothing_behind_a_starting_coordinator(
     file: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -21,21 +21,22 @@ def test_cluster_stays_safe_and_recovers(tmp_path, seed):
     Storm(seed).run(tmp_path)
 
 
-def test_recovery_repairs_a_node_that_a_locally_applied_timeout_keeps_out(tmp_path):
+def test_locally_applied_timeout_needs_no_operator(tmp_path):
     class LocalTimeout(Storm):
         async def _inject_faults(self):
             machine = self.cluster["n2"]
             machine.disable()
             await self.cluster.until(lambda: not machine.is_running)
-            (tmp_path / "new.yaml").write_text(SHAPES[self.shape].replace("timeout: 4", "timeout: 6"))
+            self.cluster.isolate("n2")
+            (tmp_path / "new.yaml").write_text(self.cluster.source.replace("timeout: 4", "timeout: 6"))
             assert (await machine.sundog("apply", tmp_path / "new.yaml")).status == 0
-            self.faults.configured_locally.add("n2")
+            self.cluster.heal()
             machine.enable()
             await self.cluster.until(lambda: "WRONG-CLUSTER" in machine.codes())
 
     storm = LocalTimeout(0)
     storm.run(tmp_path)
-    assert storm.exemptions == {"locally edited timeout": 1}
+    assert not storm.exemptions
 
 
 def test_only_an_injected_order_excuses_a_group_that_is_offline(tmp_path):

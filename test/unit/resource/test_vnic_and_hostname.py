@@ -205,6 +205,17 @@ def test_unresponsive_server_gives_unknown(names: NameServer, monkeypatch: pytes
         assert hostname.probe(host()[0], SHOP).condition is Condition.UNKNOWN
 
 
+def test_group_serves_while_its_name_server_is_silent(names: NameServer, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(hostname, "ANSWER_S", 0.01)
+    here, _ = host()
+    here.check_interval_s = 10.0
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as deaf:
+        deaf.bind(("127.0.0.1", 0))
+        monkeypatch.setattr(hostname, "PORT", deaf.getsockname()[1])
+        state = hostname.probe(here, SHOP)
+    assert state.condition is Condition.ONLINE and state.warning and state.unavailable is None
+
+
 def test_health_check_only_warns_about_a_failing_name_server(names: NameServer) -> None:
     here, _ = host()
     here.check_interval_s = 10.0

@@ -94,6 +94,18 @@ def test_standby_configures_a_zone_that_has_run_elsewhere_once(owner: Owner) -> 
     assert owner.warnings(), "a change by hand on the standby is noticed"
 
 
+@pytest.mark.parametrize("state", ["configured", "installed"])
+def test_configuration_of_an_earlier_boot_environment_is_replaced(owner: Owner, state: str) -> None:
+    saved_at = owner.saved
+    (owner.folder / "web1.cfg").write_text(FILE + MORE)
+    owner.start()
+    owner.text = FILE
+    owner.state = state
+    os.utime(owner.folder / "web1.xml", (saved_at, saved_at))
+    zone.start(Host(owner), ZONE, Permit(5, False, "failover"))
+    assert owner.text == FILE + MORE and not owner.warnings()
+
+
 def test_manual_change_is_a_warning_and_costs_one_command(owner: Owner) -> None:
     assert owner.warnings() == [] and owner.exports == 0
     owner.save(FILE + MORE)

@@ -42,6 +42,8 @@ class QuorumStatus(TypedDict):
     leader: Annotated[Optional[str], "The leader; null if none replied."]
     version: Annotated[int, "The version of the ledger."]
     config_digest: Annotated[str, "The digest of the active configuration."]
+    config_version: NotRequired[Annotated[int, "The version of the active configuration."]]
+    local_digest: NotRequired[Annotated[str, "The digest of the configuration that this node runs."]]
     format: Annotated[int, "The format of the ledger."]
     majority: Annotated[list[int], "The votes needed; two numbers while the voters change."]
     changing: Annotated[bool, "True while the voters change."]

@@ -19,6 +19,7 @@ from sundog.message_codec import attach, restore
 
 MAX_VERSIONS = 20
 _SUMMARY = ".summary"
+_MAX_REPLACED = 1000
 # followed by a generation, it names the directory of the versions from before that generation
 _SUPERSEDED = "superseded"
 
@@ -75,6 +76,7 @@ class ConfigHistory:
 
     def __init__(self, folder: str, superseded_by: Callable[[], int] = lambda: 0) -> None:
         self._directory = folder
+        self._replaced_path = f"{folder}.replaced"
         self._lock = threading.RLock()
         self._superseded_by = superseded_by
 
@@ -124,9 +126,19 @@ class ConfigHistory:
                 return number < version and record["source"] == cluster.source
         return False
 
+    def record_replaced(self, digest: str) -> None:
+        """Remember a replaced configuration, because a boot environment can outlive its version. Raises OSError."""
+        digests = [*self._read_replaced(), digest][-_MAX_REPLACED:]
+        write_atomically(self._replaced_path, "\n".join(dict.fromkeys(digests)).encode(), PRIVATE_MODE)
+
+    def _read_replaced(self) -> list[str]:
+        with contextlib.suppress(OSError, ValueError), open(self._replaced_path, encoding="ascii") as file:
+            return file.read().split()
+        return []
+
     def has_installed(self, cluster: Cluster, newest: int) -> bool:
-        """Return whether `cluster` is one of the stored versions up to `newest`."""
-        return any(summary["digest"] == cluster.digest for summary in self.versions(newest))
+        """Return whether `cluster` was replaced here, or is one of the stored versions up to `newest`."""
+        return cluster.digest in {*self._read_replaced(), *(summary["digest"] for summary in self.versions(newest))}
 
     def versions(self, newest: int) -> list[VersionRecord]:
         """Return the summaries, oldest first.

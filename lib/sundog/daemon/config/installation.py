@@ -40,6 +40,7 @@ class ConfigInstaller:
             install(active.source, active.files, os.path.join(self._bundles.etc, PREVIOUS_SUBDIR))
             self._bundles.put(bundle)  # manual_edits.py needs it, even if another node applied it
             self._history.save(version, new, str(change))
+            self._history.record_replaced(active.digest)
             self._bundles.install(bundle)
         return True
 

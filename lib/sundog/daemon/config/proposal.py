@@ -2,7 +2,7 @@
 
 from contextlib import suppress
 from dataclasses import replace
-from typing import Any, Awaitable, Callable, Coroutine, Mapping, Sequence
+from typing import Any, Awaitable, Callable, Coroutine, Mapping, Optional, Sequence
 
 from sundog.config.diff import ConfigDiff, diff
 from sundog.config.load import parse
@@ -68,9 +68,18 @@ class ConfigProposer:
         return answer
 
     async def propose(
-        self, active: Cluster, new: Cluster, change: ConfigDiff, bundle: Bundle, extends: Mapping[str, tuple[str, ...]]
+        self,
+        active: Cluster,
+        new: Cluster,
+        change: ConfigDiff,
+        bundle: Bundle,
+        extends: Mapping[str, tuple[str, ...]],
+        shown: Optional[ConfigDiff] = None,
     ) -> Answer:
-        """Store a validated configuration, and ask the leader to activate it. `extends` is from `live_groups`."""
+        """Store a validated configuration, and ask the leader to activate it.
+
+        `extends` is from `live_groups`. The reply describes `shown`, or else `change`.
+        """
         ledger = self._ledger()
         if bundle.digest == ledger.config_digest:
             return {"ok": True, "text": msg("this configuration is already active"), "version": ledger.config_version}
@@ -89,7 +98,11 @@ class ConfigProposer:
         version = await self._wait_until_active(bundle.digest)
         if self._ledger().config_digest != bundle.digest:
             version = ledger.config_version + 1  # do not report the version of a later change
-        return {"ok": True, "text": msg("{text}; {change}", text=reply["text"], change=change), "version": version}
+        return {
+            "ok": True,
+            "text": msg("{text}; {change}", text=reply["text"], change=shown or change),
+            "version": version,
+        }
 
     async def _request_membership_change(self, request: ApplyConfiguration) -> Answer:
         try:

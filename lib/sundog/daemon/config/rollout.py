@@ -10,6 +10,7 @@ here, and their instances are retried with a growing delay.
 """
 
 import asyncio
+import contextlib
 import os
 from concurrent.futures import Executor
 from functools import partial
@@ -18,6 +19,7 @@ from typing import Callable, Iterable, Mapping, Optional, Sequence
 from sundog import platforms
 from sundog.config.diff import ConfigDiff, resources_to_stop
 from sundog.config.model import Cluster
+from sundog.config.offline_change import concerns_one_node
 from sundog.config.sections import heartbeat_links
 from sundog.control.client import STOP_COMMAND
 from sundog.core.group import exclusive_resources
@@ -42,7 +44,7 @@ from sundog.daemon.config.unit_setup import UnitSetup, make_setup_error
 from sundog.daemon.groups.config_change_stops import ResourcePauser
 from sundog.daemon.groups.execution import GroupExecutor, LogFunction
 from sundog.daemon.tasks import TaskSet, in_thread
-from sundog.errors import ConfigProblem
+from sundog.errors import ConfigProblem, SundogError
 from sundog.json_types import Answer
 from sundog.messages import msg
 from sundog.system import host_speed
@@ -106,6 +108,11 @@ class ConfigRollout:
         self._replaced_version = version if is_edited else 0
         #: The groups that this node would start with the resources or scripts of a version that it cannot leave.
         self.outdated_groups: tuple[str, ...] = ()
+        #: The configuration that `sundog apply` has replaced with this node's files, while the coordinator was stopped.
+        self.superseded_digest = ""
+        self.awaits_apply = False  # this is the only node, and it is about to apply those files
+        self.keeps_own_files = False  # they differ from the active ones in settings that a rollout cannot change
+        self._own_change: Optional[ConfigDiff] = None  # from the active configuration to the files of the start
         self._tasks = TaskSet(loop, msg("a new configuration"))
         self._order: Optional[FetchConfig] = None
         self._task: "Optional[asyncio.Task[None]]" = None
@@ -203,6 +210,11 @@ class ConfigRollout:
         owners = {name: entry.owner for name, entry in self.ledger().groups.items()}
         return self._cache.difference(old, new).with_owners(owners)
 
+    def visible_change(self, new: Cluster, change: ConfigDiff) -> ConfigDiff:
+        """Return the change to report: `change`, unless this node runs `new` already and the ledger does not."""
+        is_own = self.version is None and new.digest == self.cluster.digest
+        return self._own_change if is_own and self._own_change is not None else change
+
     @property
     def version(self) -> Optional[int]:
         """The version of `cluster`, or None while the ledger names another configuration."""
@@ -248,7 +260,8 @@ class ConfigRollout:
     async def propose(
         self, new: Cluster, change: ConfigDiff, bundle: Bundle, extends: Mapping[str, tuple[str, ...]]
     ) -> Answer:
-        return await self._proposer.propose(self.cluster, new, change, bundle, extends)
+        shown = self.visible_change(new, change)
+        return await self._proposer.propose(self.cluster, new, change, bundle, extends, shown)
 
     async def wait_until_active(self, digest: str) -> int:
         """Wait a limited time until the configuration with `digest` is active on this node.
@@ -276,7 +289,38 @@ class ConfigRollout:
             self._task.cancel()
         self._task = self._tasks.start_task(self._roll_out(order))
 
+    async def fetch(self, order: FetchConfig) -> Cluster:
+        """Return the configuration that `order` names. Raises SundogError."""
+        bundle = await self._get_bundle(order)
+        return await self.parse_config(bundle.source, bundle.files)
+
+    async def install_for_next_start(self, new: Cluster, version: int) -> None:
+        """Install the files of a configuration without activating it. Raises SundogError, OSError."""
+        change = self.difference(self.cluster, new)
+        bundle = Bundle(new.source, new.files)
+        await in_thread(self.loop, partial(self._installer.install_files, self.cluster, bundle, new, version, change))
+
+    def _is_replaced(self, order: FetchConfig) -> bool:
+        """Return whether this node was started with other files in place of those that `order` names."""
+        return order.version == self._replaced_version or order.digest == self.superseded_digest
+
+    async def _review_own_files(self, order: FetchConfig) -> None:
+        """Compare the files of the start with the active ones, and wait if this node is about to apply its own."""
+        active = await self.fetch(order)
+        self._own_change = self.difference(active, self.cluster)
+        with contextlib.suppress(OSError):
+            await in_thread(self.loop, partial(self.history.save, order.version, active))  # for a rollback
+        self.awaits_apply = concerns_one_node(active, self.cluster)
+        try:
+            while self.awaits_apply and self.ledger().config_digest == self.superseded_digest:
+                await asyncio.sleep(host_speed.scale(_POLL_S))
+        finally:
+            self.awaits_apply = False
+
     async def _roll_out(self, order: FetchConfig) -> None:
+        if self._is_replaced(order):
+            with contextlib.suppress(SundogError):  # the installation reports it
+                await self._review_own_files(order)
         while True:
             order, installed = await self._retrier.retry_until_done(
                 msg("configuration {version} from {source}", version=order.version, source=order.source),
@@ -330,14 +374,18 @@ class ConfigRollout:
             self._retrier.exclusion_reason = msg("configuration {version}: {error}", version=order.version, error=error)
             raise error
         change = self.difference(self.cluster, new)
-        heartbeats_may_change = self.ledger().timeouts is not None and order.version != self._replaced_version
+        heartbeats_may_change = self.ledger().timeouts is not None and not self._is_replaced(order)
         fixed = change.fixed if heartbeats_may_change else change.fixed + change.heartbeat_sections
+        self.keeps_own_files = bool(fixed)
         if fixed:
             if self.history.has_installed(self.cluster, order.version):  # as in an earlier boot environment
                 self._set_outdated_groups(tuple(new.groups) if "scripts" in change.live else change.changed)
             raise ConfigProblem(
                 msg("{fixed}: differs from what this node was started with", fixed=", ".join(fixed)),
-                msg("copy /etc/sundog from another node, and restart the coordinator"),
+                msg(
+                    "if every node has this node's files, run 'sundog apply /etc/sundog/cluster.yaml' on one of them; "
+                    "otherwise copy /etc/sundog from a node with the active configuration, and restart the coordinator"
+                ),
             )
         active = set(self.execution.active())
         live = change.changed if self.ledger().format >= formats.THIRD else change.extended
@@ -380,6 +428,7 @@ class ConfigRollout:
         self, order: FetchConfig, bundle: Bundle, new: Cluster, change: ConfigDiff, refused: Mapping[str, str]
     ) -> None:
         self.cluster = new
+        self._own_change = None
         self._retrier.exclusion_reason = ""
         self.server.current = bundle
         if change.heartbeat_sections:

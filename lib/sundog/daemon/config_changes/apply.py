@@ -104,6 +104,7 @@ class ConfigChange:
         daemon = self.daemon
         restart = self.restart
         previous_digest = self.daemon.node.ledger.config_digest
+        shown = daemon.rollout.visible_change(self.plan.new, self.plan.diff)
         try:
             await self._check_no_blockers()
             await self.verification.begin(self.plan.base or 0)
@@ -126,9 +127,7 @@ class ConfigChange:
             )
             raise
         if self.plan.new.digest != previous_digest and not reply.get("leaving"):
-            await version_list_sync.record_version(
-                daemon, reply["version"], self.plan.new.digest, str(self.plan.diff), origin
-            )
+            await version_list_sync.record_version(daemon, reply["version"], self.plan.new.digest, str(shown), origin)
         return reply
 
     async def finish(self, version: int) -> Answer:
@@ -229,6 +228,7 @@ class ConfigChange:
         return {
             "failed": {**not_back, **not_started, **unit_setup_failures.messages_by_group(failures)},
             "layout_failures": failures,
+            **({"unverified": verification.unverified} if verification.unverified else {}),
         }
 
     def _starting_resources(self) -> Mapping[str, list[str]]:

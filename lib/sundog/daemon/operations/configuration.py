@@ -4,6 +4,7 @@ import asyncio
 from functools import partial
 from typing import Optional
 
+from sundog.core.messages.requests import QueryQuorum
 from sundog.daemon.components import Daemon
 from sundog.daemon.config_changes import impact, node_checks, past_versions_and_durations
 from sundog.daemon.config_changes.apply import ConfigChange
@@ -57,6 +58,7 @@ async def diff_config(
     old = plan.old
     ledger = plan.ledger
     change = plan.diff
+    shown = rollout.visible_change(new, change)
     same = new.digest == ledger.config_digest
     refusal = "" if plan.refusal is None else str(plan.refusal)
     hosts = await node_checks.check_all_nodes(daemon, new) if check and not same and not refusal else {}
@@ -67,10 +69,10 @@ async def diff_config(
         "diff": {
             "version": ledger.config_version,
             "same": same,
-            "text": str(change),
+            "text": str(shown),
             "lines": await in_thread(daemon.loop, partial(impact.unified_diff_lines, old, new)),
             "groups": [group_impact._asdict() for group_impact in groups],
-            "settings": change.live + change.fixed,
+            "settings": shown.live + shown.fixed,
             "nodes_added": change.coming,
             "nodes_removed": change.going,
             "interrupts": any(group_impact.action in impact.INTERRUPTING for group_impact in groups),
@@ -139,6 +141,8 @@ async def _apply(
     if base is None and daemon.node.ledger.config_version:
         base = daemon.node.ledger.config_version
     new = await rollout.parse_config(source, files)
+    if daemon.node.leader is None and new.digest == daemon.node.ledger.config_digest:
+        await daemon.request(QueryQuorum())  # only a leader knows whether this configuration is still active
     refusal = node_checks.format_errors(await node_checks.check_all_nodes(daemon, new)) if check else ""
     if refusal:
         raise ConfigProblem(msg("nothing was applied: {reason}", reason=refusal))

@@ -55,6 +55,8 @@ async def build_quorum_status(daemon: QuorumContext) -> QuorumStatus:
         "leader": leader,
         "version": ledger.version,
         "config_digest": ledger.config_digest,
+        "config_version": ledger.config_version,
+        "local_digest": daemon.cluster.digest,
         "format": ledger.format,
         "majority": [voters.majority(voter_set) for voter_set in voter_sets],
         "changing": bool(ledger.next_voters),

@@ -32,6 +32,14 @@ def is_edited(host: Host, zone: str, copy: str) -> bool:
     return False
 
 
+def is_reverted(zone: str, copy: str) -> bool:
+    """Return whether the zone's configuration is older than the one last seen, as in an earlier boot environment."""
+    with contextlib.suppress(*_IGNORED_ERRORS, ValueError):
+        compared_at = (read_text(copy + COMPARED_SUFFIX) or "").partition(" ")[0]
+        return int(compared_at) > int(zones.config_mtime(zone))
+    return False
+
+
 def _compare(host: Host, zone: str, copy: str) -> str:
     """Return SAME or EDITED. Without a saved export the result is SAME. Raises one of `_IGNORED_ERRORS`."""
     baseline = read_text(copy + EXPORT_SUFFIX)
@@ -39,6 +47,8 @@ def _compare(host: Host, zone: str, copy: str) -> str:
         return SAME
     saved = zones.config_mtime(zone)
     compared_at, _, result = (read_text(copy + COMPARED_SUFFIX) or "").partition(" ")
+    if is_reverted(zone, copy):
+        return EDITED  # the record stays, so that the next start replaces the configuration
     if compared_at != saved:
         result = SAME if zones.export_config(host.run, zone) == baseline else EDITED
         with contextlib.suppress(OSError):  # a full /var must not hide the result

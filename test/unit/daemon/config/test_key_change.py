@@ -3,6 +3,7 @@
 import asyncio
 import base64
 import json
+import os
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -97,6 +98,31 @@ def test_rolling_key_change_moves_no_group(tmp_path: Path) -> None:
             assert (cluster.owner(), cluster.entry("n3").epoch) == ("n1", 1)
         seats = [list(heartbeat_links.lan_endpoints(config, one.name).values()) for one in cluster.machines]
         assert [await key_rotation.query_key_state(one, THIRD, OLD) for one in seats] == [key_rotation.REFUSES] * 3
+
+    run_on_three_nodes(tmp_path, scene)
+
+
+@pytest.mark.parametrize(("found", "written_at", "kept"), [(OLD, 0, NEW), (SECOND, 2, NEW), (OLD, 9, OLD)], ids="012")
+def test_boot_replaces_only_a_key_file_from_before_the_rotation(tmp_path, found, written_at, kept) -> None:
+    key_file = tmp_path / "key"
+
+    def write(key: bytes, time: int) -> None:
+        key_file.write_bytes(format_key_file(key))
+        os.utime(key_file, (time, time))
+
+    async def scene(cluster: ThreeNodes) -> None:
+        machine = cluster["n3"]
+        for time, step in enumerate((OLD, FIRST, SECOND, THIRD)):
+            await asyncio.sleep(1)
+            write(step, time)
+            machine.kill()
+            machine.start()
+        await asyncio.sleep(1)
+        machine.power_off()
+        write(found, written_at)
+        machine.boot()
+        await asyncio.sleep(1)
+        assert accepted_keys(machine.run.key) == accepted_keys(load_key(str(key_file))) == (kept,)
 
     run_on_three_nodes(tmp_path, scene)
 
