@@ -49,7 +49,7 @@ from sundog.messages import join, msg
 from sundog.resource import trait
 from sundog.resource.parts.preflight import ADVISORY, AFTER_FAILURE, GroupCheck
 from sundog.system import host_speed
-from sundog.units import SERVICE_PENDING
+from sundog.units import SERVICE_PENDING, UnitStates
 
 PREFLIGHT_INTERVAL_S = 30.0
 _FIRST_PREFLIGHT_DELAY_S = 1.0
@@ -94,6 +94,7 @@ class Readiness:
         self._reported: dict[str, str] = {}
         self._reported_at = float("-inf")
         self._online: set[str] = set()
+        self._with_unit_faults: set[str] = set()  # only these groups are compared with each poll
         self._without_network: set[str] = set()  # groups that lacked their network at the last network change
         self._service_objections: dict[str, str] = {}
         self._preflight_timer: Optional[asyncio.TimerHandle] = None
@@ -186,9 +187,7 @@ class Readiness:
         while daemon.node.leased_from < self._reported_at and self.loop.time() < self._reported_at + 2 * beat_s:
             await asyncio.sleep(beat_s / 10)
         found = self._list_findings()
-        for group in self._standby_groups():
-            if group.name in names and group.name not in daemon.rollout.layout_errors:
-                found[group.name] += node_findings.find_unit_faults(self.host.manager, group, states)
+        found.update(_merge(found, self._find_unit_faults(names, states)))
         return {name: findings for name, findings in found.items() if name in names}
 
     def _standby_groups(self) -> list[Group]:
@@ -223,7 +222,22 @@ class Readiness:
             self._checked[group.name] = [*found.get(group.name, ()), *secrets]
             if self._network.get(group.name) is earlier_network.get(group.name):
                 self._network.pop(group.name, None)
+        # The units of a group that is not online may still be being set up, and its start waits for that.
+        self._with_unit_faults = set(self._find_unit_faults(self._with_unit_faults | self._online))
         self.report()
+
+    def _find_unit_faults(self, names: Collection[str], states: Optional[UnitStates] = None) -> FindingsByGroup:
+        """Judge the units of standby groups, by default from the last poll. A rollout may be removing some."""
+        rollout = self.daemon.rollout
+        states = self.daemon.execution.polled_states if states is None else states
+        if not names or states is None or rollout.version is None:
+            return {}
+        return {
+            group.name: faults
+            for group in self._standby_groups()
+            if group.name in names and group.name not in rollout.layout_errors
+            if (faults := list(node_findings.find_unit_faults(self.host.manager, group, states)))
+        }
 
     async def _check_advisory(self, checks: Sequence[GroupCheck]) -> None:
         """Call the hooks that may wait for a server. They have their own thread, so that they delay no preflight."""
@@ -326,6 +340,7 @@ class Readiness:
             of_node.append(node_findings.CONFIG_OUTDATED._replace(severity=WARNING))
         found = _merge(
             node_findings.find_config_faults(daemon.rollout),
+            self._find_unit_faults(self._with_unit_faults),
             {name: [Finding(SERVICE_PENDING, "", ERROR, text)] for name, text in self._service_objections.items()},
             self._checked,
             self._network,

@@ -7,6 +7,8 @@ Each file in this package is one type (see sundog/kinds.py), and parts/ has thei
 * `probe(host, params) -> State`: the health check;
 * `preflight(host, params, known={}) -> list[Problem]`: the reasons why this standby could not run the resource.
 
+Only parts/preflight.py calls the hooks that check readiness. Their problems should have codes (parts/problems.py).
+
 These optional hooks must not change anything:
 
 * `second_look(host, params) -> State`: a fallback health check, used when the result of `probe` is unknown.

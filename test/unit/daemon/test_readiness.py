@@ -8,6 +8,7 @@ from sundog.core.group.readiness import ERROR, NOTICE, SWITCHOVER, UNKNOWN, WARN
 from sundog.core.messages.frames import DOUBT_PREFIX, SWITCHOVER_PREFIX
 from sundog.core.messages.requests import QueryFitness
 from sundog.daemon.config_changes.preflight import check_node
+from sundog.units import Unit
 from virtual.three_nodes import run_on_three_nodes
 
 LOST = Finding("storage-missing", "app", ERROR, "no pool", "connect it")
@@ -85,5 +86,18 @@ def test_a_broken_fence_device_concerns_only_a_failover(tmp_path):
         assert not await list_objections(daemon)
         (row,) = (await cluster["n3"].ask(op="preflight", groups=["web"], node="n2"))["preflight"]
         assert row["state"] == "unfit"
+
+    run_on_three_nodes(tmp_path, scene)
+
+
+def test_a_deleted_instance_is_found_without_a_request_and_forgotten_when_it_returns(tmp_path):
+    async def scene(cluster):
+        daemon = await settle(cluster)
+        status = cluster["n2"].smf.now.pop(Unit("web"))
+        await cluster.until(lambda: daemon.board.latest.evidence.findings("n2", "web"), 40)
+        assert [one.code for one in daemon.board.latest.evidence.findings("n2", "web")] == ["instance-missing"]
+        assert "web" in cluster["n2"].run.node.not_ready
+        cluster["n2"].smf.now[Unit("web")] = status
+        await cluster.until(lambda: "web" not in cluster["n2"].run.node.not_ready, 5)
 
     run_on_three_nodes(tmp_path, scene)

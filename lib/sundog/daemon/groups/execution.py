@@ -97,6 +97,7 @@ class GroupExecutor:
         self._wording = Wording(platforms.current().manager_name, self._describe_failed)
         self.submit = submit
         self.log = log
+        self.polled_states: Optional[UnitStates] = None
         self.tracks = {name: GroupStateMachine(group, self._wording) for name, group in cluster.groups.items()}
         self.variables = ScriptVariables("", lambda: cluster, Ledger)  # the daemon replaces it with that of its node
         self.has_leader: Callable[[], bool] = lambda: True  # the daemon replaces this too
@@ -471,6 +472,7 @@ class GroupExecutor:
             )
 
     def _apply_states(self, began_at: float, states: UnitStates) -> None:
+        self.polled_states = states
         for name, track in list(self.tracks.items()):
             if self.requests.have_ended(name, began_at):
                 self._handle_findings(track, track.handle_poll(self.loop.time(), states))

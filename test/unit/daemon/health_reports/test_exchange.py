@@ -131,8 +131,9 @@ def test_problem_on_one_node_is_reported_by_all(tmp_path, monkeypatch):
         with monkeypatch.context() as patch:
             patch.setattr(cluster["n3"].failfast, "ignores", lambda datagram: True)
             cluster["n3"].run.daemon.failfast_settings.replied_at -= FAILFAST_TIMEOUT_S
-            _, _, on_n3 = await wait_for_health(cluster, "degraded", [("failfast-down", "failfast", "n3")])
-            assert "kill -9" in on_n3["problems"][0]["remedy"]
+            expected = [("standby-not-ready", "web", "n3"), ("failfast-down", "failfast", "n3")]
+            _, _, on_n3 = await wait_for_health(cluster, "degraded", expected)
+            assert "kill -9" in on_n3["problems"][1]["remedy"]
 
         alerting = cluster["n2"].run.daemon.alerting
         with monkeypatch.context() as patch:
