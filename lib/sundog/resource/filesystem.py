@@ -263,7 +263,7 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
 
 def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: Mapping[str, str]) -> list[Problem]:
     """Run the checks of `preflight` that concern the disk."""
-    problems = []
+    problems: list[Problem] = []
     if is_mounted_at_boot(params.device):
         problems.append(
             CodedProblem(

@@ -341,7 +341,7 @@ def addresses(answer: bytes, at: int, kind: int, server: str) -> list[str]:
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Check that this host could update the name. The server need not answer now."""
-    problems = []
+    problems: list[Problem] = []
     try:
         find_nsupdate()
     except ConfigProblem as wrong:

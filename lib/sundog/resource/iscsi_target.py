@@ -349,7 +349,7 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Check that COMSTAR and its iSCSI target service are installed, and that the names are free."""
     installed = smf.read_states(host.run, *SERVICES)
-    missing = [
+    missing: list[Problem] = [
         CodedProblem(
             "software-missing",
             msg("this host has no {fmri}", fmri=fmri),

@@ -552,7 +552,7 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
     text = zone_file.normalize(files[params.config])
     existing = zones.list_zones(host.run).get(params.zone)
     links = [link for link in zone_file.links(text) if zone_requirements.link_key(link) not in known]
-    problems = [
+    problems: list[Problem] = [
         CodedProblem("settings-invalid", msg("zone {zone}: {what}", zone=params.zone, what=what), remedy)
         for what, remedy in zone_file.find_errors(text)
     ]
@@ -628,7 +628,7 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
                 msg("run 'sundog apply' again"),
             )
         ]
-    problems = []
+    problems: list[Problem] = []
     existing = zones.list_zones(host.run).get(params.zone)
     if zone_file.sets_autoboot(text) or existing is not None and zones.has_autoboot(host.run, params.zone):
         refused = autoboot_error(params.zone)

@@ -21,7 +21,7 @@ def find_mount_conflicts(run: Run, pool: str, mountpoints: Sequence[str]) -> lis
     systems = _list_host_file_systems(run) if mountpoints else []
     names = {system.name for system in systems}
     copies = [name for name in names if store_name(name) in names]
-    problems = []
+    problems: list[Problem] = []
     for other in systems:
         if other.mounted:
             is_in_the_way = other.mountpoint in mountpoints
