@@ -36,14 +36,14 @@ def prepare_installation(new: Cluster, may_stop: bool, comment: str) -> bool:
     """
     paths = NodePaths()
     base_digest = read_active_digest(paths)
-    if not base_digest:
-        return False
+    if not base_digest and not os.path.exists(os.path.join(paths.var, "incarnation")):
+        return False  # no coordinator has run here
     base = stored_configuration(base_digest, paths.var) or _load_installed(paths)
     answers = _ask_running_nodes([new] if base is None else [base, new], {"op": "quorum"})
     peers = {node: answer["quorum"] for node, answer in answers.items()}
     led = [peer["config_digest"] for peer in peers.values() if peer["leader"]]
     is_active = new.digest in (led or [base_digest, *(peer["config_digest"] for peer in peers.values())])
-    if is_active or base is None:
+    if is_active or base is None or not (base_digest or led):
         _record(paths, None)
         return False
     _require_lasting(base, new, peers)

@@ -64,6 +64,8 @@ def test_stopped_node_accepts_only_the_configuration_that_is_active_now(tmp_path
         new = cluster.source.replace(*APP)
         assert (await apply(cluster["n1"], new)).status == 0
         assert (await apply(cluster["n2"], cluster.source)).status == 3
+        Path(cluster["n2"].paths.var, "ledger").unlink()
+        assert (await apply(cluster["n2"], cluster.source)).status == 3
         assert (await apply(cluster["n2"], new)).status == 0
         cluster["n2"].enable()
         await settle(cluster, new)
