@@ -186,11 +186,9 @@ class HistoryRecorder:
 
     def record_shutdown(self) -> None:
         """Record an orderly shutdown of the coordinator, so that the silence after it counts as planned."""
-        self._write_local(
-            make_entry(
-                "NODE-LEAVES", "notice", msg("{node} shuts down its coordinator", node=self._node), "", self._node
-            )
-        )
+        text = msg("{node} shuts down its coordinator", node=self._node)
+        members = sorted(name for name, member in self._ledger().members.items() if member.joined)
+        self._write_local(make_entry("NODE-LEAVES", "notice", text, "", self._node, {"members": members}))
 
     def record_stopped_groups(self, groups: Collection[str]) -> None:
         """Record the groups that the coordinator stopped at its shutdown, when no leader was there to record it."""

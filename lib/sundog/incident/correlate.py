@@ -176,7 +176,7 @@ class _Correlator:
         if self._planned is not None and self._planned.asked:
             # A group that waits for a node after another's shutdown stays off until the cluster boots.
             for name in sorted(self._planned.away):
-                if self._planned.groups[name].state == DOWN:
+                if self._planned.groups[name].state == DOWN and not self._has_lasting_outage(name):
                     self._change(self._planned, name, OFF, at, entry, "")
         stopped = entry.get("fields", {}).get("stopped")
         for name in map(str, stopped) if isinstance(stopped, list) else ():
@@ -363,6 +363,10 @@ class _Correlator:
         self._of_group[name] = incident
         self._add(incident, at, entry)
 
+    def _has_lasting_outage(self, group: str) -> bool:
+        outage = self._outages.find(group, self._place)
+        return outage is not None and outage.last > self._place
+
     def _count_outage(self, group: OutcomeDraft) -> Optional[Outage]:
         """Return the group's outage at the current entry. It counts for the first incident that meets it."""
         outage = self._outages.find(group.name, self._place)
@@ -375,10 +379,9 @@ class _Correlator:
         """Mark the unhealthy groups of a new coordinator as recovered, unless their outages last."""
         for name, incident in list(self._of_group.items()):
             group = incident.groups[name]
-            if not group.is_settled and group.node == node and group.code in entry_fields.HEALTH_CHECK_CODES:
-                outage = self._outages.find(name, self._place)
-                if outage is None or outage.last == self._place:
-                    self._change(incident, name, SERVES, at, entry, "")
+            is_unhealthy_here = group.node == node and group.code in entry_fields.HEALTH_CHECK_CODES
+            if is_unhealthy_here and not group.is_settled and not self._has_lasting_outage(name):
+                self._change(incident, name, SERVES, at, entry, "")
 
     # ---- incidents
 

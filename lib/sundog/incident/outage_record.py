@@ -286,11 +286,12 @@ class _GroupState:
             self._end(step, step.entry["node"])
 
     def _on_shutdown(self, step: _Step) -> None:
-        """Handle a clean shutdown. A group that waits for a node after another's stays off until the cluster boots."""
+        """Handle a clean shutdown. After the last node's, a group that waited for a node is off on purpose."""
+        is_waiting = self._open is not None and self._open.is_planned and self._code == "OFFLINE"
         if self._name in entry_fields.names_in(step.entry, "stopped"):
             self._is_shut_down = True
             self._end(step, "")
-        elif self._open is not None and self._open.is_planned and self._code == "OFFLINE":
+        elif is_waiting and self._losses.is_last_to_leave(step.entry):
             self._end(step, "")
 
     # ---- what the leader has decided

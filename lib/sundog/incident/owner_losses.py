@@ -34,11 +34,16 @@ class OwnerLosses:
         self._down: dict[str, float] = {}  # node -> its last heartbeat; the latest loss comes last
         self._rebooted_s: dict[str, float] = {}  # owner -> the least age of its new boot when it found a leader
         self._reports: list[_Report] = []
+        self._left: set[str] = set()  # the nodes that have shut down
         self._clocks: dict[str, float] = {}  # clock ID -> its first change of the ledger
 
     def add_entry(self, at: float, entry: Entry) -> None:
         code = entry["code"]
         node = entry.get("node", "")
+        if code == "NODE-LEAVES":
+            self._left.add(node)
+        elif code in ("JOINED", "ADOPTED"):
+            self._left.discard(node)
         if "rebooted_s" in entry:
             self._rebooted_s[node] = entry["rebooted_s"]
         elif code in ("NODE-DOWN", "GROUP-ONLINE"):
@@ -70,6 +75,9 @@ class OwnerLosses:
             for one in self._reports
             if one.written_at <= at < one.expires_at and (one.by != lost or one.node in ("", lost))
         ]
+
+    def is_last_to_leave(self, shutdown: Entry) -> bool:
+        return self._left.issuperset(entry_fields.names_in(shutdown, "members"))
 
     def guess_owner(self, entry: Entry, previous_code: str) -> str:
         """Return the node from which a group is taken over, in a journal that begins after the group's last start."""

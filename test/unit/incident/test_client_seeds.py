@@ -14,6 +14,7 @@ SEEDS = {
     "start that ends while a new coordinator has no lease": 412900019,
     "the last node resets itself": 412900110,
     "failure is confirmed while a stop method runs": 412900152,
+    "one node shuts down while a group waits for the other": 412900181,
 }
 
 

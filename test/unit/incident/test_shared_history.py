@@ -282,7 +282,8 @@ def test_the_shutdown_of_the_last_node_is_no_incident(cluster):
 def test_the_shutdown_of_one_node_after_the_other_is_no_incident(cluster):
     cluster.group("db", "stopping", Cause(codes.SHUTDOWN_NO_NODE, "n1"))
     cluster.group("db", "offline", Cause(codes.SHUTDOWN_NO_NODE, "n1"))
-    cluster["n2"].chronicle.record_shutdown()
+    for name in NAMES:
+        cluster[name].chronicle.record_shutdown()
     cluster.now += 3600
     cluster.group("db", "offline", NO_NODE)
     cluster.start("db", "n1", Cause(codes.NODE_AVAILABLE, "n1"))
