@@ -41,9 +41,15 @@ class MaintenanceExpiry:
                 self._requested.add(expiry)
                 daemon.start_task(self._request_end(expiry))
 
+    def _is_monitor(self, subject: str) -> bool:
+        """A suspended monitor holds back no start, so its return need not wait for the search for strays."""
+        name, _, part = subject.partition(".")
+        group = self._daemon.cluster.groups.get(name) if part else None
+        return group is not None and any(monitor.name == part for monitor in group.monitors)
+
     async def _request_end(self, expiry: ExpiringPeriod) -> None:
         request, _ = expiry
-        if isinstance(request, EndMaintenance):
+        if isinstance(request, EndMaintenance) and not self._is_monitor(request.group):
             await self._check_strays(request.group.partition(".")[0])
         with suppress(NotPermitted):  # there is no leader just now; the next leader checks again
             await self._daemon.request(request)

@@ -15,6 +15,7 @@ SEEDS = {
     "the last node resets itself": 412900110,
     "failure is confirmed while a stop method runs": 412900152,
     "one node shuts down while a group waits for the other": 412900181,
+    "suspension of a monitor expires while a node is silent": 583100035,
 }
 
 
