@@ -4,7 +4,7 @@
 
 sundog.pml models the ledger, authority and leases; forced.pml models forced quorum; proof.pml models power readings and
 announced resets; long_lease.pml and inherited_lease.pml model the long lease of a lone owner; disk_relay.pml models a
-handover through the quorum disk. Debian's spin and gcc are needed.
+handover through the quorum disk; voters.pml models changes of the voters. Debian's spin and gcc are needed.
 
 With all guards, no assertion may fail. With any one guard left out, an assertion must fail. Otherwise the exit status
 is 1, and the trail of an unexpected failure is printed. --deep explores larger instances, which takes minutes and
@@ -32,6 +32,7 @@ OTHER_MODELS = {
     "ENDINGS": "long_lease.pml",
     "LEDGERS": "inherited_lease.pml",
     "RELAY_TIMEOUT": "disk_relay.pml",
+    "VOTER_SETS": "voters.pml",
 }
 SMALL = {"L": 3, "A": 1, "DELAY": 1}
 LARGE = {"L": 4, "A": 2, "DELAY": 2}
@@ -53,6 +54,8 @@ WHOLE: list[dict[str, int]] = [
     {"LEDGERS": 3},
     {"RELAY_TIMEOUT": 2},
     {"RELAY_TIMEOUT": 3},
+    *({"VOTER_SETS": sets, "BALLOTS": 2} for sets in (1, 2, 3)),
+    {"VOTER_SETS": 4, "BALLOTS": 3},
 ]
 DEEP: list[dict[str, int]] = [
     {**SMALL, "VERSIONS": 2, "CRASHES": 1, "BALLOTS": 2},
@@ -67,11 +70,22 @@ _PROOF = {"BOOTS": 2}
 _LONG = {"ENDINGS": 2}
 _INHERITED = {"LEDGERS": 2}
 _RELAY = {"RELAY_TIMEOUT": 2}
+_DEVICES = {"VOTER_SETS": 1, "BALLOTS": 2}
+_NODES = {"VOTER_SETS": 3, "BALLOTS": 2}
+_PING = {"VOTER_SETS": 4, "BALLOTS": 2}
 
 #: For each guard: its rule, and an instance that is large enough to fail without it.
 GUARDS: dict[str, tuple[str, dict[str, int]]] = {
     "NEWEST_BLOCK": ("rule 1: a new ballot inherits the ledger that may have been chosen", _MOVE),
     "BALLOTS": ("rule 1: a voter refuses an older ballot", _MOVE),
+    "JOINT": ("rule 1: a change of voters needs majorities of both sets", _DEVICES),
+    "FOUND_VOTERS": ("rule 1: a candidate needs the voters of the newest ledger that it finds", _DEVICES),
+    "PING_STAYS": ("rule 9: the tie-breaker does not vote for its own removal", _PING),
+    "FOUND_LOCATIONS": ("a way to a leader: a node uses the devices of every newer ledger that it finds", _DEVICES),
+    "STORED_TARGETS": ("a way to a leader: the ledger has the ping targets", _PING),
+    "INTRODUCTION": ("a way to a leader: a node votes for one that was added in its absence", _NODES),
+    "KEPT_COPY": ("a way to a leader: a node keeps a copied configuration for the election", _DEVICES),
+    "OLD_VOTERS": ("a way to a leader: the assumption that the earlier voters still answer", _DEVICES),
     "PROMISE": ("rule 2: a voter refuses another ballot for A after an acknowledgement", _MOVE),
     "PROBE_TIME": ("rule 2: authority counts from when the probe left", _SLOW),
     "RESTART_WAIT": ("rule 2: a voter that has just started refuses everybody for A", _CRASH),
