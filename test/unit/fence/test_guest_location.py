@@ -46,3 +46,15 @@ def test_a_change_keeps_the_findings_of_other_nodes():
     stored = FenceRecord("uuid", ("a",), distrusted=("tag",))
     changed = stored.with_change(FenceRecord(running_on=("a",)), FenceRecord(running_on=("b",)))
     assert changed == FenceRecord("uuid", ("b",), distrusted=("tag",))
+
+
+def test_many_old_definitions_take_no_room_and_still_prove_nothing():
+    old = {f"kvm{number}" for number in range(50)}
+    hosts = {"home", *old}
+    found = follow_guest(FenceRecord(), GuestSighting(hosts, {"home"}, old, set()), set(), is_heard=True)
+    record = FenceRecord().with_change(FenceRecord(), found)
+    assert len(record.stale_on) == 1
+    check_stop("n1", record, GuestSighting(hosts, set(), hosts, set()), set(), has_seen=True)
+    with pytest.raises(UnprovenOff):
+        check_stop("n1", record, GuestSighting(hosts, set(), old, set()), set(), has_seen=True)
+    assert follow_guest(record, running_on("home"), {"kvm7"}, is_heard=True).stale_on == ("kvm7",)

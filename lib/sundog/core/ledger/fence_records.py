@@ -3,7 +3,13 @@
 The evidence can be gathered only while the node runs, and is needed when it has failed, perhaps by another leader.
 """
 
+from dataclasses import replace
+
 from sundog.records import dataclass
+
+MAX_STALE_HOSTS = 8
+#: In `stale_on`, this stands for every hypervisor that is not in `running_on`.
+ALL_OTHERS = "*"
 
 
 @dataclass(frozen=True)
@@ -24,7 +30,16 @@ class FenceRecord:
             _merge(self.stale_on, before.stale_on, after.stale_on),
             _merge(self.distrusted, before.distrusted, after.distrusted),
             _merge(self.seen_by, before.seen_by, after.seen_by),
-        )
+        ).bounded()
+
+    def bounded(self) -> "FenceRecord":
+        """Return the record with a long `stale_on` widened to ALL_OTHERS. Dropping a host would make it trusted."""
+        if len(self.stale_on) <= MAX_STALE_HOSTS and ALL_OTHERS not in self.stale_on:
+            return self
+        return replace(self, stale_on=(ALL_OTHERS, *(host for host in self.stale_on if host in self.running_on)))
+
+    def is_stale_on(self, host: str) -> bool:
+        return host in self.stale_on or (ALL_OTHERS in self.stale_on and host not in self.running_on)
 
 
 def _merge(current: tuple[str, ...], before: tuple[str, ...], after: tuple[str, ...]) -> tuple[str, ...]:

@@ -24,11 +24,11 @@ def follow_guest(record: FenceRecord, sighting: GuestSighting, other_hosts: set[
 
     A hypervisor that gave no answer is ruled out only while the node is heard. Otherwise the guest may be a copy.
     """
-    kept = {*record.running_on, *record.stale_on} - sighting.answered
+    kept = {*record.running_on, *record.stale_on, *filter(record.is_stale_on, other_hosts)} - sighting.answered
     if is_heard:
         kept &= other_hosts
     running = sighting.running | kept.intersection(record.running_on)
-    stale = sighting.stopped | sighting.silent | kept.intersection(record.stale_on)
+    stale = sighting.stopped | sighting.silent | set(filter(record.is_stale_on, kept))
     return replace(record, running_on=tuple(sorted(running)), stale_on=tuple(sorted(stale - running)))
 
 
@@ -47,7 +47,7 @@ def check_stop(
         problem = msg(
             "{node} last ran on {host}, which this device does not ask", node=node, host=", ".join(sorted(unasked))
         )
-    elif stopped.issubset(record.stale_on):
+    elif all(map(record.is_stale_on, stopped)):
         problem = msg(
             "{host} shows {node} as 'off', but that definition may have been off while {node} ran",
             host=", ".join(sorted(sighting.stopped)),

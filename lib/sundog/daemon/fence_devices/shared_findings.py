@@ -31,6 +31,7 @@ class SharedFindings:
         return record
 
     def write(self, node: str, record: FenceRecord) -> None:
+        record = record.bounded()
         if record != self.read(node):
             queue = self._queues.setdefault(node, [])
             del queue[1:]  # the first change may be in transit, and the new one includes the others
