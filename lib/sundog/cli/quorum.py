@@ -93,6 +93,12 @@ def format_quorum(answer: QuorumStatus) -> str:
         lines.append(msg("enough voters answer, and an election is in progress; if this lasts, see 'sundog link list'"))
     elif answer["leader"] is None and answer["majority"]:
         lines.append(
+            msg(
+                "if the voters were changed while this node was down, copy the newest cluster.yaml to it, and "
+                "restart its coordinator"
+            )
+        )
+        lines.append(
             msg("if the missing votes are lost, 'sundog quorum force --dry-run' shows how to continue without them")
         )
     forced = answer.get("forced")
@@ -201,6 +207,7 @@ def change_quorum_devices(
 ) -> None:
     """Edit and apply the active configuration, and wait until the voters in the ledger have changed accordingly."""
     from sundog.cli.local.config_file import load_active, new_warnings, parse_with_quorum_devices, require_usable_disk
+    from sundog.config.fault_tolerance import missed_removal_warnings
     from sundog.config.size_limits import require_coordinator_accepts
 
     old = load_active(session)
@@ -223,6 +230,9 @@ def change_quorum_devices(
             msg("'sundog quorum status' shows when they have"),
         )
     warnings = new_warnings(old, new)
+    for name, voter in answer["holders"].items():
+        if not voter.get("answers", True):
+            warnings += missed_removal_warnings(old, new, name)
     session.print_result(
         join("\n", (msg("the voters are {names}", names=", ".join(sorted(names))), *warnings)),
         {"ok": True, "voters": sorted(names), "warnings": warnings},

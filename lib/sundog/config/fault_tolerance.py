@@ -256,3 +256,18 @@ def join_with_conjunction(words: list[str], last: str = "and") -> str:
         return join("", words)
     conjunction = {"and": msg(" and "), "or": msg(" or ")}.get(last, f" {last} ")
     return join(conjunction, (join(", ", words[:-1]), words[-1]))
+
+
+def missed_removal_warnings(old: Cluster, new: Cluster, node: str) -> list[str]:
+    """Warn of the quorum devices that are removed while `node` is down, because they lead it to their successors."""
+    removed = sorted(name for name in old.holders.keys() - new.holders.keys() if old.is_attached(node, name))
+    if not removed or not new.holders or node not in old.nodes:
+        return []
+    return [
+        msg(
+            "keep {devices} reachable until {node} has joined again; otherwise {node} may need a copy of the new "
+            "cluster.yaml to take over alone",
+            devices=", ".join(removed),
+            node=node,
+        )
+    ]

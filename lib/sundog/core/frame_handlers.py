@@ -4,6 +4,8 @@ from sundog.core.dispatch_tables import build_dispatch_table
 from sundog.core.heartbeats import HeartbeatSender
 from sundog.core.lead import split_brain
 from sundog.core.leader_handlers import LeaderHandlers
+from sundog.core.ledger import formats
+from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger_generation_filter import GenerationFilter
 from sundog.core.member import join
 from sundog.core.messages import events
@@ -23,7 +25,7 @@ from sundog.core.messages.frames import (
 )
 from sundog.core.node_state import NodeState
 from sundog.core.proof_handlers import ProofHandlers
-from sundog.core.vote import ping_tie_breaker
+from sundog.core.vote import ping_tie_breaker, voters
 
 
 class FrameHandlers:
@@ -75,6 +77,7 @@ class FrameHandlers:
         if leadership is None or not self._voting.is_leading(now):
             self._peers.record_heartbeat(event.sender, event.boot_id, event.incarnation, body)
             self._refuse_leader_namesake(now, event.sender)
+            self._update_absentee(event.sender, body)
             self._leading.early_heartbeats.append((now, event.sender, event.boot_id, body))
             return
         if body.ballot == leadership.ballot or body.vote in ping_tie_breaker.DIVERGED:
@@ -83,6 +86,20 @@ class FrameHandlers:
             leadership.dirty |= self._state.is_standby_falling_behind(event.sender, body)
         leasable = self._leading.can_grant_lease(now, leadership, event.sender, event.boot_id, body)
         leadership.receive_heartbeat(now, event.sender, event.boot_id, body, leasable, self._state.ledger)
+
+    def _update_absentee(self, node: str, body: Heartbeat) -> None:
+        """Show the new voters to a node that has missed a configuration, while there is no leader to do so.
+
+        An election may need that node's vote. It ignores added nodes until it has a chosen ledger with them, and finds
+        added devices in any block.
+        """
+        if self._state.leader is not None:
+            return
+        if _has_missed(body, self._state.ledger):
+            self._out.append(Send(node, LedgerIs(self._state.ledger, self._following.ballot)))
+        block = self._voting.roll.locator.newest_block
+        if block is not None and block.ledger is not None and _has_missed(body, block.ledger):
+            self._out.append(Send(node, Blocks(0, False, (block,), store_id=self._voting.store_id)))
 
     def _handle_unknown_sender(self, now: float, event: events.FrameReceived) -> None:
         """Handle a frame from a node that is not, or is no longer, in our configuration.
@@ -102,7 +119,7 @@ class FrameHandlers:
             return
         if isinstance(body, LedgerIs):
             self._state.learn_ledger(body.ledger)
-        elif isinstance(body, Elected):
+        elif isinstance(body, Elected) or (isinstance(body, Heartbeat) and body.version > ledger.version):
             self._out.append(Send(event.sender, self._heartbeats.build_heartbeat(now)))
         elif (
             isinstance(body, Heartbeat)
@@ -194,6 +211,7 @@ class FrameHandlers:
 
     def _blocks(self, now: float, event: events.FrameReceived, body: Blocks) -> None:
         self._state.look_for_eviction(body.blocks)
+        self._voting.roll.record_blocks(event.sender, body.blocks)
         if not self._is_excluded_from_vote(now, event):
             self._voting.handle_reply(now, event.sender, body)
 
@@ -210,3 +228,13 @@ class FrameHandlers:
 
     def _told(self, now: float, event: events.FrameReceived, body: Told) -> None:
         self._out += self._asking.handle_reply(body)
+
+
+def _has_missed(beat: Heartbeat, ledger: Ledger) -> bool:
+    """Return whether the heartbeat's sender has an earlier ledger than this one, and another configuration."""
+    return (
+        0 < beat.version < ledger.version
+        and beat.config != ledger.config_digest
+        and ledger.format >= formats.FIFTH
+        and voters.ARBITER not in ledger.voter_names  # such a pair changes its voters together, and may have diverged
+    )

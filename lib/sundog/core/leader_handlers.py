@@ -1,11 +1,12 @@
 """Runs the leader's duties on this node: planning, proposing ledger changes and granting leases."""
 
 from collections import deque
-from typing import Sequence
+from typing import Optional, Sequence
 
 from sundog.core.heartbeats import HeartbeatSender
 from sundog.core.lead import fence_status
 from sundog.core.lead.leader_state import Leadership, PendingHeartbeat
+from sundog.core.lead.ledger_size import Measure
 from sundog.core.ledger import forced_quorum_generations, formats
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member import join
@@ -23,7 +24,8 @@ _MAX_EARLY_HEARTBEATS = 64  # two heartbeats from each of 32 nodes
 class LeaderHandlers:
     """Connects the voting layer with the `Leadership` that exists while this node leads."""
 
-    def __init__(self, state: NodeState, heartbeats: HeartbeatSender) -> None:
+    def __init__(self, state: NodeState, heartbeats: HeartbeatSender, measure: Optional[Measure] = None) -> None:
+        self._measure = measure
         self._state = state
         self.name = state.name
         self.boot = state.boot
@@ -74,6 +76,7 @@ class LeaderHandlers:
                 voting.store_ids.suspects,
                 agreed,
                 voting.roll.acknowledgement_ages(now),
+                locations=voting.roll.locator.locations,
             )
             ledger = leadership.plan(
                 now,
@@ -83,6 +86,7 @@ class LeaderHandlers:
                 present,
                 self._state.fork.view(voting.arbiter.absent),
                 voting.writer.timeout_s,
+                self._measure,
             )
             self._stop_own_unassigned_groups(now)
             if ledger is not None:

@@ -18,6 +18,7 @@ from sundog.core.group_handlers import GroupHandlers
 from sundog.core.heartbeats import HeartbeatSender
 from sundog.core.lead import fence_status, fencing, ledger_planner
 from sundog.core.lead.forced_quorum import Survivor
+from sundog.core.lead.ledger_size import Measure
 from sundog.core.lead.planning_types import LeaderView
 from sundog.core.leader_handlers import LeaderHandlers
 from sundog.core.ledger import formats
@@ -52,9 +53,12 @@ class Node:
     """The core of one coordinator.
 
     `stored` is the content of this node's last Store effect. `boot` identifies the current boot of the host.
+    `measure` returns the encoded size of a ledger; without it, a ledger may have any size.
     """
 
-    def __init__(self, cluster: Cluster, name: str, boot: events.Boot, stored: VoteState) -> None:
+    def __init__(
+        self, cluster: Cluster, name: str, boot: events.Boot, stored: VoteState, measure: Optional[Measure] = None
+    ) -> None:
         state = self._state = NodeState(cluster, name, boot, stored)
         self.name = name
         self.boot = boot
@@ -71,7 +75,7 @@ class Node:
         self._heartbeats = HeartbeatSender(state, self._replicas)
         self._proofs = ProofHandlers(state)
         self._tending = GroupHandlers(state, self._replicas, self._proofs)
-        self._leading = LeaderHandlers(state, self._heartbeats)
+        self._leading = LeaderHandlers(state, self._heartbeats, measure)
         self._generation = GenerationFilter(state, self._heartbeats)
         self._hearing = FrameHandlers(state, self._heartbeats, self._leading, self._generation, self._proofs)
         self.counters = self._hearing.counters
@@ -337,9 +341,7 @@ class Node:
             self._leading.lead(now)
             self._tending.reconcile(now)
         self._tending.answer_permits()
-        # After the loss of a vote file, the ledger may be older than our configuration. Going back could remove a
-        # quorum device that the next election needs.
-        if self.voting.roll.has_complete_history or self.leader is not None:
+        if self.leader is not None or not self.voting.roll.may_need_configuration:
             self._out += self._following.fetch_config_if_outdated(
                 now, self.ledger, self._state.digest, self.leader or self.name
             )

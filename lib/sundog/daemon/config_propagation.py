@@ -37,8 +37,8 @@ def propagate_config(daemon: PropagationContext, old: Cluster) -> None:
     daemon.host_services.follow()
     daemon.secrets.wake()
     daemon.ledger_changed()
+    daemon.pinger.configure(daemon.cluster)
     if daemon.cluster is not old:
-        daemon.pinger.configure(daemon.cluster)
         daemon.replication.bridge.follow_configuration()
     timing = daemon.cluster.timing
     if timing != old.timing:

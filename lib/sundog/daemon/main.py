@@ -87,6 +87,7 @@ from sundog.failfast.server import read_lease_deadline
 from sundog.journal.audit_journal import AuditedJournal
 from sundog.messages import msg, strerror
 from sundog.monitord import check_fingerprints
+from sundog.net.codec import measure_ledger
 from sundog.net.heartbeat_links import HeartbeatLinks
 from sundog.net.tcp.connection_limits import is_accept_failure, raise_descriptor_limit
 from sundog.peer_requests import PeerClient
@@ -179,8 +180,8 @@ class DaemonRun:
         )
         self.boot = Boot(load_boot_id(os.path.join(paths.run, "boot_id")), stored.incarnation, host.hostid())
         self.racks = QuorumDeviceRegistry(os.path.join(paths.var, "holders"))
-        self.cluster = self.racks.with_retired(self.cluster.at_node(self.name))
-        self.node = Node(self.cluster, self.name, self.boot, stored)
+        self.cluster = replace(self.cluster.at_node(self.name), retired=self.racks.devices)
+        self.node = Node(self.cluster, self.name, self.boot, stored, measure_ledger)
         self.journal = AuditedJournal(os.path.join(paths.var, "journal"), log_line)
         self.manager_pool = runtime.current().create_pool(_MANAGER_THREADS, "manager")
         self.slow_pool = runtime.current().create_pool(1, "slow")
@@ -473,6 +474,7 @@ class DaemonRun:
             daemon.log,
             lambda: arbiter.absent or loop.time() >= arbiter.silent_from(),
             execution.active,
+            lambda: self.node.voting.roll.locator.arbiter,
         )
 
         def handle_disk_change() -> None:

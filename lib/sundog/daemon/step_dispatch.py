@@ -83,7 +83,6 @@ class StepDispatcher:
             self._history_feed.contacts.record_frame(event.sender, event.boot_id, now)
         elif isinstance(event, events.Configured):
             daemon.lan.reconfigure(event.cluster)
-            daemon.quorum_devices.reconfigure(event.cluster)
 
     def follow_configuration(self, old: Cluster) -> None:
         self._follow_config(old)
@@ -99,6 +98,7 @@ class StepDispatcher:
             self._history_feed.record_ledger_change(now, before)
         daemon.history.check_for_changes()
         daemon.drills.abort_on_conflict()
+        daemon.quorum_devices.registry.follow(daemon.node.voting.roll.locator.devices, daemon.node.ledger)
         for effect in effects:
             self._effects.handlers[type(effect)](effect)
         daemon.quorum_devices.retain(daemon.node.voting.disks.by_name)

@@ -71,6 +71,12 @@ def pack(value: Any) -> bytes:
     return _serialize(value, _to_json(value))
 
 
+def measure_ledger(ledger: Ledger) -> int:
+    """Return an upper bound of the packed size without message IDs. It is exact above MAX_BYTES_WITH_IDS."""
+    text = _ENGLISH_ENCODER.encode(_to_json(ledger)).encode()
+    return len(text) + 1 if len(text) < MAX_BYTES_WITH_IDS else len(_compress(text))
+
+
 def unpack(kind: type, packed: bytes) -> Any:
     """Decode the output of `pack` into an instance of the dataclass `kind`. Raises FrameError."""
     return decoder_for(kind)(_parse(packed))

@@ -6,18 +6,27 @@ from uuid import UUID
 
 import pytest
 
-from sundog.config.model import LEDGER_ROOM_GROUPS, MAX_REPLICA_NODES, MAX_REPLICATED_GROUPS, REPLICATED_GROUP_WEIGHT
+from sundog.config.model import (
+    LEDGER_ROOM_GROUPS,
+    MAX_REPLICA_NODES,
+    MAX_REPLICATED_GROUPS,
+    REPLICATED_GROUP_WEIGHT,
+    DiskHolder,
+)
 from sundog.core.cause.codes import RESOURCE_FAILED, Cause
-from sundog.core.lead import failure_clearing
+from sundog.core.lead import failure_clearing, ledger_size
 from sundog.core.ledger import failure_causes
-from sundog.core.ledger.fence_records import FenceRecord
+from sundog.core.ledger.fence_records import MAX_STALE_HOSTS, FenceRecord
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.replicas import ReplicaRecord
+from sundog.core.ledger.voter_locations import build_locations
 from sundog.core.messages.frames import Block, LedgerIs, Write
 from sundog.core.placement import forecast
 from sundog.core.recovery import failure_records
-from sundog.net import fragments
-from sundog.net.codec import BodyPacker, pack_body, unpack_body
+from sundog.daemon.config.change_validation import check_ledger_room
+from sundog.errors import ConfigProblem
+from sundog.net import fragments, serial_link
+from sundog.net.codec import BodyPacker, measure_ledger, pack_body, unpack_body
 from sundog.quorum.disk.client import SLOT_BYTES, QuorumDiskClient
 from unit.core import large_cluster
 
@@ -62,19 +71,29 @@ def with_replicas(ledger):
 
 
 def with_fence_records(ledger):
-    """Give each node a UUID, its own hypervisor, three old definitions and a distrusted device."""
+    """Give each node a UUID, its own hypervisor, the most old definitions, and a distrusted device."""
     random = Random(1)
     hosts = [f"kvm{number}.example.com" for number in range(len(large_cluster.HOSTS))]
     records = {
         node: FenceRecord(
             str(UUID(int=random.getrandbits(128))),
             (host,),
-            tuple(sorted(random.sample(hosts, 3))),
-            (random.randbytes(3).hex(),),
+            tuple(sorted(random.sample(hosts, MAX_STALE_HOSTS))),
+            *[(random.randbytes(3).hex(),)] * 2,
         )
         for node, host in zip(large_cluster.HOSTS, hosts)
     }
     return replace(ledger, fence_records=records)
+
+
+def with_locations(ledger):
+    """Replace a disk that has another path on each node."""
+    random = Random(1)
+    disks = [
+        DiskHolder(name, "", {node: f"/dev/rdsk/c{random.randrange(9)}t{wwn}d0s0" for node in large_cluster.HOSTS})
+        for name, wwn in (("disk1", random.randbytes(16).hex()), ("disk2", random.randbytes(16).hex()))
+    ]
+    return replace(ledger, locations=build_locations(disks, None))
 
 
 @pytest.mark.parametrize("is_replicated", [False, True])
@@ -90,7 +109,7 @@ def test_ledger_fits_after_every_group_has_failed_once_and_15_nodes_are_lost(
     after_loss, detail, is_replicated, tmp_path
 ):
     cluster, ledger = after_loss
-    ledger = with_fence_records(ledger)
+    ledger = with_locations(with_fence_records(ledger))
     ledger = replace(
         ledger,
         groups={
@@ -119,9 +138,11 @@ def test_ledger_fits_after_every_group_has_failed_once_and_15_nodes_are_lost(
         },
     )
     ledger = failure_records.trim_details(with_replicas(ledger) if is_replicated else ledger)
+    assert sum(entry.failures[0].finding.detail != "…" for entry in ledger.groups.values()) > 100
+    ledger = ledger_size.fit_ledger(ledger, measure_ledger)
     failures = [entry.failures[0] for entry in ledger.groups.values()]
     assert {one.resource for one in failures} == {"data"}
-    assert sum(one.finding.detail != "…" for one in failures) > 100
+    assert any(one.finding.detail != "…" for one in failures)
     block = Block("n1", (9, "n1"), (9, "n1"), ledger, 9, 1)
     (tmp_path / "disk").write_bytes(bytes(80 * SLOT_BYTES))
     disk = QuorumDiskClient(str(tmp_path / "disk"), "large", large_cluster.HOSTS, "n1", bytes(32))
@@ -132,6 +153,34 @@ def test_ledger_fits_after_every_group_has_failed_once_and_15_nodes_are_lost(
     received = fragments.Reassembler()
     whole = [received.join(seq, part) for seq, part in enumerate(fragments.split_body(pack_body(Write(1, block))))][-1]
     assert unpack_body(whole).block == block
+
+
+def test_ledger_fits_although_every_group_has_many_failures_and_a_long_message(after_loss):
+    random = Random(1)
+    entries = {}
+    for name, entry in after_loss[1].groups.items():
+        cause = Cause(RESOURCE_FAILED, resource="data", detail=random.randbytes(100).hex())
+        for node in random.sample(large_cluster.HOSTS, 12):
+            entry = failure_records.add_failure(entry, node, replace(cause, detail=""))
+        entries[name] = replace(entry, state="online").with_causes(cause)
+    offline = min(entries)
+    entries[offline] = replace(entries[offline], state="offline")
+    ledger = ledger_size.fit_ledger(with_fence_records(replace(after_loss[1], groups=entries)), measure_ledger)
+    assert len(pack_body(Write(1, Block("n1", ledger=ledger)))) < min(SLOT_BYTES, serial_link.MAX_MESSAGE_BYTES)
+    assert len(ledger.groups[offline].failures) == 12
+    for name, entry in ledger.groups.items():
+        assert replace(entry, failures=entries[name].failures).with_causes(*entries[name].causes) == entries[name]
+
+
+def test_configuration_is_refused_if_it_enlarges_the_ledger_beyond_the_limit(after_loss):
+    cluster, ledger = after_loss
+    check_ledger_room(cluster, replace(cluster, groups={}), large_cluster.empty(cluster))
+    random = Random(1)
+    added = {random.randbytes(12).hex(): group for group in cluster.groups.values()}
+    larger = replace(cluster, groups={**cluster.groups, **added})
+    with pytest.raises(ConfigProblem):
+        check_ledger_room(larger, cluster, ledger)
+    check_ledger_room(larger, larger, ledger)
 
 
 def test_a_ledger_is_packed_once_for_all_nodes_and_anew_when_anything_differs():

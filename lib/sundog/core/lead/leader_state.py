@@ -7,10 +7,11 @@ waits for the lease to expire.
 """
 
 from collections import defaultdict
+from dataclasses import replace
 from typing import Iterable, Mapping, Optional
 
 from sundog.config.model import Cluster
-from sundog.core.lead import fencing, journal_entries, ledger_planner, vote_handover
+from sundog.core.lead import fencing, journal_entries, ledger_planner, ledger_size, vote_handover
 from sundog.core.lead.backoff import GroupBackoff
 from sundog.core.lead.condition_timer import Stopwatch
 from sundog.core.lead.fence_status import FenceTracker
@@ -209,12 +210,16 @@ class Leadership:
         present: VoterPresence,
         fork: SplitBrainView,
         configured_s: float,
+        measure: Optional[ledger_size.Measure] = None,
     ) -> Optional[Ledger]:
         """Return the ledger to propose now, or None if the chosen ledger needs no change."""
         self.dirty = False
         self._leaving = vote_handover.track_shutdowns(now, peers, self._leaving)
         view = self.view(now, cluster, peers, fork, configured_s)
         draft = ledger_planner.make_plan(view, ledger, self._requests, self._learned, present)
+        if measure is not None and draft.ledger.version != ledger.version:
+            fitted = ledger_size.fit_ledger(draft.ledger, measure)
+            draft.ledger = ledger if replace(fitted, version=ledger.version) == ledger else fitted
         self._log_voter_wait(draft.waits)
         self._log_outdated_nodes(draft.outdated_nodes)
         self._requests = {}

@@ -101,6 +101,7 @@ def make_plan(
     draft.ledger = maintenance.prune_maintenance(view.cluster, draft.ledger)
     draft.ledger = split_brain.record_in_ledger(draft.ledger, view.me, view.fork)
     _raise_format(view, draft)
+    draft.ledger = voter_changes.with_locations(draft.ledger, present.locations, view.cluster.digest)
     _record_releases(view, draft)
     strays.update_strays(view, draft, ledger)
     replica_records.update_records(view, draft)

@@ -20,6 +20,7 @@ from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.ledger.pool_devices import PoolDevices, without_accepted
 from sundog.core.ledger.replicas import RemovedReplica, ReplicaRecord
 from sundog.core.ledger.timeouts import LongLease, TimeoutMultiplier, Timeouts
+from sundog.core.ledger.voter_locations import NO_LOCATIONS, VoterLocations
 from sundog.messages import msg
 from sundog.records import dataclass
 
@@ -272,6 +273,12 @@ class Ledger:
     forced: Optional[ForcedQuorum] = field(default=None, metadata=formats.IN_THIRD)  # the last `sundog quorum force`
     long_leases: Mapping[str, LongLease] = field(default_factory=dict, metadata=formats.IN_FIFTH)  # by node
     fence_records: Mapping[str, FenceRecord] = field(default_factory=dict, metadata=formats.IN_FIFTH)  # by node
+    locations: VoterLocations = field(default=NO_LOCATIONS, metadata=formats.IN_FIFTH)
+
+    @property
+    def voter_names(self) -> set[str]:
+        """The names in both voter sets."""
+        return {*self.voters, *self.next_voters}
 
     @property
     def generation(self) -> int:

@@ -20,8 +20,6 @@ _MAX_REASON_LENGTH = 100
 #: The total length of the details of all failures in a ledger. With more, 500 groups would not fit into a quorum disk's
 #: slot.
 _MAX_TOTAL_DETAIL_LENGTH = 20_000
-#: The part of that length which gives way to each node's fence record.
-_DETAIL_LENGTH_PER_FENCE_RECORD = 180
 _CHECK_ROUNDS = 2  # the number of health checks that may run after an external fault before a failure counts
 FailureTimes = dict[tuple[str, str, int], float]  # (group, node, count) -> when this leader learned of the failure
 
@@ -100,7 +98,7 @@ def add_failure(
     before = next((recorded.count for recorded in entry.failures if recorded.node == node), 0)
     others = [recorded for recorded in entry.failures if recorded.node != node]
     older = max(0, len(others) - _KEPT_REASONS + 1)
-    others[:older] = [_without_detail(recorded) for recorded in others[:older]]
+    others[:older] = [without_detail(recorded) for recorded in others[:older]]
     short = replace(finding, detail=truncate_with_remedy(finding.detail, _MAX_REASON_LENGTH))
     failure = Failure(node, before + 1, "", ran, cause, short, entry.epoch).with_sentence()
     if not ran:
@@ -119,17 +117,17 @@ def without_retried(entry: GroupEntry) -> GroupEntry:
 
 def trim_details(ledger: Ledger) -> Ledger:
     """Drop the details of the failures for which the ledger has no room. The owner's journal has them all."""
-    room = _MAX_TOTAL_DETAIL_LENGTH - _DETAIL_LENGTH_PER_FENCE_RECORD * len(ledger.fence_records)
+    room = _MAX_TOTAL_DETAIL_LENGTH
     changed = {}
     for name, entry in ledger.groups.items():
         room -= sum(len(failure.finding.detail) for failure in entry.failures)
         if room < 0 and entry.failures:
-            failures = tuple(_without_detail(failure) for failure in entry.failures)
+            failures = tuple(without_detail(failure) for failure in entry.failures)
             changed[name] = replace(entry, failures=failures)
     return ledger.with_groups(changed) if changed else ledger
 
 
-def _without_detail(failure: Failure) -> Failure:
+def without_detail(failure: Failure) -> Failure:
     finding = Cause(RESOURCE_FAILED, resource=failure.resource, detail="…") if failure.resource else NO_CAUSE
     return failure if failure.finding == finding else replace(failure, stored_finding=finding).with_sentence()
 

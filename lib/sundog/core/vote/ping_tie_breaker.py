@@ -102,9 +102,11 @@ class ArbiterTracker:
         self._started_at: Optional[float] = None
         self.configure(cluster)
 
-    def configure(self, cluster: Cluster) -> None:
+    def configure(self, cluster: Cluster, ledger: Optional[Ledger] = None) -> None:
+        """Find the other node of the pair. While the tie-breaker votes, the configuration may name the next voters."""
         self._timing = cluster.timing
-        others = [node for node, spec in cluster.nodes.items() if spec.votes and node != self._me]
+        pair = ledger.voters if ledger is not None and ARBITER in ledger.voters else ()
+        others = [node for node, spec in cluster.nodes.items() if (spec.votes or node in pair) and node != self._me]
         self.other = others[0] if len(others) == 1 else ""
 
     def start(self, now: float) -> None:

@@ -11,7 +11,9 @@ same change.
 from dataclasses import field, replace
 from typing import Container, Mapping, Optional
 
+from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
+from sundog.core.ledger.voter_locations import NO_LOCATIONS, VoterLocations, build_locations
 from sundog.core.messages.query_replies import Findings
 from sundog.core.vote import voters
 from sundog.core.vote.voters import ARBITER, NO_STORE, VoterSet
@@ -40,6 +42,7 @@ class VoterPresence:
     handing_over: frozenset[str] = frozenset()  # those of them whose votes are handed over if necessary
     devices: frozenset[str] = frozenset()  # the quorum devices
     nodes: frozenset[str] = frozenset()  # the nodes in the leader's configuration
+    locations: VoterLocations = NO_LOCATIONS  # those that the leader uses
 
     @property
     def findings(self) -> Findings:
@@ -109,6 +112,20 @@ def next_step(ledger: Ledger, wanted: tuple[str, ...], present: VoterPresence) -
         if reason is not None
         else ReconfigurationStep(replace(ledger, next_voters=goal))
     )
+
+
+def with_locations(ledger: Ledger, used: VoterLocations, digest: str) -> Ledger:
+    """Return the ledger with the locations of its voters. A leader uses `used`, and has the configuration `digest`.
+
+    Only a leader with the active configuration changes a location that is recorded.
+    """
+    if ledger.format < formats.FIFTH:
+        return ledger
+    first, second = (used, ledger.locations) if digest == ledger.config_digest else (ledger.locations, used)
+    names = ledger.voter_names
+    devices = [device for name, device in {**second.devices, **first.devices}.items() if name in names]
+    locations = build_locations(devices, (first.arbiter or second.arbiter) if ARBITER in names else None)
+    return ledger if locations == ledger.locations else replace(ledger, locations=locations)
 
 
 def with_distrusted(ledger: Ledger, suspects: VoterSet) -> Ledger:

@@ -1,15 +1,17 @@
 """This node's view of the voters and the possible candidates, derived from its configuration and its newest ledger."""
 
-from typing import Mapping
+from typing import Iterable, Mapping
 
-from sundog.config.model import Cluster
+from sundog.config.model import Cluster, DiskHolder
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member.membership import Membership
 from sundog.core.messages.effects import Effect, JournalMessage, VoteState
-from sundog.core.messages.events import Boot
+from sundog.core.messages.events import Boot, DiskReplied
+from sundog.core.messages.frames import Block
 from sundog.core.vote import device_polling, election_staggering, leader_sites, ping_tie_breaker, voters
 from sundog.core.vote.paxos import PaxosWriter
 from sundog.core.vote.quorum_devices import DeviceViews
+from sundog.core.vote.voter_locator import VoterLocator
 from sundog.messages import msg
 
 _RESPONDING_FRACTION = 0.5  # of the timeout: a voter that acknowledged us this recently counts as responding
@@ -36,25 +38,26 @@ class VoterView:
         self.ledger = stored.ledger  # the newest ledger that the node knows to be chosen
         self.arbiter = ping_tie_breaker.ArbiterTracker(cluster, self.name, peers)
         self.disks = DeviceViews((), self.name, cluster.timing)
+        self.locator = VoterLocator(cluster, self.ledger)
+        self.locator.record_blocks(self.name, stored.blocks.values())
         self.configure(cluster)
 
     def configure(self, cluster: Cluster) -> None:
-        """Switch to the nodes and quorum devices of a configuration.
-
-        A removed device is kept while the ledger may name it.
-        """
+        """Switch to the nodes and quorum devices of a configuration."""
         self._cluster = cluster
         self._is_voter = voters.has_vote(self.voter_sets(), self.name, self.store_id)
         # A node that the active configuration no longer includes is never a candidate, and writes to no quorum device.
         self.is_removed = self.ledger.config_digest not in ("", cluster.digest) and self.name not in self.ledger.members
-        self.arbiter.configure(cluster)
+        self.arbiter.configure(cluster, self.ledger)
         nodes = self._peers.peers
         named = {name for voter_set in self.voter_sets() for name in voter_set}
-        earlier = {*self.disks.by_name, *cluster.retired}
-        if self.ledger.voters:
-            earlier &= named
-        devices = {*cluster.holders, *cluster.heartbeat_disks, *earlier}
-        self.disks.set_devices(sorted(name for name in devices if cluster.is_attached(self.name, name)))
+        self.locator.update(cluster, self.ledger)
+        devices = self.locator.devices
+        self.disks.set_devices(
+            name
+            for name, device in sorted(devices.items())
+            if not isinstance(device, DiskHolder) or device.is_attached_to(self.name)
+        )
         # The nodes that have a vote in the ledger or in the configuration.
         self._voting_nodes = named.union(voters.configured_names(cluster)).intersection(nodes)
         self.remote = leader_sites.remote_nodes(cluster, self.ledger)
@@ -64,10 +67,32 @@ class VoterView:
         watches = self.candidate_place < election_staggering.WATCHERS
         self.idle = {
             name: device_polling.WATCH if watches and device.idle == device_polling.WAIT else device.idle
-            for name, device in {**cluster.retired, **cluster.holders}.items()
+            for name, device in devices.items()
         }
         self.stagger_s = cluster.timing.timeout_s * election_staggering.stagger_fraction(
             self.name, nodes, self._voting_nodes, voters.is_any_required(self.voter_sets(), nodes), self.remote
+        )
+
+    def record_blocks(self, voter: str, blocks: Iterable[Block]) -> None:
+        """Begin to use the quorum devices of any newer ledger in a voter's blocks."""
+        if self.locator.record_blocks(voter, blocks):
+            self.configure(self._cluster)
+
+    def record_device_reply(self, now: float, event: DiskReplied) -> None:
+        self.record_blocks(event.device, event.blocks or ())
+        if self.locator.record_answer(now, event.device, "" if event.blocks is None else event.store_id):
+            self.configure(self._cluster)
+
+    def list_electorates(self) -> list[tuple[voters.VoterSet, ...]]:
+        """Return the voter sets of each ledger that a ballot may inherit, newest first."""
+        return [voters.active_sets(ledger, self._writer.configured) for ledger in reversed(self.locator.ledgers)]
+
+    @property
+    def may_need_configuration(self) -> bool:
+        """Whether the ledger may be older than our configuration, whose voters the next election would then need."""
+        return not self.has_complete_history or (
+            self.ledger.config_digest != self._cluster.digest
+            and self.locator.may_need_configuration(self.disks.by_name)
         )
 
     def outranks(self, candidate: str) -> bool:
@@ -121,7 +146,7 @@ class VoterView:
     def responding_voters(self, now: float) -> Mapping[str, str]:
         """Return the store ID of each voter that currently acknowledges us. The ping tie-breaker is always included."""
         responding = self._writer.responding_voters(now - _RESPONDING_FRACTION * self._cluster.timing.timeout_s)
-        return responding if self._cluster.arbiter is None else {**responding, voters.ARBITER: voters.PING}
+        return responding if self.locator.arbiter is None else {**responding, voters.ARBITER: voters.PING}
 
     def acknowledgement_ages(self, now: float) -> Mapping[str, float]:
         """Return the seconds since each voter last acknowledged a write of this ballot, counted from the send time."""
@@ -147,6 +172,6 @@ class VoterView:
         others = set(self._peers.peers) - {self.name}
         return (
             self._peers.hears_any(now, self.name)
-            or voters.can_reach_quorum(self.voter_sets(), others)
+            or any(voters.can_reach_quorum(sets, others) for sets in self.list_electorates())
             or voters.can_reach_quorum((voters.configured_set(self._cluster),), others)
         )  # our ledger may be outdated

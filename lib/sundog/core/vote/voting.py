@@ -122,6 +122,7 @@ class Voting:
         self._seen = max(self._seen, body.block.mbal)
         answer = self._acceptor.write(now, (sender, boot_id), body.request, body.block)
         self.blocks = self._acceptor.blocks
+        self.roll.record_blocks(self.name, self.blocks.values())
         if answer is not None:
             if answer.accepted and body.block.mbal != body.block.bal:
                 self._yield_to(now, sender)
@@ -152,11 +153,16 @@ class Voting:
             return inf
         if self.is_superseded:
             return inf
-        free_at = max(
-            self._acceptor.free_at(self.run, self.writer.timeout_s),
-            self.disks.majority_free_at(self.electorate(), self._peers.peers, self.alone.has_current_timeout),
-        )
+        free_at = max(self._acceptor.free_at(self.run, self.writer.timeout_s), self._devices_free_at())
         return max(free_at, self.quiet_until, self._turn.ready_at) + self.roll.stagger_s
+
+    def _devices_free_at(self) -> float:
+        """Return when enough devices are free, by the newest ledger whose devices this node could read."""
+        for sets in self.roll.list_electorates():
+            free_at = self.disks.majority_free_at(sets, self._peers.peers, self.alone.has_current_timeout)
+            if free_at < inf:
+                return free_at
+        return inf
 
     def _begin_ballot(self, now: float) -> None:
         """Begin phase 1 at all other voters. Our own voter promises last."""
@@ -382,6 +388,7 @@ class Voting:
         Return the nodes whose disk heartbeat has advanced.
         """
         self.disks.complete_request(event.device, event.request)
+        self.roll.record_device_reply(now, event)
         if event.blocks is None or event.device not in self.disks.by_name:
             return []
         first = self.disks.by_name[event.device].read_at is None

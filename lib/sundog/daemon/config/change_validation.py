@@ -5,14 +5,17 @@ from typing import Optional
 
 from sundog.config import shared_pools, size_limits
 from sundog.config.diff import ConfigDiff
-from sundog.config.model import Cluster
+from sundog.config.model import Cluster, DiskHolder, PassiveHolder, ZooKeeperHolder
 from sundog.config.smf_values import length_problem
+from sundog.core.lead import ledger_size
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
+from sundog.core.vote import voters
 from sundog.daemon.config.heartbeat_change_checks import LinkStates, check_heartbeat_change
 from sundog.daemon.config.version_compatibility import check_notation_is_kept, check_readable_by_all_nodes
 from sundog.errors import ConfigProblem, SundogError
 from sundog.messages import msg
+from sundog.net.codec import measure_ledger
 
 
 class OutdatedChange(SundogError):
@@ -58,11 +61,13 @@ def validate_change(
         )
     _check_smf_value_lengths(new, active)
     check_size_limits(new, active, ledger)
+    check_ledger_room(new, active, ledger)
     check_readable_by_all_nodes(new, ledger, active)
     check_notation_is_kept(new, ledger, active)
     shared_pools.check_change(active, new)
     check_heartbeat_change(active, new, change, ledger, link_states)
     _check_quorum_device_names(active, new, ledger)
+    _check_moved_devices(active, new, ledger)
 
 
 def _check_members(node: str, active: Cluster, new: Cluster, ledger: Ledger) -> None:
@@ -93,7 +98,7 @@ def _check_members(node: str, active: Cluster, new: Cluster, ledger: Ledger) -> 
 
 
 def _check_quorum_device_names(active: Cluster, new: Cluster, ledger: Ledger) -> None:
-    for old in {**active.retired, **active.holders}.values():
+    for old in {**active.retired, **ledger.locations.devices, **active.holders}.values():
         new_name = next(
             (
                 device.name
@@ -119,6 +124,27 @@ def _check_quorum_device_names(active: Cluster, new: Cluster, ledger: Ledger) ->
             )
 
 
+def _check_moved_devices(active: Cluster, new: Cluster, ledger: Ledger) -> None:
+    """Refuse another location for a device whose vote is needed. Another store would have no vote there."""
+    joined = [name for name, member in ledger.members.items() if member.joined and name in new.nodes]
+    old = {**ledger.locations.devices, **active.holders}
+    moved = [name for name, device in new.holders.items() if _is_moved(old.get(name, device), device, joined)]
+    absent = [name for name in active.nodes if name not in joined]
+    is_voting = not ledger.voter_names.isdisjoint(moved)
+    if is_voting and not voters.can_reach_quorum(voters.active_sets(ledger, {}), (*moved, *absent)):
+        raise ConfigProblem(
+            msg("quorum device {name} cannot change its location while quorum depends on its vote", name=moved[0]),
+            msg("add the new device under another name, or first bring back the nodes that are down"),
+        )
+
+
+def _is_moved(old: PassiveHolder, new: PassiveHolder, nodes: list[str]) -> bool:
+    if isinstance(old, DiskHolder) and isinstance(new, DiskHolder):
+        return any(old.on(node) not in ("", new.on(node)) for node in nodes)
+    # An ensemble keeps its data when its servers or credentials change.
+    return old != new and not isinstance(old, ZooKeeperHolder)
+
+
 def check_size_limits(new: Cluster, old: Cluster, ledger: Ledger) -> None:
     """Enforce the size limits that `parse` cannot apply, because they depend on the running cluster."""
     after, before = (size_limits.all_texts(config.source, config.files) for config in (new, old))
@@ -126,6 +152,20 @@ def check_size_limits(new: Cluster, old: Cluster, ledger: Ledger) -> None:
     refusal = size_limits.refusal_for_old_versions(after, before) if ledger.format < formats.THIRD else None
     if refusal is not None:
         raise refusal
+
+
+def check_ledger_room(new: Cluster, old: Cluster, ledger: Ledger) -> None:
+    """Refuse a configuration that would enlarge the ledger beyond its limit."""
+    size = measure_ledger(ledger_size.project_ledger(ledger, new))
+    if size > ledger_size.MAX_CONFIGURED_BYTES and size > measure_ledger(ledger_size.project_ledger(ledger, old)):
+        raise ConfigProblem(
+            msg(
+                "the groups and quorum devices would take {size} bytes of the ledger, and the limit is {limit}",
+                size=size,
+                limit=ledger_size.MAX_CONFIGURED_BYTES,
+            ),
+            msg("use fewer groups, or shorter names for groups, pools and zones"),
+        )
 
 
 def _check_smf_value_lengths(new: Cluster, old: Cluster) -> None:

@@ -10,7 +10,7 @@ from functools import partial
 from typing import Any, Awaitable, Mapping, Optional, Protocol, Sequence, TypeVar
 
 from sundog import alert
-from sundog.config.fault_tolerance import no_redundancy_warnings
+from sundog.config.fault_tolerance import missed_removal_warnings, no_redundancy_warnings
 from sundog.config.model import Cluster, Group, Resource, ZooKeeperHolder
 from sundog.core.cause import legacy
 from sundog.core.group import readiness
@@ -83,6 +83,8 @@ async def check_all_nodes(daemon: NodeCheckContext, new: Cluster) -> dict[str, N
             # Warn once, under the node where the operator has to run the remedy.
             result = results.get(owner(daemon.node.ledger, group) or "") or next(iter(results.values()))
             result["warnings"].append(msg("group {group}: {text}", group=group, text=text))
+    for node in results.keys() - replies.keys():
+        results[node]["warnings"] += missed_removal_warnings(daemon.rollout.cluster, new, node)
     if daemon.name in results and daemon.rollout.cluster.nodes.keys() - new.nodes.keys():
         results[daemon.name]["warnings"] += no_redundancy_warnings(new)
     return results

@@ -1,16 +1,19 @@
-"""Keeps the locations of the quorum devices of the current and of earlier configurations in a file.
+"""Holds the quorum devices that the core has located (core/vote/voter_locator.py), for their workers.
 
-A device that was removed from the configuration still votes until the ledger has a new voter set, even across a
-restart.
+A ledger before format 5 has no locations, so a file keeps them across a restart. It is deleted after the upgrade.
 """
 
 import dataclasses
 import json
+from contextlib import suppress
 from dataclasses import replace
+from pathlib import Path
 from typing import Any, Iterable, Mapping
 
 from sundog.atomic_files import write_atomically
 from sundog.config.model import Cluster, DiskHolder, PassiveHolder, WitnessHolder, ZooKeeperHolder
+from sundog.core.ledger import formats
+from sundog.core.ledger.ledger import Ledger
 from sundog.errors import ConfigProblem
 from sundog.json_lines import encode_line
 from sundog.messages import msg
@@ -25,6 +28,7 @@ class QuorumDeviceRegistry:
     def __init__(self, path: str) -> None:
         self._path = path
         self.devices: dict[str, PassiveHolder] = {}
+        self._is_file_deleted = False
         try:
             with open(path, encoding="utf-8") as file:
                 self.devices = {name: _deserialize_device(**spec) for name, spec in json.load(file).items()}
@@ -53,11 +57,20 @@ class QuorumDeviceRegistry:
 
         The file is durable on return.
         """
-        new = {
-            **{name: self.devices[name] for name in keep if name in self.devices},
-            **cluster.holders,
-            **cluster.heartbeat_disks,
-        }
+        kept = {name: self.devices[name] for name in keep if name in self.devices}
+        self._store({**kept, **cluster.holders, **cluster.heartbeat_disks})
+
+    def follow(self, devices: dict[str, PassiveHolder], ledger: Ledger) -> None:
+        """Switch to the core's devices, and store them unless the ledger does."""
+        if ledger.format < formats.FIFTH:
+            self._store(devices)
+        elif not self._is_file_deleted:
+            self._is_file_deleted = True
+            with suppress(OSError):
+                Path(self._path).unlink()
+        self.devices = devices
+
+    def _store(self, new: dict[str, PassiveHolder]) -> None:
         if new != self.devices:
             self.devices = new
             specs = {name: {"kind": device.kind, **_serialize_device(device)} for name, device in sorted(new.items())}

@@ -9,7 +9,7 @@ import ipaddress
 from typing import Callable, Iterable, Mapping, Optional
 
 from sundog.config.fields import Cidr
-from sundog.config.model import Cluster
+from sundog.config.model import Cluster, PingArbiter
 from sundog.control.replies.status import ArbiterStatus
 from sundog.core.messages.events import PingTargetsReached
 from sundog.messages import join, msg, strerror
@@ -34,7 +34,10 @@ def floating_addresses(cluster: Cluster) -> dict[str, str]:
 
 
 class Pinger:
-    """`silent` returns whether the other node is silent, and `here` returns the groups that are active on this node."""
+    """`silent` returns whether the other node is silent, and `here` returns the groups that are active on this node.
+
+    `locate` returns the tie-breaker, which may vote although the configuration no longer has it.
+    """
 
     def __init__(
         self,
@@ -44,7 +47,9 @@ class Pinger:
         log: LogFunction,
         silent: Callable[[], bool],
         here: Callable[[], Iterable[str]],
+        locate: Optional[Callable[[], Optional[PingArbiter]]] = None,
     ) -> None:
+        self._locate = locate or (lambda: self.cluster.arbiter)
         self.loop = loop
         self.submit = submit
         self.log = log
@@ -63,19 +68,14 @@ class Pinger:
         self._addresses = floating_addresses(cluster)
 
     def configure(self, cluster: Cluster) -> None:
-        """Switch to a new configuration.
-
-        If it has no targets, keep pinging the old ones: the ledger may still count their vote.
-        """
-        if cluster.arbiter is None and self.cluster.arbiter is not None:
-            return
-        self.cluster = cluster
-        self._addresses = floating_addresses(cluster)
-        if self._timer is None:
-            self.start()
+        """Follow a change of the configuration or the ledger."""
+        if cluster is not self.cluster:
+            self.cluster = cluster
+            self._addresses = floating_addresses(cluster)
+        self.start()
 
     def start(self) -> None:
-        if self.cluster.arbiter is not None:
+        if self._timer is None and self._locate() is not None:
             self._since = self.loop.time()
             self._send_round()
 
@@ -87,8 +87,13 @@ class Pinger:
     # ---- sending
 
     def _send_round(self) -> None:
+        arbiter = self._locate()
+        if arbiter is None:
+            self._timer = None
+            self.reached_at = None
+            self._lost = False
+            return
         self._timer = self.loop.call_later(self.cluster.timing.beat_s, self._send_round)
-        assert self.cluster.arbiter is not None
         self._sequence = (self._sequence + 1) & 0xFFFF
         self._rounds[self._sequence] = (self.loop.time(), set())
         if len(self._rounds) > _ROUNDS:
@@ -97,7 +102,7 @@ class Pinger:
         if self._silent():
             here = set(self._here())
             probed = [address for address, group in self._addresses.items() if group not in here]
-        for address in (*self.cluster.arbiter.targets, *probed):
+        for address in (*arbiter.targets, *probed):
             self._send(address)
         self._log_reachability()
 
@@ -139,7 +144,7 @@ class Pinger:
     # ---- receiving
 
     def _handle_reply(self, address: str, sequence: int) -> None:
-        arbiter = self.cluster.arbiter
+        arbiter = self._locate()
         ping_round = self._rounds.get(sequence)
         if arbiter is None or ping_round is None:
             return
@@ -170,14 +175,14 @@ class Pinger:
             ", ",
             (
                 msg("{host} answers", host=target) if state["answers"] else msg("{host} is silent", host=target)
-                for target, state in self.state()["targets"].items()
+                for target, state in self.state().get("targets", {}).items()
             ),
         )
 
     def state(self) -> ArbiterStatus:
         """Return the state for the status. Ages are in seconds, and None means that the target has never replied."""
         now = self.loop.time()
-        arbiter = self.cluster.arbiter
+        arbiter = self._locate()
         timeout_s = self.cluster.timing.timeout_s
         if arbiter is None:
             return {}

@@ -2,14 +2,17 @@
 
 import asyncio
 from dataclasses import replace
-from typing import Callable, Collection
+from functools import partial
+from typing import Callable, Collection, Optional
 
 from sundog.config.model import Cluster, PassiveHolder, Timing, WitnessHolder, ZooKeeperHolder
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.effects import WriteDisk
+from sundog.core.messages.frames import Block
 from sundog.daemon.quorum.device_locations_file import QuorumDeviceRegistry
 from sundog.daemon.quorum.device_worker import LogFunction, QuorumDeviceWorker, ResultCallback
 from sundog.daemon.quorum.duplicate_devices import DuplicateDeviceGuard
+from sundog.errors import ConfigProblem
 from sundog.quorum.device import QuorumDeviceClient
 from sundog.quorum.disk.client import QuorumDiskClient
 from sundog.quorum.witness_client import WitnessClient
@@ -38,6 +41,24 @@ def create_client(holder: PassiveHolder, cluster: Cluster, name: str, key: bytes
     return QuorumDiskClient(holder.on(name), cluster.name, tuple(sorted(cluster.nodes)), name, key)
 
 
+class _DeferredClient(QuorumDeviceClient):
+    """The client of a device that a ledger names, but for which this node still lacks software or a password file."""
+
+    def __init__(self, create: Callable[[], QuorumDeviceClient]) -> None:
+        self._create = create
+        self._client: Optional[QuorumDeviceClient] = None
+
+    def exchange(self, block: Optional[Block]) -> tuple[Block, ...]:
+        self._client = self._client or self._create()
+        blocks = self._client.exchange(block)
+        self.store_id = self._client.store_id
+        return blocks
+
+    def close(self) -> None:
+        if self._client is not None:
+            self._client.close()
+
+
 def _may_start_empty(holder: str, ledger: Ledger) -> bool:
     """Return whether the device can start empty without loss: there is no ledger yet, or quorum was forced
     without it.
@@ -62,9 +83,13 @@ def worker_factory(
     """
 
     def make(holder: PassiveHolder) -> QuorumDeviceWorker:
-        client = create_client(
-            holder, replace(cluster, timing=timing()), name, key, _may_start_empty(holder.name, ledger())
+        create = partial(
+            create_client, holder, replace(cluster, timing=timing()), name, key, _may_start_empty(holder.name, ledger())
         )
+        try:
+            client = create()
+        except ConfigProblem:
+            client = _DeferredClient(create)
         return QuorumDeviceWorker(
             loop, name, holder.name, holder.kind, client, timing().timeout_s, aliases, answer, tell
         )
@@ -87,7 +112,9 @@ class QuorumDevices:
         self._needed: Collection[str] = ()
 
     def write(self, order: WriteDisk) -> None:
-        device = self.registry.devices[order.device]
+        device = self.registry.devices.get(order.device)
+        if device is None:
+            return  # the same step of the core has dropped it
         entry = self._workers.get(order.device)
         if entry is None or entry[0] != device:
             self._close_worker(order.device)

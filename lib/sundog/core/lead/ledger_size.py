@@ -1,0 +1,76 @@
+"""Keeps the ledger small enough for a quorum disk's slot and a serial line's message.
+
+Its size depends on how well it compresses, so the coordinator supplies a function that measures it. The configuration
+determines most of the size, and `apply` limits that part. Faults add messages and failure records, which the leader
+drops when there is no room: they explain a state or guide placement, but no safety rule needs them.
+"""
+
+import hashlib
+from dataclasses import replace
+from typing import Callable
+
+from sundog.config.model import Cluster
+from sundog.core.cause.codes import Cause
+from sundog.core.ledger import formats
+from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, GroupEntry, Ledger
+from sundog.core.ledger.voter_locations import build_locations
+from sundog.core.recovery import failure_records
+
+MAX_BYTES = 31_500
+#: The limit without messages and failure records. The remainder is for those, and for the records of pools and nodes.
+MAX_CONFIGURED_BYTES = 28_000
+
+Measure = Callable[[Ledger], int]
+
+
+def fit_ledger(ledger: Ledger, measure: Measure) -> Ledger:
+    """Return the ledger without the messages, and then the failure records, that exceed MAX_BYTES.
+
+    Groups that are not online keep theirs longest. Nothing is dropped from a ledger that would still be too large.
+    """
+    if ledger.format < formats.FIFTH or measure(ledger) <= MAX_BYTES:
+        return ledger
+    names = sorted(ledger.groups, key=lambda name: (ledger.groups[name].state != ONLINE, name))
+    smaller = ledger
+    for shrink in (_without_messages, _without_failures):
+        entries = [(name, shrink(smaller.groups[name])) for name in names]
+        entries = [(name, entry) for name, entry in entries if entry != smaller.groups[name]]
+        # Each measurement delays the leader, so there are few steps.
+        for count in sorted({len(entries) * percent // 100 for percent in (25, 50, 85, 98, 100)} - {0}):
+            smaller = replace(smaller, groups={**smaller.groups, **dict(entries[:count])})
+            if measure(smaller) <= MAX_BYTES:
+                return smaller
+    return ledger
+
+
+def project_ledger(ledger: Ledger, cluster: Cluster) -> Ledger:
+    """Return a ledger of the size that this one would have with the configuration, and without any fault."""
+    groups = {name: _without_messages(_without_failures(entry)) for name, entry in ledger.groups.items()}
+    for name, group in cluster.groups.items():
+        guids = {key: _make_up_guid(key) for key in group.holds if key.startswith("pool ")}
+        groups[name] = replace(groups.get(name, NEW_ENTRY), exclusive_resources=group.holds, identities=guids)
+    devices = {**ledger.locations.devices, **cluster.holders}
+    return replace(ledger, groups=groups, locations=build_locations(devices.values(), cluster.arbiter))
+
+
+def _make_up_guid(pool: str) -> str:
+    return str(int.from_bytes(hashlib.sha256(pool.encode()).digest()[:8], "big"))
+
+
+def _without_messages(entry: GroupEntry) -> GroupEntry:
+    if any(cause.detail for cause in entry.stored_causes):
+        entry = entry.with_causes(*map(_without_detail, entry.stored_causes))
+    failures = tuple(map(failure_records.without_detail, entry.failures))
+    strays = tuple(replace(stray, text="") for stray in entry.strays)
+    is_same = (failures, strays) == (entry.failures, entry.strays)
+    return entry if is_same else replace(entry, failures=failures, strays=strays)
+
+
+def _without_detail(cause: Cause) -> Cause:
+    return replace(cause, detail="…") if cause.detail else cause
+
+
+def _without_failures(entry: GroupEntry) -> GroupEntry:
+    if not (entry.failures or entry.repairs):
+        return entry
+    return replace(failure_records.drop_for_retry(entry, {failure.node for failure in entry.failures}), repairs={})
