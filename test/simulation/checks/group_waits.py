@@ -30,7 +30,7 @@ class WaitChecker:
         self._device_faulty_at: dict[str, float] = {}  # by node
         self._lone_hosts: set[str] = set()  # another host was in trouble when these last held a lease
 
-    def check(self, stable: set[str], troubled: set[str], lacks_configuration: bool) -> None:
+    def check(self, stable: set[str], troubled: set[str], unconfigured: set[str]) -> None:
         """Check every group. `troubled` has the hosts that have lately been down or cut off."""
         world = self._world
         self._record_faults(troubled)
@@ -38,7 +38,7 @@ class WaitChecker:
         self._waits = {group: self._waits.get(group) or Wait(world.now) for group in down}
         for group, wait in self._waits.items():
             cause = excused_waits.find_present_cause(world, group, stable)
-            if cause is None and lacks_configuration:
+            if cause is None and group in unconfigured:
                 cause = exemptions.MISSING_CONFIGURATION
             if cause is None:
                 self._check_unhindered(group, wait, stable)

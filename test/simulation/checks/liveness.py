@@ -2,7 +2,7 @@
 
 The stable partition consists of the hosts that, for the last 10 L, have run without interruption and reached each other
 in both directions over a good link. Together with the disks that all of them reached, they must have a majority of the
-votes. With ping targets, it consists of both hosts or does not exist.
+votes. With ping targets, it consists of both hosts, or of one whose peer has been off for that long.
 
 There is no stable partition while a host outside it leads, or for L afterwards. A node that this leader cannot reach in
 both directions is cut off even if others reach it, and an isolated leader keeps writing to the disks until it notices.
@@ -14,8 +14,8 @@ partition while hosts across a cut, too recently disturbed to be stable, have a 
 * R1: The same holds for a group that a stable host could start, although the group has failed or is unhealthy there
   (group_waits.py checks both).
 * L2: No stable host is reset, except for a failed stop, or if within L another host was disturbed that it could not
-  reach, that knew only old voters, that has booted, or that had just been elected. L2 is not checked until L after
-  every stable host has the configuration, and so knows the voters.
+  reach, that knew only old voters, that has booted, or that had just been elected. Nor is L2 checked
+  while a stable host lacks the configuration and has lost the majority of the voters that it knows.
 """
 
 from collections import Counter
@@ -26,7 +26,7 @@ from simulation.checks import exemptions
 from simulation.checks.group_waits import WaitChecker
 from sundog.config.sections.quorum_devices import ENSEMBLE
 from sundog.core.ledger.ledger import STOP_FAILED
-from sundog.core.vote import voters
+from sundog.core.vote import paxos, voters
 
 if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
@@ -57,6 +57,7 @@ class LivenessChecker:
         self._outsider_at = NEVER  # when a host outside the stable partition last led
         self._elected: dict[str, float] = {}  # node -> when a voter last accepted its ballot
         self._lagged: dict[str, float] = {}  # host -> when it last lacked the active configuration
+        self._powered_at: dict[str, float] = {}  # host -> when it last had power
         self._labels: dict[str, int] = {}  # disk -> its label count at the last poll
         self._fetch_hindered_at = NEVER  # when the configuration last changed, or a fault kept hosts from fetching it
         self._cluster = world.cluster
@@ -68,9 +69,10 @@ class LivenessChecker:
         world = self.world
         self.record_link_faults()
         self._record_disk_faults()
+        self._powered_at.update({key: world.now for key, machine in world.machines.items() if machine.power})
         stable = self.stable_hosts()
         self._record_lagging_hosts(stable)
-        self._waits.check(stable, self._list_troubled_hosts(), self._is_any_lagging(stable))
+        self._waits.check(stable, self._list_troubled_hosts(), self._list_unconfigured_groups(stable))
         if world.pings is None:
             world.recovery_checker.check_aborted_stops(stable)
             world.repair_checker.check_stranded_groups(stable)
@@ -160,7 +162,8 @@ class LivenessChecker:
             hosts -= {key for key, count in missing.items() if count == max(missing.values())}
             apart = [pair for pair in apart if pair <= hosts]
         if world.pings is not None:
-            return hosts if since >= 0 and len(hosts) == len(world.machines) else set()
+            is_able = len(hosts) == len(world.machines) or any(self._may_continue_alone(key, since) for key in hosts)
+            return hosts if since >= 0 and is_able else set()
         nodes = {
             world.machines[key].name: world.machines[key].stored.store_id
             for key in hosts
@@ -190,6 +193,21 @@ class LivenessChecker:
         ruled = world.now < self._outsider_at + world.cluster.timing.timeout_s
         return hosts if able and not ruled and not self._has_rival_partition(hosts, sets) else set()
 
+    def _may_continue_alone(self, key: str, since: float) -> bool:
+        """Return whether the host has its vote and that of the ping targets, and its peer has been off since then."""
+        world = self.world
+        machine = world.machines[key]
+        stored = machine.stored
+        accepted = paxos.newest_block(stored.blocks.values())
+        ledgers = [stored.ledger] if accepted is None else [stored.ledger, accepted.ledger]
+        sets = [voter_set for ledger in ledgers for voter_set in voters.active_sets(ledger, {})]
+        return (
+            all(other is machine or self._powered_at.get(other.key, NEVER) < since for other in world.machines.values())
+            and world.pings.missed_at.get(key, NEVER) < since
+            and not machine.distrusted
+            and voters.has_quorum(sets, {machine.name: stored.store_id, voters.ARBITER: voters.PING})
+        )
+
     def _has_rival_partition(self, hosts: set[str], sets: Sequence[voters.VoterSet]) -> bool:
         """Return whether recently disturbed hosts that are cut off from `hosts` could elect a leader with the same
         disks.
@@ -210,11 +228,36 @@ class LivenessChecker:
 
     # ---- requirements on the stable partition
 
-    def _is_any_lagging(self, stable: set[str]) -> bool:
-        """Return whether a stable host lacked the active configuration within the last L."""
-        return any(
-            self._lagged.get(key, NEVER) > self.world.now - self.world.cluster.timing.timeout_s for key in stable
-        )
+    def _list_lagging_hosts(self, stable: set[str]) -> list["Machine"]:
+        """Return the stable hosts that lacked the active configuration within the last L."""
+        since = self.world.now - self.world.cluster.timing.timeout_s
+        return [self.world.machines[key] for key in stable if self._lagged.get(key, NEVER) > since]
+
+    def _list_unconfigured_groups(self, stable: set[str]) -> set[str]:
+        """Return the groups that may wait for a configuration: those that an operator has changed."""
+        world = self.world
+        if not self._list_lagging_hosts(stable):
+            return set()
+        if self._has_lost_known_voters(stable):
+            return set(world.cluster.groups)
+        versions = (world.first, *world.configurations.values())
+        is_forced = len(world.invariants.generations.chains) > 1  # nobody knows what the lost side has changed
+        return {
+            name
+            for name, group in world.cluster.groups.items()
+            if is_forced or any(version.groups.get(name) != group for version in versions)
+        }
+
+    def _has_lost_known_voters(self, stable: set[str]) -> bool:
+        """Return whether no majority of a lagging host's voters is left to show it their successors."""
+        world = self.world
+        since = world.now - self.long_s
+        for machine in self._list_lagging_hosts(stable):
+            known = machine.stored.ledger.voters or voters.configured_set(world.known_cluster(machine))
+            disks = [name for name in world.partitions if self._no_path.get((name, machine.key), NEVER) < since]
+            if not voters.can_reach_quorum((known,), known.keys() - {*stable, *disks, voters.ARBITER}):
+                return True
+        return False
 
     def check_reset(self, machine: "Machine", reason: str) -> None:
         """Check L2 for a host that is about to be reset."""
@@ -234,7 +277,7 @@ class LivenessChecker:
             world.exemptions[exemptions.RESET_FOR_RESOURCE.name] += 1
         elif slow:
             world.exemptions[exemptions.RESET_WITH_ENSEMBLE.name] += 1
-        elif self._is_any_lagging(stable):
+        elif self._has_lost_known_voters(stable):
             world.exemptions[exemptions.RESET_WITH_OLD_CONFIGURATION.name] += 1
         elif self._had_to_wait(machine.key):
             world.exemptions[exemptions.RESET_IN_ELECTION.name] += 1

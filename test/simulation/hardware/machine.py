@@ -13,7 +13,7 @@ from simulation.hardware.network import Frame
 from simulation.hardware.rechecks import Rechecker
 from simulation.timeline import Clock
 from sundog.config.model import Timing
-from sundog.core.ledger import incarnation
+from sundog.core.ledger import formats, incarnation
 from sundog.core.member.clock_jumps import ClockJumpDetector
 from sundog.core.messages import effects, events
 from sundog.core.messages.effects import Effect
@@ -124,7 +124,7 @@ class Machine(SimulatedHost):
             cluster = replace(cluster, timing=Timing(self.timeout_s))
         self.holders.update(cluster.holders)
         self.node = Node(
-            replace(cluster, retired=self.holders),
+            replace(cluster, retired=self.holders if self.stored.ledger.format < formats.FIFTH else {}),
             self.name,
             Boot(self.boot_id, self.incarnation, self.hostid, self.distrusted),
             self.stored,

@@ -24,6 +24,7 @@ class PingTargets:
         self.honest = honest
         self.random: Random = world.random
         self.unreached: set[str] = set()  # machines cut off from the targets
+        self.missed_at: dict[str, float] = {}  # machine -> when the targets were last out of its reach
         self.hidden = False  # addresses do not answer the other node
         self._side: Optional["Machine"] = None  # the node that reaches the targets during a partition
         self._reached: dict[str, float] = {}  # machine -> when it last reached them
@@ -35,7 +36,9 @@ class PingTargets:
 
     def _round(self, machine: "Machine") -> None:
         machine.daemon_later(machine.pace.beat_s, self._round, machine)
-        if self._can_reach_targets(machine):
+        if not self._can_reach_targets(machine):
+            self.missed_at[machine.key] = self.world.now
+        elif machine.node.voting.roll.locator.arbiter is not None:
             self._reached[machine.key] = self.world.now
             if self._side is machine:
                 self._alone = machine.key, self.world.now
