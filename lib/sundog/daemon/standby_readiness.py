@@ -23,12 +23,11 @@ from sundog.core.group.readiness import (
     describe_obstacles,
 )
 from sundog.core.lead import vote_handover
-from sundog.core.ledger.ledger import ONLINE
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE
 from sundog.core.messages.events import PreflightChecked
 from sundog.core.messages.frames import DOUBT_PREFIX, SWITCHOVER_PREFIX
 from sundog.daemon.config.node_name_and_key import NodeIdentity
 from sundog.daemon.config.rollout import ConfigRollout
-from sundog.daemon.config_changes.impact import owner
 from sundog.daemon.fencing import Fencer
 from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.failure_rechecks import FailureRechecker
@@ -322,7 +321,8 @@ class Readiness:
                 found[name].append(Finding("stray", resource, WARNING if stray.adoptable else ERROR, str(stray)))
         unfenceable = node_findings.find_unfenceable_nodes(daemon.rollout.cluster, daemon.fencer.device_states())
         for name in found if unfenceable else ():
-            if finding := unfenceable.get(owner(daemon.node.ledger, name) or ""):
+            entry = daemon.node.ledger.groups.get(name, NEW_ENTRY)
+            if entry.state != OFFLINE and (finding := unfenceable.get(entry.owner or "")):
                 found[name].append(finding)
         return found
 
