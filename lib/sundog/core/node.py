@@ -145,14 +145,6 @@ class Node:
         """Return when each link last delivered anything from `node`."""
         return self._peers.last_heard_by_link(node)
 
-    def has_rebooted(self, node: str) -> bool:
-        """Return whether the last frame from `node` came from another boot than the one in the ledger."""
-        member = self.ledger.members.get(node)
-        peer = self._peers.peers.get(node)
-        if member is None or peer is None or not peer.boots:
-            return False
-        return max(peer.boots, key=peer.boots.__getitem__) != member.boot_id
-
     def link_states(self, now: float, node: str) -> Mapping[str, str]:
         """Return the state of each link to `node`: up, lost, down or never (core/lead/link_health.py).
 
