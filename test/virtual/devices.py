@@ -61,7 +61,7 @@ class PowerSwitch(Device):
 
     def status(self, timeout_s):
         self._reach(timeout_s)
-        return ON if self._machine.has_power else OFF
+        return ON if self._machine.has_power and not self._machine.fence_device_shows_off else OFF
 
     def off(self, timeout_s):
         self._reach(timeout_s)
@@ -74,7 +74,7 @@ class PowerSwitch(Device):
             self._machine.power_on()
 
     def _reach(self, timeout_s):
-        if not self._machine.fence_device_answers:
+        if not (self._machine.fence_device_answers and runtime.current().host.reaches_fence_devices):
             threads.sleep(timeout_s)
             raise NoAnswer(f"{self.name} does not answer", "")
         threads.sleep(0.05)

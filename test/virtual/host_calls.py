@@ -12,6 +12,7 @@ from unittest.mock import patch
 from sundog import platforms, runtime
 from sundog.cli.apply import is_installed
 from sundog.config.install import DIRECTORY, install
+from sundog.daemon.scsi_reservations import FAILED, HELD, DiskRegistration
 from sundog.errors import SundogError
 from sundog.fence.parts.power_control import create_device
 from sundog.joining.node_paths import NodePaths
@@ -41,6 +42,11 @@ def _create_fence_device(level, node, me):
 
 def _create_quorum_client(holder, *settings):
     return VirtualDeviceClient(_machine(), _machine().cluster.device(holder.name))
+
+
+def _register_on_disks(disks, *arguments):
+    error = _machine().reservation_error
+    return dict.fromkeys(disks, DiskRegistration(FAILED if error else HELD, error))
 
 
 def _run_check(cache, order, pools):
@@ -119,6 +125,7 @@ _REPLACEMENTS = {
     "sundog.daemon.protection.host_health.check_memory": _probe("memory"),
     "sundog.daemon.protection.host_health.check_process_start": _probe("processes"),
     "sundog.daemon.quorum.worker_manager.create_client": _create_quorum_client,
+    "sundog.daemon.scsi_reservations.register_on_disks": _register_on_disks,
     "sundog.method.load_type": lambda name: VirtualType(_machine(), runtime.current().unit),
     "sundog.method_server.starter.is_available": lambda: False,
     "sundog.monitord.loop.AlertdSupervisor": alerts.VirtualSupervisor,

@@ -53,6 +53,9 @@ class Machine(Host):
         self.check_results = {}  # by GROUP.NAME: a ProbeResult, or a blocking function that returns one
         self.host_problems = {}  # by probe: "processes", "memory", "root_disk" or "space"
         self.fence_device_answers = True
+        self.fence_device_shows_off = False  # whatever the power is
+        self.reaches_fence_devices = True
+        self.reservation_error = ""  # why the disks refuse this host's SCSI key
         self.reboot_s = 10.0
         self.resets = []  # the true time of each
         self.entries = []  # the journal entries of all runs

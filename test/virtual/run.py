@@ -3,6 +3,7 @@
 test/virtual/run --seeds 100 --new-seeds
 test/virtual/run --seed 17 --trace
 test/virtual/run --client --seeds 20
+test/virtual/run --forecast --seeds 20
 """
 
 import argparse
@@ -17,6 +18,7 @@ from contextlib import redirect_stderr
 from pathlib import Path
 
 from simulation.checks.exemptions import format_counts
+from virtual.forecast.sequence import ForecastSequence
 from virtual.judge.sequence import JudgedSequence
 from virtual.storm import Storm
 
@@ -47,31 +49,41 @@ def main():
     first.add_argument("--new-seeds", action="store_true", help="choose the first seed at random")
     parser.add_argument("--seeds", type=int, default=1, metavar="COUNT", help="how many seeds to run (default: 1)")
     parser.add_argument("--trace", action="store_true", help="print the faults, commands and journals of each run")
-    parser.add_argument("--client", action="store_true", help="compare health and downtime with what a client sees")
+    judge = parser.add_mutually_exclusive_group()
+    judge.add_argument("--forecast", action="store_true", help="compare forecasts with real failovers and moves")
+    judge.add_argument("--client", action="store_true", help="compare health and downtime with what a client sees")
     options = parser.parse_args()
     if options.seeds < 1:
         parser.error("--seeds must be at least 1")
     start = random.randrange(10**9) if options.new_seeds else options.seed
-    command = "test/virtual/run --client" if options.client else "test/virtual/run"
+    kind, command = Storm, "test/virtual/run"
+    if options.client:
+        kind, command = JudgedSequence, f"{command} --client"
+    if options.forecast:
+        kind, command = ForecastSequence, f"{command} --forecast"
+    outcomes = Counter()
     failed = 0
     finished = 0
     virtual_s = 0.0
     exemptions = Counter()
     for seed in range(start, start + options.seeds):
         try:
-            storm = JudgedSequence(seed) if options.client else Storm(seed)
+            storm = kind(seed)
             failure = run_storm(storm)
         except KeyboardInterrupt:
             say(f"interrupted; to continue: {command} --seed {seed} --seeds {options.seeds - finished}")
             break
         finished += 1
         exemptions.update(storm.exemptions)
+        outcomes.update(storm.outcomes if options.forecast else ())
         virtual_s += storm.cluster.scheduler.now
         if options.trace:
             say(storm.format_trace())
         if failure:
             failed += 1
             say(f"seed {seed} ({storm.shape}): {failure}\n  to repeat it: {command} --seed {seed} --trace")
+    if outcomes:
+        say(", ".join(f"{count} {name}" for name, count in sorted(outcomes.items())))
     say(format_counts(exemptions))
     say(
         f"{failed} of {finished} seeds from {start} failed; "

@@ -1,0 +1,156 @@
+"""Latent faults: the groups keep serving, and only a move or a failover would meet them.
+
+Each fault is a context whose end repairs it. It changes both what a check finds and what a start does.
+"""
+
+import asyncio
+from contextlib import asynccontextmanager
+from pathlib import Path
+from unittest.mock import patch
+
+from sundog.errors import SundogError
+from virtual.forecast.shapes import SECRET
+
+
+async def run_command(machine, *words):
+    ran = await machine.sundog(*words)
+    assert ran.status == 0, f"{words}: {ran.out}{ran.err}"
+
+
+@asynccontextmanager
+async def missing_program(cluster, standby, group):
+    with patch.object(standby.resource(group, "app"), "start_error", "no such program"):
+        with patch.dict(standby.smf.problems, {group: "app: no such program"}):
+            yield
+
+
+@asynccontextmanager
+async def link_down(cluster, standby, group):
+    with patch.object(standby.resource("web", "ip"), "start_error", "net1 is down"):
+        with patch.dict(standby.smf.problems, {"web": "ip: net1 is down"}):
+            yield
+
+
+@asynccontextmanager
+async def hanging_check(cluster, standby, group):
+    """A start would succeed, but nobody can know that."""
+    standby.smf.pools_answer.clear()
+    await asyncio.sleep(65)
+    yield
+    standby.smf.pools_answer.set()
+
+
+@asynccontextmanager
+async def old_secret(cluster, standby, group):
+    """The file has an earlier value, and cannot be replaced."""
+    given = cluster.tmp_path / "value"
+    file = Path(standby.paths.etc, SECRET)
+    values = []
+    for value in ("old", "new"):
+        given.write_text(value)
+        given.chmod(0o600)
+        await run_command(standby, "secret", "set", SECRET, "--file", given)
+        values.append(file.read_text())
+    file.write_text(values[0])
+    with patch.object(standby.run.daemon.secrets.store, "_write", side_effect=SundogError("read-only file system")):
+        with patch.object(standby.resource("db", "app"), "during_start", side_effect=SundogError("wrong password")):
+            yield
+    file.write_text(values[1])
+
+
+@asynccontextmanager
+async def old_configuration(cluster, standby, group):
+    def refuse_old_command():
+        if "/opt/web 1" in standby.smf.defined.source:
+            raise SundogError("this version of the program is gone")
+
+    changed = cluster.tmp_path / "new.yaml"
+    changed.write_text(cluster.source.replace("/opt/web 1", "/opt/web 2"))
+    standby.resource("web", "app").during_start = refuse_old_command
+    with patch.object(standby.run.daemon.rollout.bundles, "install", side_effect=SundogError("read-only file system")):
+        await cluster["n1"].sundog("apply", changed, "--yes")
+        yield
+    await cluster.until(lambda: "/opt/web 2" in standby.smf.defined.source, 300)
+
+
+@asynccontextmanager
+async def refused_reservation(cluster, standby, group):
+    with patch.object(standby, "reservation_error", "the array refuses this initiator's key"):
+        yield
+
+
+@asynccontextmanager
+async def lagging_replica(cluster, standby, group):
+    cluster.unreached.add(standby.name)
+    yield
+    cluster.unreached.remove(standby.name)
+
+
+@asynccontextmanager
+async def drained(cluster, standby, group):
+    await run_command(standby, "node", "drain", standby.name, "--reason", "patches")
+    yield
+    await run_command(cluster["n1"], "node", "resume", standby.name)
+
+
+@asynccontextmanager
+async def suspended(cluster, standby, group):
+    await run_command(standby, "group", "suspend", group, "--reason", "backup")
+    yield
+    await run_command(cluster["n1"], "group", "resume", group)
+
+
+@asynccontextmanager
+async def dead_fence_device(cluster, standby, group):
+    with patch.object(cluster["n1"], "fence_device_answers", False):
+        yield
+
+
+@asynccontextmanager
+async def distrusted_fence_device(cluster, standby, group):
+    with patch.object(cluster["n1"], "fence_device_shows_off", True):
+        yield
+
+
+@asynccontextmanager
+async def unreachable_fence_device(cluster, standby, group):
+    with patch.object(standby, "reaches_fence_devices", False):
+        yield
+
+
+@asynccontextmanager
+async def lost_quorum_device(cluster, standby, group):
+    with patch.object(cluster.device(min(cluster.config.holders)), "error", "I/O error"):
+        yield
+
+
+@asynccontextmanager
+async def unreachable_quorum_device(cluster, standby, group):
+    cluster.partition([standby.name], list(cluster.config.holders))
+    yield
+    cluster.heal()
+
+
+@asynccontextmanager
+async def powered_off(cluster, standby, group):
+    standby.power_off()
+    yield
+    standby.boot()
+
+
+OF_FENCING = (dead_fence_device, distrusted_fence_device, unreachable_fence_device)
+OF_QUORUM = (lost_quorum_device, unreachable_quorum_device)
+#: These may begin or end just before a move, so that no periodic check has seen that.
+SUDDEN = (missing_program, link_down)
+
+
+def list_faults(config):
+    """Return the faults that apply to a cluster, in an order in which they can be planted."""
+    has_scsi = any(level.type == "scsi" for level in config.fence.get("n1", ()))
+    return [
+        *(old_configuration, old_secret, drained, suspended, missing_program, link_down, hanging_check),
+        *([refused_reservation] if has_scsi else ()),
+        *([lagging_replica] if config.groups["db"].replica else ()),
+        *(OF_FENCING if config.fence else ()),
+        *(OF_QUORUM if config.holders else [powered_off]),
+    ]

@@ -1,0 +1,209 @@
+"""One seeded sequence: plant latent faults, ask for forecasts, and compare them with a real failover or move."""
+
+import asyncio
+import random
+from collections import Counter
+
+from virtual.cluster import run_cluster
+from virtual.forecast import faults, outputs
+from virtual.forecast.outputs import GROUPS
+from virtual.forecast.shapes import SHAPES, create_cluster
+
+#: The interval of the standbys' checks, and the time for their results to spread.
+_CHECKS_S = 36.0
+_FAILOVER_S = 45.0
+
+
+class ForecastSequence:
+    """The seed chooses whatever is not given.
+
+    `plan` lists (fault, standby, group). `late` is "fault", "repair" or "": what happens just before a move.
+    """
+
+    def __init__(self, seed, shape=None, plan=None, action=None, late=None):
+        self.seed = seed
+        self.random = random.Random(f"forecast {seed}")
+        self.shape = shape or list(SHAPES)[seed % len(SHAPES)]
+        special = {"sites": ["switch_site"] * 2, "failback": ["fail_back"] * 2}.get(self.shape, [])
+        self.action = action or self.random.choice(["cut_power"] * 3 + ["move", "move", "drain", *special])
+        self.late = self.random.choice(["", "", "fault", "repair"]) if late is None else late
+        self.exemptions = Counter()
+        self.outcomes = Counter()
+        self._plan = plan
+        self._planted = {}
+
+    def run(self, folder):
+        run_cluster(folder, SHAPES[self.shape], self._play, seed=self.seed, boots=False, kind=create_cluster)
+
+    def format_trace(self):
+        return "\n".join(self.cluster.trace).replace(str(self.cluster.tmp_path), "")
+
+    async def _play(self, cluster):
+        self.cluster = cluster
+        self._standbys = list(cluster.config.nodes)[1:]
+        cluster.boot()
+        await self._await_start()
+        if self.random.random() < 0.5:  # so that the owner is not always the leader
+            cluster["n1"].coordinator.stop()
+            await asyncio.sleep(5)
+            cluster["n1"].kill()
+            await asyncio.sleep(5)
+            await self._await_start()
+        if self.action != "fail_back":
+            await self._prepare_faults()
+        await getattr(self, self.action)()
+        crashes = [text for one in cluster.machines for text in one.service_log if "Traceback" in text]
+        assert not crashes, f"crash: {crashes[0]}"
+
+    async def _await_start(self):
+        await self.cluster.until(lambda: all(self.cluster.is_online(group, "n1") for group in GROUPS), 120)
+
+    # ---- faults
+
+    async def _prepare_faults(self):
+        possible = faults.list_faults(self.cluster.config)
+        chosen = self.random.sample(possible, self.random.choice((0, 1, 1, 2, 2, 3)))
+        if self.late == "repair" and faults.missing_program not in chosen:
+            chosen.append(faults.missing_program)
+        plan = [
+            (fault, self.random.choice(self._standbys), self.random.choice(GROUPS))
+            for fault in sorted(chosen, key=possible.index)
+        ]
+        for step in plan if self._plan is None else self._plan:
+            await self._plant(*step)
+        await self._let_checks_run()
+        if plan and self._plan is None and self.random.random() < 0.25:
+            await self._repair(plan[-1])
+            await self._let_checks_run()
+
+    async def _plant(self, fault, node, group):
+        self.cluster.note(node, f"* {fault.__name__} ({group})")
+        context = self._planted[fault, node, group] = fault(self.cluster, self.cluster[node], group)
+        await context.__aenter__()
+
+    async def _repair(self, step):
+        self.cluster.note(step[1], f"* repair of {step[0].__name__}")
+        await self._planted.pop(step).__aexit__(None, None, None)
+
+    async def _let_checks_run(self):
+        if self.cluster.config.fence:  # in place of the hourly test
+            await asyncio.gather(*(one.sundog("fence", "test") for one in self.cluster.machines if one.is_on))
+        await asyncio.sleep(_CHECKS_S)
+
+    async def _make_late_change(self, node, group):
+        if self.late == "fault":
+            fault = self.random.choice(faults.SUDDEN)
+            if not any(step[:2] == (fault, node) for step in self._planted):
+                await self._plant(fault, node, group)
+        if self.late == "repair":
+            for step in [step for step in reversed(self._planted) if step[0] in faults.SUDDEN]:
+                await self._repair(step)
+
+    def _has_fault(self, fault):
+        return any(step[0] is fault for step in self._planted)
+
+    def _is_sound(self, node, ignored=(*faults.OF_FENCING, *faults.OF_QUORUM)):
+        """Return whether no fault concerns a move to the node, which needs neither fencing nor a spare vote."""
+        relevant = [(fault, at) for fault, at, _ in self._planted if fault not in ignored]
+        return not any(at == node or fault is faults.suspended for fault, at in relevant)
+
+    # ---- observations
+
+    def _any_node(self):
+        return self.random.choice([one for one in self.cluster.machines if one.is_on])
+
+    def _count_stops(self):
+        runs = {group: self.cluster["n1"].resource(group, "app").runs for group in GROUPS}
+        return {group: sum(method == "stop" for method, _ in runs[group]) for group in GROUPS}
+
+    def _find_moved(self):
+        return {group: self.cluster.owner(group) for group in GROUPS if self.cluster.owner(group) not in ("", "n1")}
+
+    async def _compare_outputs(self):
+        """Return the promised failovers, on which all outputs must agree."""
+        said = {read.__name__: await read(self._any_node()) for read in outputs.READERS}
+        promised = said["read_simulate"]
+        assert all(set(one) == set(promised) for one in said.values()), f"disagreement: {said}"
+        assert self._planted or len(promised) == len(GROUPS), f"no promise without a fault: {said}"
+        return promised
+
+    # ---- actions
+
+    async def cut_power(self):
+        promised = await self._compare_outputs()
+        self.cluster["n1"].power_off()
+        ends_at = self.cluster.scheduler.now + _FAILOVER_S
+        while len(self._find_moved()) < len(GROUPS) and self.cluster.scheduler.now < ends_at:
+            await asyncio.sleep(1)
+        moved = self._find_moved()
+        assert promised.items() <= moved.items(), f"broken promise: {promised} was forecast, and {moved} happened"
+        if all(step[0] is faults.hanging_check for step in self._planted):
+            assert len(moved) == len(GROUPS), f"kept down by a doubt: only {moved}"
+        for group in moved.keys() - promised.keys():
+            if self._has_fault(faults.hanging_check):
+                self.exemptions["last resort"] += 1
+            else:
+                assert self._has_fault(faults.unreachable_fence_device), f"false alarm: {group} has failed over"
+                self.exemptions["lucky leader"] += 1
+        self.outcomes.update({"promised failovers": len(promised), "denied failovers": len(GROUPS) - len(promised)})
+
+    async def move(self):
+        group = self.random.choice(GROUPS)
+        node = self.random.choice(self._standbys)
+        words = ["group", self.random.choice(("move", "online")), group, "--node", node]
+        explained = (await self._any_node().sundog("explain", group, "--json")).json()
+        verdict = next(one["verdict"] for one in explained["candidates"] if one["node"] == node)
+        moved = await self._judge_command(words, [], node, group)
+        fits = verdict == "fits" or verdict.startswith("it takes over only on request")
+        assert self.late or fits == (group in moved), f"disagreement: explain said '{verdict}', and {moved} happened"
+        assert moved.get(group) == node or not self._is_sound(node), f"false refusal: {words}"
+
+    async def drain(self):
+        moved = await self._judge_command(["node", "drain", "n1"], ["--reason", "patches"], "n2", "db")
+        assert len(moved) == len(GROUPS) or not all(map(self._is_sound, self._standbys)), f"false refusal: {moved}"
+
+    async def switch_site(self):
+        moved = await self._judge_command(["site", "switchover", "west"], ["--yes"], "n3", "db")
+        assert len(moved) == len(GROUPS) or not self._is_sound("n3"), f"false refusal: {moved}"
+
+    async def _judge_command(self, words, options, node, group):
+        """Compare a command with its dry run, and return the moves."""
+        await self._compare_outputs()
+        await self._make_late_change(node, group)
+        # A dry run checks afresh, so the command must also be tried without one.
+        promised = None if self.late and self.random.random() < 0.5 else await self._dry_run(words)
+        stops = self._count_stops()
+        ran = await self._any_node().sundog(*words, *options)
+        self.cluster.note("operator", f"{words}: {ran.out}{ran.err}")
+        await asyncio.sleep(5)
+        moved = self._find_moved()
+        assert promised in (None, moved), f"broken promise: {promised} was forecast for {words}, and {moved} happened"
+        stopped = {name for name, count in self._count_stops().items() if count > stops[name]}
+        assert stopped == set(moved), f"needless stop: {words} stopped {stopped}, and moved {moved}"
+        self.outcomes["moves" if moved else "refused moves"] += 1
+        return moved
+
+    async def _dry_run(self, words):
+        ran = await self._any_node().sundog(*words, "--dry-run", "--json")
+        self.cluster.note("operator", f"dry run: {ran.out}")
+        if words[0] == "site":
+            return {} if ran.status else {row["group"]: row["target"] for row in ran.json()["groups"]}
+        rows = [row for first in ran.json()["groups"] if not first["refusal"] for row in (first, *first["others"])]
+        return {row["group"]: row["to"] for row in rows}
+
+    async def fail_back(self):
+        """n1 returns, and may break at the moment when the leader decides on the failback."""
+        cluster = self.cluster
+        cluster["n1"].power_off()
+        await cluster.until(lambda: cluster.is_online("web", "n2"), _FAILOVER_S)
+        cluster["n1"].boot()
+        await asyncio.sleep(10 * cluster.config.timing.timeout_s - 2)
+        assert cluster.owner("web") == "n2"
+        if self.late:
+            await self._plant(self.random.choice(faults.SUDDEN), "n1", "web")
+            await asyncio.sleep(20)
+            assert len(cluster["n2"].resource("web", "app").runs) == 1, "needless stop: for a failback"
+            self.outcomes["refused moves"] += 1
+            await self._repair(*self._planted)
+        await cluster.until(lambda: cluster.is_online("web", "n1"), 180)
+        self.outcomes["moves"] += 1

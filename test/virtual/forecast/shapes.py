@@ -1,0 +1,64 @@
+"""The clusters on which forecasts are judged. Groups web and db begin on n1, and each has a resource `app`."""
+
+from sundog.config.model import NEW_CLUSTER_TIMEOUT_S
+from virtual.cluster import VirtualCluster
+from virtual.shapes import DISK, WITNESS, build_nodes
+from virtual.two_sites import SiteCluster
+
+SECRET = "password"
+_REPLICA = "copy: {type: zfs-replica, dataset: local/db, max_loss: 30s}"
+
+
+def _build(size, quorum="", has_fencing=False, web="", db="", storage=""):
+    nodes = ", ".join(f"n{number}" for number in range(1, size + 1))
+    return f"""{build_nodes(size, quorum, has_fencing, NEW_CLUSTER_TIMEOUT_S)}
+groups:
+  db:
+    nodes: [{nodes}]
+    {db}
+    resources:
+      app: {{type: exec, start: /opt/db SECRET_FILES, stop: /opt/stop}}
+      {storage}
+  web:
+    nodes: [{nodes}]
+    {web}
+    resources:
+      ip: {{type: floating-ip, address: 192.0.2.100/24}}
+      app: {{type: exec, start: /opt/web 1, stop: /opt/stop}}
+"""
+
+
+def _add_to_nodes(source, *settings):
+    for number, setting in enumerate(settings, 1):
+        source = source.replace(f"192.0.2.{number}]", f"192.0.2.{number}], {setting}")
+    return source
+
+
+SHAPES = {
+    "three nodes": _build(3),
+    "a disk and fencing": _build(2, DISK, has_fencing=True),
+    "three nodes and fencing": _build(3, has_fencing=True),
+    "after": _build(2, WITNESS, web="after: [db]"),
+    "together": _build(3, web="together: [db]"),
+    "capacity": _add_to_nodes(
+        _build(3, web="uses: {cpu: 1}", db="uses: {cpu: 1}"), *(f"capacity: {{cpu: {count}}}" for count in (2, 1, 1))
+    ),
+    "reservations": _build(2, WITNESS, has_fencing=True).replace(
+        "/bmc}]", "/bmc}, {type: scsi, devices: [/dev/rdsk/c0t1d0s0]}]"
+    ),
+    "after a replica": _build(2, WITNESS, web="after: [db]", storage=_REPLICA),
+    "failback": _build(2, DISK, web="failback: automatic"),
+    "sites": _add_to_nodes(
+        _build(3, WITNESS.replace("2.9}", "2.9, site: east}"), storage=_REPLICA),
+        *("site: east", "site: east", "site: west, votes: 0"),
+    ),
+}
+
+
+def create_cluster(folder, source, types):
+    # Each virtual machine has its own path for the same secret.
+    files = " ".join(str(folder / node / "etc" / SECRET) for node in ("n1", "n2", "n3"))
+    kind = SiteCluster if "zfs-replica" in source else VirtualCluster
+    cluster = kind(folder, source.replace("SECRET_FILES", files), types)
+    cluster.has_monitord = True
+    return cluster
