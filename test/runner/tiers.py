@@ -24,6 +24,7 @@ CORES = min(len(os.sched_getaffinity(0)), 6)
 SIMULATION_SEEDS = 173  # 30 simulated hours
 COORDINATOR_SEEDS = 300
 CLIENT_SEEDS = 500
+FORECAST_SEEDS = 500
 NEW_SEEDS = range(10**6, 10**12)  # far from the seeds that tests use
 FORMATTED = ["lib", "test", "pkg", "pkg/build", "pkg/generate", "setup.py"]
 #: These tests only compute, and PyPy runs them twice as fast.
@@ -96,14 +97,16 @@ def build_coordinator_stages(name: str, seeds: range, *options: str) -> list[Sta
 
 def build_seeded_stages(part: Part, has_new_seeds: bool) -> list[Stage]:
     first = secrets.choice(NEW_SEEDS) if has_new_seeds else 0
-    simulation, coordinators, client = (
-        part.select_seeds(range(first, first + count)) for count in (SIMULATION_SEEDS, COORDINATOR_SEEDS, CLIENT_SEEDS)
+    simulation, coordinators, client, forecast = (
+        part.select_seeds(range(first, first + count))
+        for count in (SIMULATION_SEEDS, COORDINATOR_SEEDS, CLIENT_SEEDS, FORECAST_SEEDS)
     )
     simulator = ["test/simulation/run", "--profile", "nightly", "--jobs", str(max(CORES - 2, 1))]
     return [
         Stage("long-simulation", [*simulator, "--seeds", f"{simulation[0]}:{simulation[-1]}"]),
         *build_coordinator_stages("coordinators", coordinators),
         *build_coordinator_stages("client", client, "--client"),
+        *build_coordinator_stages("forecast", forecast, "--forecast"),
     ]
 
 

@@ -37,6 +37,11 @@ def command(session: Session, group: str) -> None:
     explanation = session.control.explain(group)
     rows = [(candidate["node"], candidate["verdict"]) for candidate in explanation["candidates"]]
     sections = [join("\n", _describe(group, explanation)), formatting.table(("NODE", "VERDICT"), rows)]
+    sections += [
+        msg("no failover to {node}: {reason}", node=node, reason=formatting.printable(reason))
+        for node, reason in (explanation["standbys"]["not_ready"].items() if "standbys" in explanation else ())
+        if (node, reason) not in rows
+    ]
     if "replica" in explanation:
         sections += [replicas.format_table([explanation["replica"]]), *replicas.remedy_lines([explanation["replica"]])]
         sections += replicas.history_lines([explanation["replica"]])

@@ -188,7 +188,7 @@ OPERATIONS: dict[str, Operation] = {
     "standby-readiness": Operation(
         COMMAND,
         ROOT,
-        {},
+        {"groups": RequestField("list", ())},
         "Between nodes: asks the leader which standbys could take over each group",
     ),
     "outages": Operation(

@@ -8,7 +8,7 @@ from sundog.core.lead import ledger_planner, link_health, vote_handover
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, Ledger
 from sundog.core.member.membership import NEVER
 from sundog.core.node import Node
-from sundog.core.placement import cut_off_nodes, group_placement
+from sundog.core.placement import cut_off_nodes, standby_forecast
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.vote import device_polling, voters
 from sundog.health.evidence import DISTRUSTED, NOT_ADMITTED, REINITIALISED, SILENT, ClusterView, NodeReport
@@ -48,7 +48,7 @@ def heard_nodes(node: Node, now: float) -> list[str]:
 
 def groups_without_standby(cluster: Cluster, nodes: NodeConditions, ledger: Ledger) -> Mapping[str, str]:
     """Return the running groups that no other node could take over, each with the reasons."""
-    return group_placement.groups_without_standby(cluster.groups.values(), nodes, ledger)
+    return standby_forecast.groups_without_standby(cluster.groups.values(), nodes, ledger)
 
 
 def cluster_view(

@@ -5,6 +5,7 @@ from typing import Any, Iterator, Mapping
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
 from sundog.core.placement.group_placement import expected_standbys
+from sundog.core.placement.survivor_forecast import ClusterCondition, find_failover_obstacles
 from sundog.core.vote import voters
 from sundog.health import replica_problems, service_state
 from sundog.health.evidence import (
@@ -44,6 +45,43 @@ def find_redundancy_problems(evidence: Evidence) -> Iterator[Problem]:
     yield from _fence_device_problems(reports)
     yield from _standby_problems(evidence, view)
     yield from _unready_standby_problems(evidence, view, reports)
+
+
+def read_faults(evidence: Evidence) -> ClusterCondition:
+    """Return the failed voters, paths and fence devices, from which every forecast of a failover begins."""
+    reports = {node: report for node, report in evidence.reports.items() if evidence.is_up(node)}
+    unreached = {(node, voter) for node, report in reports.items() for voter in report.unreached}
+    lost = set()
+    for voter, reason in (evidence.view or ClusterView()).lost_votes.items():
+        if reason == SILENT and any(voter in report.reached for report in reports.values()):
+            unreached.add((evidence.leader or "", voter))
+        else:
+            lost.add(voter)
+    fence_errors: dict[str, dict[str, str]] = {}
+    for node, report in reports.items():
+        working = {test.target for test in report.fence_tests if not test.error}
+        for test in report.fence_tests:
+            if test.target not in working:
+                fence_errors.setdefault(test.target, {}).setdefault(node, test.error)
+    paths = frozenset((node, peer, link) for node, report in reports.items() for peer, link in report.silent_links)
+    return ClusterCondition(evidence.leader, frozenset(lost), paths, frozenset(unreached), fence_errors)
+
+
+def find_blocked_failovers(evidence: Evidence) -> list[Problem]:
+    """Return a notice for each owner whose groups would not fail over. The fault behind it has its own problem."""
+    if not evidence.has_quorum or evidence.view is None:
+        return []
+    return [
+        Problem(
+            "failover-blocked",
+            owner,
+            owner,
+            msg("the groups of {node} would not fail over: {reason}", node=owner, reason=reason),
+            msg("see 'sundog simulate --fail {node}'", node=owner),
+        )
+        for owner, reason in find_failover_obstacles(evidence.cluster, evidence.ledger, read_faults(evidence)).items()
+        if evidence.is_up(owner)
+    ]
 
 
 def _vote_problems(evidence: Evidence, view: ClusterView, reports: Reports) -> Iterator[Problem]:

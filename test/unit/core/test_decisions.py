@@ -31,7 +31,7 @@ from sundog.core.messages.effects import ExitMisconfigured, JournalMessage, Send
 from sundog.core.messages.frames import GroupReport, Heartbeat, Refused
 from sundog.core.messages.request_codec import parse_command
 from sundog.core.messages.requests import LeaderRequest
-from sundog.core.placement import group_placement, state_transitions
+from sundog.core.placement import group_placement, standby_forecast, state_transitions
 from sundog.core.recovery import failure_records
 from sundog.core.vote import leader_time_limits, voters
 from sundog.core.vote.voter_changes import VoterPresence
@@ -77,12 +77,12 @@ def test_group_is_placed_only_on_a_node_without_objection(
 def test_group_without_a_ready_standby_is_reported_with_a_reason_for_each_node() -> None:
     runs = ledger(GroupEntry(state=ONLINE, owner="n1", epoch=1))
     unfit = {"n3": {"web": "no pool tank"}}
-    assert group_placement.groups_without_standby(
+    assert standby_forecast.groups_without_standby(
         [WEB], group_placement.NodeConditions({"n2": "it is away"}, unfit), runs
     ) == {"web": "n2 (it is away); n3 (no pool tank)"}
-    assert group_placement.groups_without_standby([WEB], group_placement.NodeConditions({}, unfit), runs) == {}
+    assert standby_forecast.groups_without_standby([WEB], group_placement.NodeConditions({}, unfit), runs) == {}
     assert (
-        group_placement.groups_without_standby([replace(WEB, nodes=("n1",))], group_placement.NodeConditions(), runs)
+        standby_forecast.groups_without_standby([replace(WEB, nodes=("n1",))], group_placement.NodeConditions(), runs)
         == {}
     ), "a group with one node has no standby to report"
 

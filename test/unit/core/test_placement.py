@@ -10,7 +10,7 @@ from simulation.group_rules import with_rules
 from sundog.config.model import Cluster, NodeSpec
 from sundog.core.cause.codes import NODE_SILENT, Cause
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STOPPING, Ledger
-from sundog.core.placement import balance, forecast, group_placement, scheduler, state_transitions
+from sundog.core.placement import balance, forecast, scheduler, standby_forecast, state_transitions
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.node_load import LoadIndex
 
@@ -168,7 +168,7 @@ def test_a_group_that_could_displace_another_is_not_without_a_standby():
     cluster = with_rules(
         BARE, {"db": {"nodes": ["n1", "n2"], "priority": 1}, "test": {"nodes": ["n1", "n2"], "apart": ["db"]}}, {}
     )
-    alone = group_placement.groups_without_standby(
+    alone = standby_forecast.groups_without_standby(
         cluster.groups.values(), NodeConditions(load=LoadIndex(cluster)), forecast.stable_ledger(cluster)
     )
     assert list(alone) == ["test"]

@@ -14,7 +14,7 @@ from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.frames import Heartbeat, LedgerIs
 from sundog.core.messages.replicas import COMPLETE, LocalCopy, ReplicaBeat, StandbyLag
-from sundog.core.placement import forecast, group_placement, what_if
+from sundog.core.placement import forecast, group_placement, standby_forecast, what_if
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.survivor_forecast import ClusterCondition
 from sundog.core.replica import lag_bound
@@ -91,7 +91,7 @@ def test_a_standby_that_only_follows_allows_a_switchover_but_is_no_standby():
     ledger = running(in_step=(), following=("n2",))
     assert group_placement.objection(groups["db"], "n2", NodeConditions(), ledger) is None
     assert group_placement.objection(groups["db"], "n3", NodeConditions(), ledger) is not None
-    assert "db" in group_placement.groups_without_standby(groups.values(), NodeConditions(), ledger)
+    assert "db" in standby_forecast.groups_without_standby(groups.values(), NodeConditions(), ledger)
 
 
 def test_a_lapsed_consent_lets_no_dataset_be_adopted():

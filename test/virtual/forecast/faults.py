@@ -19,24 +19,35 @@ async def run_command(machine, *words):
 
 @asynccontextmanager
 async def missing_program(cluster, standby, group):
-    with patch.object(standby.resource(group, "app"), "start_error", "no such program"):
-        with patch.dict(standby.smf.problems, {group: "app: no such program"}):
-            yield
+    failing = patch.object(standby.resource(group, "app"), "start_error", "no such program")
+    with failing, patch.dict(standby.missing, {(group, "app"): "no such program"}):
+        yield
 
 
 @asynccontextmanager
 async def link_down(cluster, standby, group):
-    with patch.object(standby.resource("web", "ip"), "start_error", "net1 is down"):
-        with patch.dict(standby.smf.problems, {"web": "ip: net1 is down"}):
-            yield
+    failing = patch.object(standby.resource("web", "ip"), "start_error", "net1 is down")
+    with failing, patch.dict(standby.missing, {("web", "ip"): "net1 is down"}):
+        yield
+
+
+@asynccontextmanager
+async def slow_check(cluster, standby, group):
+    """The check's commands time out. A start would succeed, but nobody can know that."""
+    standby.smf.pools_answer.clear()
+    await asyncio.sleep(20)
+    yield
+    standby.smf.pools_answer.set()
 
 
 @asynccontextmanager
 async def hanging_check(cluster, standby, group):
-    """A start would succeed, but nobody can know that."""
+    """The check is stuck in the kernel, where no timeout ends it. A start would be stuck too."""
     standby.smf.pools_answer.clear()
-    await asyncio.sleep(65)
-    yield
+    stuck = patch.object(standby.resource(group, "app"), "during_start", standby.smf.pools_answer.wait)
+    with stuck, patch.object(standby, "check_timeout_s", None):
+        await asyncio.sleep(65)
+        yield
     standby.smf.pools_answer.set()
 
 
@@ -52,9 +63,12 @@ async def old_secret(cluster, standby, group):
         await run_command(standby, "secret", "set", SECRET, "--file", given)
         values.append(file.read_text())
     file.write_text(values[0])
-    with patch.object(standby.run.daemon.secrets.store, "_write", side_effect=SundogError("read-only file system")):
-        with patch.object(standby.resource("db", "app"), "during_start", side_effect=SundogError("wrong password")):
-            yield
+    failing = patch.object(standby.run.daemon.secrets.store, "_write", side_effect=SundogError("read-only file system"))
+    with (
+        failing,
+        patch.object(standby.resource("db", "app"), "during_start", side_effect=SundogError("wrong password")),
+    ):
+        yield
     file.write_text(values[1])
 
 
@@ -95,7 +109,7 @@ async def drained(cluster, standby, group):
 
 @asynccontextmanager
 async def suspended(cluster, standby, group):
-    await run_command(standby, "group", "suspend", group, "--reason", "backup")
+    await run_command(standby, "group", "suspend", group, "--reason", "backup", "--for", "1h")
     yield
     await run_command(cluster["n1"], "group", "resume", group)
 
@@ -138,17 +152,18 @@ async def powered_off(cluster, standby, group):
     standby.boot()
 
 
+OF_CHECKS = (slow_check, hanging_check)
 OF_FENCING = (dead_fence_device, distrusted_fence_device, unreachable_fence_device)
 OF_QUORUM = (lost_quorum_device, unreachable_quorum_device)
 #: These may begin or end just before a move, so that no periodic check has seen that.
 SUDDEN = (missing_program, link_down)
 
 
-def list_faults(config):
+def list_faults(config, random):
     """Return the faults that apply to a cluster, in an order in which they can be planted."""
     has_scsi = any(level.type == "scsi" for level in config.fence.get("n1", ()))
     return [
-        *(old_configuration, old_secret, drained, suspended, missing_program, link_down, hanging_check),
+        *(old_configuration, old_secret, drained, suspended, missing_program, link_down, random.choice(OF_CHECKS)),
         *([refused_reservation] if has_scsi else ()),
         *([lagging_replica] if config.groups["db"].replica else ()),
         *(OF_FENCING if config.fence else ()),

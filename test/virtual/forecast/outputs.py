@@ -13,8 +13,8 @@ async def read_health(machine):
     if any(notice["code"] == "failover-blocked" for notice in health.get("notices", ())):
         assert health["health"] != "ok", "disagreement: health is ok, although a fault blocks the failover"
         return set()
-    denials = [one for one in health["problems"] if one["code"] in ("no-standby", "group-suspended")]
-    return set(GROUPS) - {one["subject"]["name"] for one in denials}
+    denials = [one for one in health["problems"] if one["code"] in ("no-standby", "maintenance")]
+    return set(GROUPS) - {one["subject"]["name"].removeprefix("group ") for one in denials}
 
 
 async def read_explain(machine):
@@ -36,7 +36,12 @@ async def read_simulate(machine):
 
 async def read_preflight(machine):
     rows = (await machine.sundog("preflight", "--json")).json()["preflight"]
-    ready = [row for row in rows if row["state"] == "ready" and not row.get("maintenance")]
+    ready = []
+    for row in rows:
+        obstacles = {one["code"] for one in row["findings"] if one["severity"] in ("error", "unknown")}
+        assert row["state"] != "ready" or obstacles <= {"in-maintenance"}, f"disagreement: {row}"
+        if row["state"] != "active" and not obstacles:
+            ready.append(row)
     return {row["group"] for row in ready if _has_automatic_standby(machine, [row["node"]])}
 
 

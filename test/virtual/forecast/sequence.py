@@ -5,7 +5,7 @@ import random
 from collections import Counter
 
 from virtual.cluster import run_cluster
-from virtual.forecast import faults, outputs
+from virtual.forecast import faults, hooks, outputs
 from virtual.forecast.outputs import GROUPS
 from virtual.forecast.shapes import SHAPES, create_cluster
 
@@ -33,7 +33,8 @@ class ForecastSequence:
         self._planted = {}
 
     def run(self, folder):
-        run_cluster(folder, SHAPES[self.shape], self._play, seed=self.seed, boots=False, kind=create_cluster)
+        with hooks.replace_hooks():
+            run_cluster(folder, SHAPES[self.shape], self._play, seed=self.seed, boots=False, kind=create_cluster)
 
     def format_trace(self):
         return "\n".join(self.cluster.trace).replace(str(self.cluster.tmp_path), "")
@@ -41,6 +42,8 @@ class ForecastSequence:
     async def _play(self, cluster):
         self.cluster = cluster
         self._standbys = list(cluster.config.nodes)[1:]
+        for machine in cluster.machines:
+            hooks.use_runner(machine)
         cluster.boot()
         await self._await_start()
         if self.random.random() < 0.5:  # so that the owner is not always the leader
@@ -61,7 +64,7 @@ class ForecastSequence:
     # ---- faults
 
     async def _prepare_faults(self):
-        possible = faults.list_faults(self.cluster.config)
+        possible = faults.list_faults(self.cluster.config, self.random)
         chosen = self.random.sample(possible, self.random.choice((0, 1, 1, 2, 2, 3)))
         if self.late == "repair" and faults.missing_program not in chosen:
             chosen.append(faults.missing_program)
@@ -92,7 +95,7 @@ class ForecastSequence:
 
     async def _make_late_change(self, node, group):
         if self.late == "fault":
-            fault = self.random.choice(faults.SUDDEN)
+            fault = self.random.choice(faults.SUDDEN) if group == "web" else faults.missing_program
             if not any(step[:2] == (fault, node) for step in self._planted):
                 await self._plant(fault, node, group)
         if self.late == "repair":
@@ -137,10 +140,10 @@ class ForecastSequence:
             await asyncio.sleep(1)
         moved = self._find_moved()
         assert promised.items() <= moved.items(), f"broken promise: {promised} was forecast, and {moved} happened"
-        if all(step[0] is faults.hanging_check for step in self._planted):
+        if all(step[0] is faults.slow_check for step in self._planted):
             assert len(moved) == len(GROUPS), f"kept down by a doubt: only {moved}"
         for group in moved.keys() - promised.keys():
-            if self._has_fault(faults.hanging_check):
+            if any(map(self._has_fault, faults.OF_CHECKS)):
                 self.exemptions["last resort"] += 1
             else:
                 assert self._has_fault(faults.unreachable_fence_device), f"false alarm: {group} has failed over"

@@ -44,7 +44,7 @@ SHAPES = {
         _build(3, web="uses: {cpu: 1}", db="uses: {cpu: 1}"), *(f"capacity: {{cpu: {count}}}" for count in (2, 1, 1))
     ),
     "reservations": _build(2, WITNESS, has_fencing=True).replace(
-        "/bmc}]", "/bmc}, {type: scsi, devices: [/dev/rdsk/c0t1d0s0]}]"
+        "/bmc}]", "/bmc}, {type: scsi, disks: [/dev/rdsk/c0t1d0s0]}]"
     ),
     "after a replica": _build(2, WITNESS, web="after: [db]", storage=_REPLICA),
     "failback": _build(2, DISK, web="failback: automatic"),

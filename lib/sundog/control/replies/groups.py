@@ -2,6 +2,7 @@
 
 from typing import Annotated, Optional, TypedDict
 
+from sundog.control.replies.availability import GroupStandbys
 from sundog.control.replies.common import CheckStatus, MonitorStatus, Reply, StateCause, TextReply, UnsupportedOperation
 from sundog.control.replies.drills import NodeDrillInfo
 from sundog.control.replies.optional import NotRequired
@@ -187,6 +188,7 @@ class GroupSuspension(TypedDict):
 class ExplanationExtras(TypedDict):
     """Fields that only the explanations of some groups have."""
 
+    standbys: NotRequired[Annotated[GroupStandbys, "Only for an online group: the forecast for the loss of its owner."]]
     local_failure: NotRequired[Annotated[str, "Only while the owner recovers the group by itself: what has failed."]]
     restarts: NotRequired[Annotated[list[LocalRestarts], "Only after recent local restarts."]]
     suspensions: NotRequired[Annotated[list[GroupSuspension], "Only while something is suspended or frozen."]]

@@ -193,7 +193,7 @@ class ClusterState(ClusterExtras):
 class HealthNotice(TypedDict):
     """A risk that does not change the health."""
 
-    code: Annotated[str, "A problem code."]
+    code: Annotated[str, "`vm-unfenced` or `failover-blocked`."]
     message: Annotated[str, "The risk."]
     remedy: Annotated[str, "The next step."]
 

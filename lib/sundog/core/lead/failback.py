@@ -12,7 +12,7 @@ from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger, Member
-from sundog.core.placement import group_placement, state_transitions
+from sundog.core.placement import constraints, group_placement, state_transitions
 
 _STABLE_TIMEOUTS = 10  # number of timeouts for which a preferred node must be up before a failback
 
@@ -59,7 +59,7 @@ def fail_back(view: LeaderView, draft: PlanDraft, group: Group, nodes: group_pla
             and _pinned_at(view, group, entry, node)
             < _up_since(view, node, member)
             <= view.now - _required_uptime_s(view, node)
-            and group_placement.objection(group, node, nodes, draft.ledger) is None
+            and group_placement.objection(group, node, constraints.assume_switchover(nodes), draft.ledger) is None
         ):
             draft.put(group.name, state_transitions.begin_stop(entry, Cause(codes.FAILBACK, node), node, True))
             return

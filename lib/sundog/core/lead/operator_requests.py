@@ -375,7 +375,7 @@ def _bring_online(
     if request.node and entry.state in (STARTING, ONLINE) and request.node != entry.owner:
         return _switch_over(MoveGroup(request.group, request.node), ledger, group, entry, nodes)
     if request.node and request.node != entry.owner or entry.state == OFFLINE and request.node:
-        reason = group_placement.objection(group, request.node, nodes, ledger)
+        reason = group_placement.objection(group, request.node, constraints.assume_last_resort(group, nodes), ledger)
         if reason is not None and (nodes.named or not only_awaits_reports(group, request.node, nodes, ledger)):
             return _refuse_placement(request, ledger, reason)
     new = replace(
@@ -461,6 +461,8 @@ def _switch_over(
         return RequestOutcome(
             ledger, True, msg("group {group} is on {owner} already", group=request.group, owner=entry.owner)
         )
+    if graceful and isinstance(request, MoveGroup):
+        nodes = constraints.assume_switchover(nodes)
     others = [request.node] if request.node else group_placement.other_nodes(group, nodes, ledger)
     reasons = [(node, group_placement.objection(group, node, nodes, ledger)) for node in others]
     target = next((node for node, reason in reasons if reason is None), None)

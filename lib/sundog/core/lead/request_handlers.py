@@ -70,7 +70,7 @@ from sundog.core.messages.requests import (
     UnknownRequest,
     VacateNodes,
 )
-from sundog.core.placement import group_placement
+from sundog.core.placement import group_placement, pool_ties
 from sundog.core.vote import voter_changes
 from sundog.messages import msg
 from sundog.records import dataclass
@@ -292,9 +292,22 @@ def _report_links(request: QueryLinks, context: RequestContext) -> RequestOutcom
 
 
 def _report_fitness(request: QueryFitness, context: RequestContext) -> RequestOutcome:
-    return operator_requests.answer_query(
-        request, context.ledger, Findings(context.nodes.down, unfit=context.nodes.not_ready)
+    nodes = context.nodes
+    not_ready = nodes.not_ready
+    groups = context.view.cluster.groups
+    group = groups.get(request.group)
+    if group is not None and group.rules.place != "ready" and not (group.rules.priority or group.rules.before):
+        # The reasons of hundreds of groups might not fit into a frame.
+        names = {group.name, *group.rules.after, *pool_ties.list_tied_groups(group, groups)}
+        not_ready = {
+            node: {key: reason for key, reason in reasons.items() if key.rpartition("/")[2] in names}
+            for node, reasons in not_ready.items()
+        }
+    findings = Findings(
+        nodes.down, unfit=not_ready, blocked_groups=nodes.blocked_groups, lost_networks=nodes.lost_networks
     )
+    reduced = formats.reduce_to_format(findings, context.ledger.format)
+    return operator_requests.answer_query(request, context.ledger, reduced)
 
 
 def _report_shutdown(request: QueryShutdown, context: RequestContext) -> RequestOutcome:

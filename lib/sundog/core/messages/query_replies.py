@@ -10,6 +10,15 @@ from sundog.records import dataclass
 
 
 @dataclass(frozen=True)
+class LostNetwork:
+    """Reports that the sender is cut off from a network of these groups (core/member/reachability.py)."""
+
+    subnet: str
+    groups: tuple[str, ...]
+    better_nodes: tuple[str, ...] = ()  # the nodes that are known to reach the network now
+
+
+@dataclass(frozen=True)
 class Findings:
     """The reply to a query. Each query fills only its own fields. Durations are in seconds."""
 
@@ -28,6 +37,9 @@ class Findings:
     unfit: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     # For `explain`: node -> the code of its verdict.
     verdict_codes: Mapping[str, str] = field(default_factory=dict, metadata=formats.IN_FIFTH)
+    # For `fitness`, as in NodeConditions.
+    blocked_groups: Mapping[str, str] = field(default_factory=dict, metadata=formats.IN_FIFTH)
+    lost_networks: Mapping[str, tuple[LostNetwork, ...]] = field(default_factory=dict, metadata=formats.IN_FIFTH)
 
 
 def encode_findings(query: str, findings: Findings) -> str:

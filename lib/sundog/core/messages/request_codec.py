@@ -263,7 +263,7 @@ _ENCODERS: Mapping[type, Callable[[Any], Ask]] = {
     requests.QueryPlacement: lambda request: Ask("", "explain", request.group),
     requests.QueryQuorum: lambda request: Ask("", "quorum"),
     requests.QueryLinks: lambda request: Ask("", "links"),
-    requests.QueryFitness: lambda request: Ask("", "fitness"),
+    requests.QueryFitness: lambda request: Ask("", "fitness", request.group),
     requests.QueryStandbys: lambda request: Ask("", "standbys"),
     requests.QueryShutdown: lambda request: Ask("", "retire", node=request.node),
     requests.UnknownRequest: lambda request: Ask("", request.name, request.group),
@@ -326,7 +326,7 @@ _DECODERS: Mapping[str, Callable[[Ask], LeaderRequest]] = {
     "explain": lambda ask: requests.QueryPlacement(ask.group),
     "quorum": lambda ask: requests.QueryQuorum(),
     "links": lambda ask: requests.QueryLinks(),
-    "fitness": lambda ask: requests.QueryFitness(),
+    "fitness": lambda ask: requests.QueryFitness(ask.group),
     "standbys": lambda ask: requests.QueryStandbys(),
     "retire": lambda ask: requests.QueryShutdown(ask.node),
 }

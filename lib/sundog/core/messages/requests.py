@@ -315,6 +315,8 @@ class QueryLinks:
 class QueryFitness:
     """Ask which nodes can run which groups."""
 
+    group: str = ""  # the reply may omit what cannot affect this group
+
 
 @dataclass(frozen=True)
 class QueryStandbys:

@@ -13,6 +13,7 @@ from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger
 from sundog.core.ledger.maintenance import find_suspension
+from sundog.core.messages.frames import DOUBT_PREFIX, SWITCHOVER_PREFIX
 from sundog.core.placement import cut_off_nodes, manual_standbys, pool_ties
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.recovery import failure_records
@@ -42,6 +43,24 @@ class NodeConditions:
     newcomers: tuple[str, ...] = ()  # the nodes that have just come up, so that their reports on copies may be due
     named: str = ""  # the manual standby that the request under consideration names
     lost_networks: cut_off_nodes.LostNetworks = field(default_factory=dict)
+    is_switchover: bool = False  # the group under consideration could as well stay where it is
+    tries_unchecked: bool = True  # a forecast promises nothing of a node that could not be checked
+
+
+def assume_switchover(nodes: NodeConditions) -> NodeConditions:
+    """Return the conditions under which a planned move is judged."""
+    return replace(nodes, is_switchover=True)
+
+
+def assume_last_resort(group: Group, nodes: NodeConditions) -> NodeConditions:
+    """Return the conditions in which a check without a result counts as passed, or the same object if there is none."""
+    names = (group.name, *group.rules.together, group.pool_group)
+    unchecked = {
+        node: {name: reason for name, reason in reasons.items() if DOUBT_PREFIX + name not in reasons}
+        for node, reasons in nodes.not_ready.items()
+        if nodes.tries_unchecked and any(name in reasons and DOUBT_PREFIX + name in reasons for name in names)
+    }
+    return replace(nodes, not_ready={**nodes.not_ready, **unchecked}) if unchecked else nodes
 
 
 def assume_failover(group: Group, nodes: NodeConditions, ledger: Ledger, cluster: Cluster) -> NodeConditions:
@@ -108,6 +127,7 @@ def _host_objection(group: Group, node: str, nodes: NodeConditions, entry: Group
         or nodes.blocked_groups.get(group.name)
         or stray_objection(entry, node)
         or nodes.not_ready.get(node, _NONE).get(group.name)
+        or (nodes.not_ready.get(node, _NONE).get(SWITCHOVER_PREFIX + group.name) if nodes.is_switchover else None)
         or (cut_off_nodes.move_objection(group, node, entry, nodes.lost_networks) if nodes.lost_networks else None)
     )
 

@@ -37,6 +37,7 @@ def run_forecast_with_stops(
     cluster: Cluster, nodes: NodeConditions, ledger: Ledger
 ) -> tuple[Ledger, dict[str, str], dict[str, str]]:
     """Return the settled ledger, the reasons for the stops on the way, and the reasons for the final placements."""
+    nodes = replace(nodes, tries_unchecked=False)
     members = {name: ledger.members.get(name, Member("", 0, "")) for name in cluster.nodes}
     entries = {
         name: data_placement.with_inherited_record(group, ledger.groups.get(name, NEW_ENTRY), ledger.groups.values())

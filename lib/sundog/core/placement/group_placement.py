@@ -122,6 +122,8 @@ def conditions_from_ledger(
 
 def place_group(group: Group, nodes: NodeConditions, ledger: Ledger) -> Placement:
     """Return the node that the group would get now, with a verdict on each of its nodes."""
+    if ledger.groups.get(group.name, NEW_ENTRY).state == ONLINE:
+        nodes = constraints.assume_switchover(nodes)
     chosen = ranking.choose_node(group, nodes, ledger)
     if ranking.should_wait_for_node(group, chosen, nodes, ledger):
         return evaluate_nodes(group, None, nodes, ledger, FITS_LATER, CODE_FITS_LATER)
@@ -185,39 +187,6 @@ def expected_standbys(group: Group, entry: GroupEntry) -> list[str]:
     return [node for node in standbys if not manual_standbys.is_manual_standby(group, entry, node)] or standbys
 
 
-def groups_without_standby(groups: Iterable[Group], nodes: NodeConditions, ledger: Ledger) -> dict[str, str]:
-    """Return the running groups that no standby could take over now, each with the reasons."""
-    reasons = {}
-    for group in groups:
-        entry = ledger.groups.get(group.name, NEW_ENTRY)
-        if ledger.maintenance and find_failover_block(ledger.maintenance, group.name) is not None:
-            continue  # an operator has suspended failover, which the status already shows
-        check = constraints.standby_objection
-        standbys = expected_standbys(group, entry)
-        if entry.state not in (STARTING, ONLINE) or not all(check(group, node, nodes, ledger) for node in standbys):
-            continue
-        if standbys and not (group.rules.priority and _would_displace(group, nodes, ledger)):
-            verdicts = tuple(Candidate(node, check(group, node, nodes, ledger) or "") for node in standbys)
-            reasons[group.name] = one_line(Placement(None, verdicts).reasons)
-    return reasons
-
-
-def _would_displace(group: Group, nodes: NodeConditions, ledger: Ledger) -> bool:
-    """Return whether the group would displace other groups if its owner failed."""
-    without_owner = replace(nodes, down={**nodes.down, ledger.groups[group.name].owner or "": "dead"})
-    chosen = ranking.choose_node(
-        group,
-        without_owner,
-        ledger.with_groups(
-            {
-                name: data_placement.after_loss_of_source(replace(ledger.groups.get(name, NEW_ENTRY), state=OFFLINE))
-                for name in (group.name, *group.rules.together)
-            }
-        ),
-    )
-    return chosen is not None and bool(chosen.displaced)
-
-
 def choose_retry_node(group: Group, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
     """Return the first of `list_retry_nodes`, or None."""
     return next(iter(list_retry_nodes(group, nodes, ledger)), None)
@@ -228,6 +197,7 @@ def list_retry_nodes(group: Group, nodes: NodeConditions, ledger: Ledger) -> lis
     entry = ledger.groups.get(group.name, NEW_ENTRY)
     if constraints.groups_to_wait_for(group, ledger):
         return []
+    nodes = constraints.assume_last_resort(group, nodes)
     without_failures = ledger.with_group(group.name, failure_records.clear_failures(entry))
     able = [
         node

@@ -26,6 +26,7 @@ class LoadIndex:
     """An index of the ledger's groups by node. Without it, placing one group would have to read all the others."""
 
     def __init__(self, cluster: Cluster) -> None:
+        self.cluster = cluster
         self.groups = cluster.groups
         self.capacity = {name: node.capacity for name, node in cluster.nodes.items()}
         self.groups_on: dict[str, set[str]] = {name: set() for name in cluster.nodes}

@@ -4,7 +4,7 @@ The group's nodes are ranked by its `place` policy, and the target of a pending 
 first node that passes all constraints (core/placement/constraints.py). An offline group with affinity goes to the node
 of its running partners, or else takes them along. If no node has room, the group may displace groups of lower priority,
 on the node where that costs least. If no node passes at all, the last resort is a node where the group was online
-before it failed.
+before it failed, and then a node whose check gave no result.
 """
 
 from dataclasses import replace
@@ -73,6 +73,8 @@ def choose_node(group: Group, nodes: NodeConditions, ledger: Ledger) -> Optional
         nodes = replace(nodes, down={node: reason for node, reason in nodes.down.items() if node != entry.owner})
     if entry.target is not None and entry.target in order:
         order = [entry.target, *order]
+        if entry.state == OFFLINE and entry.cause.code == codes.ONLINE_REQUESTED:
+            nodes = constraints.assume_last_resort(group, nodes)  # an operator has named the node
     order = data_placement.rank_by_history(entry, order, nodes.copies.get(group.name, {}))
     if group.pool_group:
         order = pool_ties.rank_by_pool(group, order, ledger)
@@ -95,7 +97,7 @@ def choose_node(group: Group, nodes: NodeConditions, ledger: Ledger) -> Optional
     if chosen is None and entry.state == OFFLINE and group.name not in nodes.blocked_groups:
         # The node may have lacked the same prerequisite when the group last ran there. Only a start can show whether it
         # matters.
-        return next(
+        chosen = next(
             (
                 NodeChoice(node, msg("the last node where it ran"))
                 for node in failure_records.last_resort_nodes(group, entry)
@@ -107,6 +109,9 @@ def choose_node(group: Group, nodes: NodeConditions, ledger: Ledger) -> Optional
             ),
             None,
         )
+        lenient = constraints.assume_last_resort(group, nodes)
+        if chosen is None and lenient is not nodes:
+            return choose_node(group, lenient, ledger)
     return chosen
 
 

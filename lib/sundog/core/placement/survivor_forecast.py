@@ -3,13 +3,15 @@
 A leader needs a majority of the votes. Every other node needs a network or a serial line to that leader.
 """
 
+from dataclasses import field
 from typing import AbstractSet, Iterable, Mapping, Optional
 
 from sundog.config.fields import quoted
 from sundog.config.model import Cluster, SerialLink
 from sundog.config.schema_shapes import closest_match
 from sundog.config.sections import heartbeat_links
-from sundog.core.ledger.ledger import Ledger
+from sundog.core.ledger.ledger import ONLINE, Ledger
+from sundog.core.placement.manual_standbys import automatic_nodes
 from sundog.core.vote import owner_priority, voters
 from sundog.errors import ConfigProblem
 from sundog.messages import msg
@@ -24,11 +26,14 @@ NO_QUORUM = "no-quorum"
 
 @dataclass(frozen=True)
 class ClusterCondition:
-    """The current leader, and the voters and heartbeat paths that have already failed."""
+    """The current leader, and the voters, paths and fence devices that have already failed."""
 
     leader: Optional[str] = None
     silent_voters: frozenset[str] = frozenset()
     silent_paths: frozenset[tuple[str, str, str]] = frozenset()  # node, peer, link
+    unreached_voters: frozenset[tuple[str, str]] = frozenset()  # node, quorum device
+    # target -> node -> the error, if none of the target's fence devices works from that node
+    fence_errors: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
 
 
 @dataclass(frozen=True)
@@ -70,7 +75,7 @@ def forecast_outage(
     cluster: Cluster, ledger: Ledger, present: ClusterCondition, failing: Iterable[str]
 ) -> OutageForecast:
     """Forecast the node states and the quorum if everything in `failing` fails at once."""
-    failed = set(failing)
+    failed = {*failing, *(f"{node}:{voter}" for node, voter in present.unreached_voters)}
     joined = [name for name in cluster.nodes if name in ledger.members and ledger.members[name].joined]
     alive = [name for name in joined if name not in failed]
     electorate = ledger.voters or voters.configured_set(cluster)
@@ -113,6 +118,57 @@ def forecast_outage(
     return OutageForecast(
         states, votes[leader] if leader else max(votes.values(), default=0), needed, len(electorate), tuple(notes)
     )
+
+
+def find_fence_obstacle(cluster: Cluster, present: ClusterCondition, target: str, lost: Iterable[str] = ()) -> str:
+    """Return why the groups of a dead node may wait for its fencing, or "". Any survivor may be the leader by then."""
+    errors = present.fence_errors.get(target, {}) if cluster.recovery.fencing == "required" else {}
+    node = min(errors.keys() - set(lost), default=None)
+    if node is None:
+        return ""
+    return msg("{node} cannot fence {target}: {error}", node=node, target=target, error=errors[node])
+
+
+def describe_needed_vote(node: str, after: OutageForecast) -> str:
+    return msg(
+        "quorum needs {node}: {votes} of {total} votes would be left, {needed} needed",
+        node=node,
+        votes=after.votes,
+        total=after.total,
+        needed=after.needed,
+    )
+
+
+def find_failover_obstacles(cluster: Cluster, ledger: Ledger, present: ClusterCondition) -> dict[str, str]:
+    """Return the owners whose groups no standby could take over, however ready it is, each with the reason."""
+    joined = {name for name, member in ledger.members.items() if member.joined}
+    owners = set()
+    for name, entry in ledger.groups.items():
+        is_new = entry.state == ONLINE and entry.owner in joined and entry.owner not in owners
+        if (
+            is_new
+            and name in cluster.groups
+            and len(joined.intersection(automatic_nodes(cluster.groups[name], entry))) > 1
+        ):
+            owners.add(entry.owner or "")
+    if not owners:
+        return {}
+    # Every status asks this. With a vote to spare and all paths up, no forecast for each owner is needed.
+    voting_nodes = joined.intersection(ledger.voters) - present.silent_voters
+    has_spare_vote = len(voting_nodes) > voters.majority(ledger.voters) and not _has_cut_pair(cluster, present)
+    obstacles = {}
+    for owner in sorted(owners):
+        after = None if has_spare_vote else forecast_outage(cluster, ledger, present, [owner])
+        if after is not None and after.votes < after.needed:
+            obstacles[owner] = describe_needed_vote(owner, after)
+        elif reason := find_fence_obstacle(cluster, present, owner):
+            obstacles[owner] = reason
+    return obstacles
+
+
+def _has_cut_pair(cluster: Cluster, present: ClusterCondition) -> bool:
+    nodes = [*cluster.nodes.keys() & {node for path in present.silent_paths for node in path[:2]}]
+    return any(len(peers) < len(nodes) for peers in _reachable_nodes(cluster, nodes, set(), present).values())
 
 
 def _is_path_up(node: str, component: str, failed: AbstractSet[str]) -> bool:

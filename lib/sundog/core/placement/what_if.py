@@ -15,7 +15,7 @@ from sundog.core.placement import (
     state_transitions,
     survivor_forecast,
 )
-from sundog.core.placement.constraints import NodeConditions
+from sundog.core.placement.constraints import NodeConditions, assume_switchover
 from sundog.core.placement.manual_standbys import automatic_nodes
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.replica import data_placement
@@ -53,6 +53,9 @@ def simulate_failures(
         for name, entry in ledger.groups.items()
         if _active_node(entry) in lost
     }
+    obstacles = {node: survivor_forecast.find_fence_obstacle(cluster, present, node, lost) for node in lost}
+    unfenced = {name: reason for name, entry in freed.items() if (reason := obstacles.get(entry.owner or ""))}
+    nodes = replace(nodes, blocked_groups={**nodes.blocked_groups, **unfenced})
     cut = link_failure_forecast.find_lost_addresses(cluster, kinds)
     nodes = replace(nodes, down={**nodes.down, **lost}, not_ready=link_failure_forecast.not_ready_nodes(nodes, cut))
     leaving = link_failure_forecast.failover_entries(cluster, nodes, ledger.with_groups(freed), cut)
@@ -68,6 +71,7 @@ def simulate_failures(
         (name, msg("{reason}; {reasons}", reason=entry.reason, reasons=reasons.get(name, "")))
         for name, entry in leaving.items()
     )
+    reasons.update(unfenced)
     has_quorum = result.votes >= result.needed
     groups = {
         name: _group_outcome(
@@ -177,7 +181,7 @@ def node_loads(cluster: Cluster, ledger: Ledger) -> dict[str, Plain]:
 
 def balance_report(cluster: Cluster, nodes: NodeConditions, ledger: Ledger) -> Plain:
     """Return the planned moves, and the load of each node before and after them."""
-    planned, after = balance.plan_moves(cluster, nodes, ledger)
+    planned, after = balance.plan_moves(cluster, assume_switchover(nodes), ledger)
     return {
         "moves": [
             {

@@ -25,6 +25,7 @@ from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.stop_checks import CHECK_TIMEOUT_S, StopChecker
 from sundog.daemon.replication.component import ReplicationComponent
 from sundog.daemon.replication.translation import copies_for_core
+from sundog.daemon.status import forecast_inputs
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.incident.start_stop_durations import GroupDurations
@@ -50,17 +51,15 @@ class PreviewContext(BlockerContext, PastVersionContext, Protocol):
 
 async def preview_request(daemon: PreviewContext, group: Group, request: str, node: str) -> PreviewFields:
     """Preview a request by running the leader's rules on this node's ledger, with the leader's view of the nodes."""
-    verdicts = {item["node"]: item["verdict"] for item in (await daemon.explain(group.name))["candidates"]}
+    if forecast_inputs.can_query_conditions(daemon):
+        nodes = await forecast_inputs.query_conditions(daemon, group.name)
+    else:
+        nodes = await _read_legacy_conditions(daemon, group.name)
     cluster = daemon.rollout.cluster
     ledger = daemon.node.ledger
     if cluster.groups.get(group.name) is not group:
         raise SundogError(msg("the configuration has just changed"), msg("try again"))
     source = owner(ledger, group.name)
-    nodes = conditions_from_ledger(
-        cluster,
-        ledger,
-        {name: {group.name: verdict} for name, verdict in verdicts.items() if not is_ready_verdict(verdict)},
-    )
     entry = ledger.groups.get(group.name, NEW_ENTRY)
     if entry.state == OFFLINE and entry.replica is not None and entry.replica.in_step:
         reports = {name: daemon.replication.knowledge(group.name, name).copy for name in entry.replica.in_step}
@@ -88,6 +87,13 @@ async def preview_request(daemon: PreviewContext, group: Group, request: str, no
             for name in others
         ],
     }
+
+
+async def _read_legacy_conditions(daemon: PreviewContext, group: str) -> NodeConditions:
+    """Derive the conditions from the verdicts on one group, which a leader of format 1 gives too."""
+    candidates = (await daemon.explain(group))["candidates"]
+    not_ready = {one["node"]: {group: one["verdict"]} for one in candidates if not is_ready_verdict(one["verdict"])}
+    return conditions_from_ledger(daemon.rollout.cluster, daemon.node.ledger, not_ready)
 
 
 def _group_request(name: str, group: str, node: str) -> GroupRequest:

@@ -7,6 +7,7 @@ from sundog.core.messages.effects import Fence
 from sundog.core.messages.query_replies import Findings, encode_findings
 from sundog.core.messages.request_codec import parse_command
 from sundog.core.messages.requests import AcceptIdentity, BeginMaintenance, EndMaintenance, QueryPlacement
+from sundog.daemon.config_changes import target_checks
 from sundog.daemon.fence_devices.delegation import is_order_current
 from sundog.daemon.operations import Answer, ClientCall, SharedCall, one_line
 from sundog.daemon.operations.backup_and_restore_support import accept_pools_on_all_nodes
@@ -28,6 +29,7 @@ async def submit_request(call: ClientCall, request: str, group: str, node: str, 
         verdicts = (await call.daemon.request(QueryPlacement(group)))["verdicts"]
         return {"ok": True, "text": encode_findings(request, Findings(verdicts))}
     call.log_request(by, describe_request(request, group, node), group)
+    await target_checks.check_before_request(call.daemon, request, group, node)
     if request != "accept":
         note = await call.daemon.check_strays_before(request, group)
         return _with_note(await call.daemon.request(parse_command(request, group, node)), note)
@@ -52,6 +54,8 @@ async def change_maintenance(
     if request == "resume":
         await call.daemon.host_services.catch_up()
         return _with_note(await call.daemon.request(EndMaintenance(group, node, record=entry)), note)
+    if node:
+        await target_checks.check_before_drain(call.daemon, node)
     reply = await call.daemon.request(BeginMaintenance(entry, group, node))
     if not node:
         await await_owners(call.daemon, group)

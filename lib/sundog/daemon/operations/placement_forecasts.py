@@ -6,17 +6,16 @@ The leader reports which nodes can run each group, and this node computes the re
 import asyncio
 from dataclasses import replace
 
-from sundog.core.lead import maintenance
-from sundog.core.ledger import formats
 from sundog.core.ledger.maintenance import find_drain
-from sundog.core.messages.requests import QueryFitness, QueryLinks, QueryQuorum
+from sundog.core.messages.requests import QueryLinks, QueryQuorum
 from sundog.core.placement import survivor_forecast, what_if
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.vote import voters
-from sundog.daemon.config_changes import group_request_preview
+from sundog.daemon.config_changes import group_request_preview, target_checks
 from sundog.daemon.operations import Answer, ClientCall
-from sundog.daemon.status import drain_progress
-from sundog.errors import NotPermitted, SundogError
+from sundog.daemon.status import drain_progress, forecast_inputs
+from sundog.errors import SundogError
+from sundog.health.redundancy import read_faults
 from sundog.messages import msg
 
 _MAX_VOTE_WAIT_S = 4.0
@@ -27,7 +26,8 @@ async def simulate_failure(call: ClientCall, fail: str) -> Answer:
     daemon = call.daemon
     failing = list(survivor_forecast.classify_names(call.daemon.cluster, fail.replace(",", " ").split()))
     nodes = await _query_node_readiness(call)
-    present = await _query_current_faults(call)
+    evidence = daemon.assess_health().evidence
+    present = await _query_current_faults(call) if evidence.view is None else read_faults(evidence)
     async with daemon.forecast_lock:
         return {
             "ok": True,
@@ -48,6 +48,7 @@ async def plan_balance(call: ClientCall) -> Answer:
 
 
 async def preview_drain(call: ClientCall, node: str) -> Answer:
+    await target_checks.check_before_drain(call.daemon, node)
     return {
         "ok": True,
         "previews": await group_request_preview.preview_drain(call.daemon, node, await _query_node_readiness(call)),
@@ -99,26 +100,11 @@ async def _confirm_votes(
 
 
 async def _query_node_readiness(call: ClientCall) -> NodeConditions:
-    daemon = call.daemon
-    if daemon.node.leader is None:
-        raise NotPermitted(
-            msg("there is no leader, and only the leader knows which nodes can run a group"),
-            msg("see 'sundog status'; 'sundog simulate --config FILE' works without a cluster"),
-        )
-    if daemon.node.ledger.format < formats.SECOND:
-        raise NotPermitted(
-            msg("not every node is known to run a Sundog version that supports forecasts"),
-            maintenance.VERSION_REFUSAL[1],
-        )
-    reply = await daemon.request(QueryFitness())
-    return NodeConditions(
-        reply["verdicts"],
-        reply["unfit"],
-        blocked_groups=maintenance.held_groups(daemon.node.ledger, daemon.cluster.groups),
-    )
+    return await forecast_inputs.query_conditions(call.daemon)
 
 
 async def _query_current_faults(call: ClientCall) -> survivor_forecast.ClusterCondition:
+    """Ask the leader itself, where the health reports are missing or not recent enough."""
     daemon = call.daemon
     responses = (await daemon.request(QueryQuorum()))["holders"]
     silent = (await daemon.request(QueryLinks()))["silent"]
@@ -131,10 +117,10 @@ async def _query_current_faults(call: ClientCall) -> survivor_forecast.ClusterCo
     if voters.ARBITER in store_ids and daemon.pinger.state().get("reached"):
         answering.add(voters.ARBITER)
     peer_links = ((node, *peer_link.partition("/")) for node, peer_links in silent.items() for peer_link in peer_links)
-    return survivor_forecast.ClusterCondition(
-        daemon.node.leader,
-        frozenset(store_ids.keys() - answering),
-        frozenset((node, peer, link) for node, peer, _, link in peer_links),
+    return replace(
+        read_faults(daemon.assess_health().evidence),
+        silent_voters=frozenset(store_ids.keys() - answering),
+        silent_paths=frozenset((node, peer, link) for node, peer, _, link in peer_links),
     )
 
 

@@ -35,7 +35,7 @@ from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.daemon.protection.host_health import HostHealth
-from sundog.daemon.status import disk_heartbeats, maintenance
+from sundog.daemon.status import disk_heartbeats, forecast_inputs, maintenance
 from sundog.daemon.status.drills import build_drill_status
 from sundog.daemon.status.progress import describe_progress
 from sundog.daemon.status.quorum import QuorumContext, explain_no_leader, list_missing_votes
@@ -46,11 +46,12 @@ from sundog.errors import NotPermitted, SundogError
 from sundog.health import service_state
 from sundog.health.assessment import Assessment
 from sundog.health.evidence import Evidence, NodeReport
+from sundog.health.redundancy import read_faults
 from sundog.messages import msg
 from sundog.net.heartbeat_links import HeartbeatLinks
 
 
-class StatusContext(QuorumContext, Protocol):
+class StatusContext(QuorumContext, forecast_inputs.StandbyQueryContext, Protocol):
     execution: GroupExecutor
     failfast_settings: FailfastSettings
     fencer: Fencer
@@ -319,6 +320,9 @@ async def explain_group(daemon: StatusContext, group: str, reports: Mapping[str,
             verdict_codes = reply["verdict_codes"]
         except NotPermitted:
             seen_by = None
+    standbys = {}
+    if seen_by is not None and daemon.node.ledger.groups.get(group, GroupEntry()).state == ONLINE:
+        standbys = await forecast_inputs.query_standbys(daemon, [group], read_faults(daemon.assess_health().evidence))
     _require_group(daemon, group)  # it may have been removed during the request
     daemon.assess_health()
     entry = daemon.node.ledger.groups.get(group, GroupEntry())
@@ -327,6 +331,8 @@ async def explain_group(daemon: StatusContext, group: str, reports: Mapping[str,
     )
     replica = daemon.replica_statuses().get(group)
     extras: ExplanationExtras = {} if replica is None else {"replica": replica}
+    if group in standbys:
+        extras["standbys"] = standbys[group]
     for node, report in sorted(reports.items()):
         for resource, count in sorted(report.restarts.get(group, {}).items()):
             extras.setdefault("restarts", []).append({"node": node, "resource": resource, "count": count})

@@ -8,7 +8,7 @@ from sundog.core.cause import codes
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, GroupEntry, Ledger
 from sundog.core.ledger.maintenance import find_drain, find_suspension
 from sundog.core.placement import survivor_forecast
-from sundog.core.placement.constraints import NodeConditions, node_objection
+from sundog.core.placement.constraints import NodeConditions, assume_switchover, node_objection
 from sundog.messages import join, msg
 
 BLOCKED = "blocked"
@@ -74,14 +74,13 @@ def _find_obstacle(
         return None
     if find_suspension(ledger.maintenance, group.name) is not None:
         return "suspended", msg("it is suspended")
-    if entry.cause.code == codes.STOP_ABORTED:
-        return "in-use", entry.reason
+    nodes = assume_switchover(nodes)
     objections = {other: node_objection(group, other, nodes, ledger) for other in group.nodes if other != node}
     if all(objections.values()):
         return "no-node", join(
             "; ", (msg("{other}: {text}", other=other, text=text) for other, text in objections.items())
         ) or msg("it has no other node")
-    return None
+    return ("in-use", entry.reason) if entry.cause.code == codes.STOP_ABORTED else None
 
 
 def find_hazards(
@@ -136,14 +135,7 @@ def _quorum_hazards(
     after = survivor_forecast.forecast_outage(cluster, ledger, present, [node])
     cut_off = [name for name, state in after.states.items() if state == survivor_forecast.CUT_OFF]
     if after.votes < after.needed:
-        text = msg(
-            "quorum needs {node}: {votes} of {total} votes would be left, {needed} needed",
-            node=node,
-            votes=after.votes,
-            total=after.total,
-            needed=after.needed,
-        )
-        yield _hazard("vote-needed", text, remedy)
+        yield _hazard("vote-needed", survivor_forecast.describe_needed_vote(node, after), remedy)
     elif cut_off:
         yield _hazard(
             "cut-off",

@@ -17,7 +17,7 @@ from sundog.core.member.membership import NEVER
 from sundog.core.node import Node
 from sundog.core.placement import manual_standbys
 from sundog.core.placement.constraints import NodeConditions
-from sundog.core.placement.group_placement import groups_without_standby
+from sundog.core.placement.standby_forecast import groups_without_standby
 from sundog.core.replica.data_placement import failover_objection
 from sundog.health.core_evidence import has_quorum
 
@@ -70,12 +70,13 @@ def _seen_by_leader(view: LeaderView, ledger: Ledger) -> list[Silence]:
             continue
         nodes = nodes or ledger_planner.node_availability(view, ledger)
         expires_at = lease_expiry.leases_expire_at(heard_at, view.led_at, ledger.wait_s(timing, name))
-        outlooks = {group: _outlook(view, ledger, nodes, name, group) for group in owned}
+        stranded = groups_without_standby([view.cluster.groups[group] for group in owned], nodes, ledger)
+        outlooks = {group: _outlook(view, ledger, nodes, name, group, group in stranded) for group in owned}
         silences.append(Silence(name, heard_at, expires_at, outlooks))
     return silences
 
 
-def _outlook(view: LeaderView, ledger: Ledger, nodes: NodeConditions, owner: str, name: str) -> str:
+def _outlook(view: LeaderView, ledger: Ledger, nodes: NodeConditions, owner: str, name: str, is_stranded: bool) -> str:
     group = view.cluster.groups[name]
     entry = ledger.groups[name]
     boot_id = ledger.members[owner].boot_id
@@ -88,7 +89,7 @@ def _outlook(view: LeaderView, ledger: Ledger, nodes: NodeConditions, owner: str
         return "suspended"
     if standbys and all(failover_objection(entry, node) for node in standbys):
         return "needs-consent"
-    if all(node in nodes.down for node in standbys) or groups_without_standby([group], nodes, ledger):
+    if all(node in nodes.down for node in standbys) or is_stranded:
         return "no-standby"
     return "failover" if fencing.check_fenced(owner, boot_id, view.cluster, view.proofs) is None else "fencing"
 

@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from sundog.core.ledger.ledger import ONLINE, GroupEntry
-from sundog.core.placement import group_placement
+from sundog.core.placement import standby_forecast
 from sundog.core.placement.constraints import NodeConditions
 from sundog.daemon.health_reports.groups_without_standby_cache import StandbySearch
 from unit.control.test_history import wait_until_settled
@@ -18,8 +18,8 @@ from virtual.three_nodes import run_on_three_nodes
 @pytest.mark.slow
 def test_leader_of_stable_cluster_answers_status_without_search(tmp_path, monkeypatch):
     searches = []
-    search = group_placement.groups_without_standby
-    monkeypatch.setattr(group_placement, "groups_without_standby", lambda *given: searches.append(1) or search(*given))
+    search = standby_forecast.groups_without_standby
+    monkeypatch.setattr(standby_forecast, "groups_without_standby", lambda *given: searches.append(1) or search(*given))
 
     async def scene(cluster):
         await wait_until_settled(cluster)

@@ -50,7 +50,9 @@ function placement(cluster, name, { explain }) {
   const tone = (verdict, fits) => verdict === "chosen" ? "good" : fits ? "idle" : "warn";
   const mayMove = hasRight(cluster, "manage", name) && isSupported(cluster, "request:move", name);
   const movable = mayMove && explain.state === "online";
-  const line = ({ node, verdict, fits }) => row(node, node, state(verdict, tone(verdict, fits)),
+  const objections = new Map(Object.entries(explain.standbys?.not_ready ?? {}));
+  const line = ({ node, verdict, fits }) => row(node, node,
+    fits && objections.has(node) ? state(objections.get(node), "warn") : state(verdict, tone(verdict, fits)),
     movable && fits && button(t("Move here"), () => moveGroup(cluster, name, node)));
   return table(t("Placement"), [t("Node"), t("Reason"), t("Actions")], explain.candidates.map(line));
 }

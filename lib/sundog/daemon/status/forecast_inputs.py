@@ -1,0 +1,82 @@
+"""Asks the leader for the facts from which it would decide, so that a forecast is the same on every node."""
+
+from typing import Collection, Optional, Protocol
+
+from sundog.control.replies.availability import GroupStandbys
+from sundog.core.lead import ledger_planner, maintenance
+from sundog.core.ledger import formats
+from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
+from sundog.core.messages.requests import QueryFitness
+from sundog.core.placement import manual_standbys, survivor_forecast
+from sundog.core.placement.constraints import NodeConditions
+from sundog.core.placement.node_load import LoadIndex
+from sundog.core.placement.standby_forecast import StandbyForecast
+from sundog.daemon.coordinator_interface import Coordinator
+from sundog.errors import NotPermitted
+from sundog.json_types import Plain
+from sundog.messages import msg
+from sundog.peer_requests import PeerClient
+
+_LEADER_TIMEOUT_S = 4.0
+
+
+class StandbyQueryContext(Coordinator, Protocol):
+    peers: PeerClient
+
+
+def can_query_conditions(daemon: Coordinator) -> bool:
+    return daemon.node.leader is not None and daemon.node.ledger.format >= formats.SECOND
+
+
+async def query_conditions(daemon: Coordinator, group: str = "") -> NodeConditions:
+    """Return the leader's view of the nodes, or as much as a request for `group` needs. Raises NotPermitted."""
+    if daemon.node.leader is None:
+        raise NotPermitted(
+            msg("there is no leader, and only the leader knows which nodes can run a group"),
+            msg("see 'sundog status'; 'sundog simulate --config FILE' works without a cluster"),
+        )
+    if daemon.node.ledger.format < formats.SECOND:
+        raise NotPermitted(
+            msg("not every node is known to run a Sundog version that supports forecasts"),
+            maintenance.VERSION_REFUSAL[1],
+        )
+    reply = await daemon.request(QueryFitness(group))
+    held = maintenance.held_groups(daemon.node.ledger, daemon.cluster.groups)
+    return NodeConditions(
+        reply["verdicts"],
+        reply["unfit"],
+        blocked_groups={**held, **reply.get("blocked_groups", {})},
+        load=LoadIndex(daemon.cluster),
+        lost_networks=reply.get("lost_networks", {}),
+    )
+
+
+def assess_as_leader(daemon: Coordinator, names: Collection[str]) -> Optional[dict[str, Plain]]:
+    """Return the standbys of these groups as placement sees them, or None if this node is not the leader."""
+    view = daemon.node.leader_view(daemon.loop.time())
+    if view is None:
+        return None
+    forecast = StandbyForecast(ledger_planner.node_availability(view, daemon.node.ledger), daemon.node.ledger)
+    return {name: forecast.assess(view.cluster.groups[name]) for name in names if name in view.cluster.groups}
+
+
+async def query_standbys(
+    daemon: StandbyQueryContext, names: Collection[str], present: survivor_forecast.ClusterCondition
+) -> dict[str, GroupStandbys]:
+    """Return which standbys would take these groups over, or nothing if the leader does not reply."""
+    assessed = assess_as_leader(daemon, names)
+    leader = daemon.node.leader
+    if assessed is None and leader is not None:
+        request = {"op": "standby-readiness", "groups": list(names)}
+        assessed = (await daemon.peers.ask_all(request, [leader], _LEADER_TIMEOUT_S)).get(leader, {}).get("standbys")
+    obstacles = survivor_forecast.find_failover_obstacles(daemon.cluster, daemon.node.ledger, present)
+    result: dict[str, GroupStandbys] = {}
+    for name, standbys in (assessed or {}).items():
+        entry = daemon.node.ledger.groups.get(name, NEW_ENTRY)
+        blocked = {}
+        if entry.state == ONLINE and entry.owner in obstacles and name in daemon.cluster.groups:
+            automatic = manual_standbys.automatic_nodes(daemon.cluster.groups[name], entry)
+            blocked = {node: obstacles[entry.owner] for node in standbys["ready"] if node in automatic}
+        ready = [node for node in standbys["ready"] if node not in blocked]
+        result[name] = {"ready": ready, "not_ready": {**standbys["not_ready"], **blocked}}
+    return result

@@ -1,0 +1,40 @@
+"""Lets the shipped runner of readiness checks examine a virtual machine. Only the hooks of the types are models."""
+
+from types import SimpleNamespace
+from unittest.mock import patch
+
+from sundog import resource
+from sundog.errors import SundogError
+from sundog.kinds import Problem
+from sundog.resource.parts import preflight
+
+_COMMAND_TIMEOUT_S = 10.0
+
+
+def use_runner(machine):
+    """`machine.missing` then has, by group and resource, what the hook `preflight` finds."""
+
+    def check_readiness(cluster, node, checks, reads_disks=True):
+        return {one.group.name: preflight.run_check((machine, one.group), one, cluster.files) for one in checks}
+
+    machine.missing = {}
+    machine.check_timeout_s = _COMMAND_TIMEOUT_S
+    machine.smf.check_readiness = check_readiness
+
+
+def _check_resource(host, params, known):
+    machine, group = host
+    name = next(one.name for one in group.resources if one.params is params)
+    if (group.name, name) in machine.missing:
+        return [Problem(machine.missing[group.name, name], "repair it")]
+    if name == "app" and not machine.smf.pools_answer.wait(machine.check_timeout_s):
+        raise SundogError("the command has timed out")
+    return []
+
+
+def replace_hooks():
+    models = {
+        "hook": lambda type_name, name: _check_resource if name == "preflight" else None,
+        "RESOURCES": SimpleNamespace(lacking=lambda type_name: ()),
+    }
+    return patch.object(preflight, "resource", SimpleNamespace(**{**vars(resource), **models}))
