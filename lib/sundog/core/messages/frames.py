@@ -14,6 +14,7 @@ from sundog.core.ledger.failure_causes import Recheck
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.pool_devices import PoolDevices
 from sundog.core.messages.query_replies import Findings
+from sundog.core.messages.query_replies import LostNetwork as LostNetwork
 from sundog.core.messages.replicas import ReplicaBeat
 from sundog.records import dataclass
 
@@ -130,15 +131,6 @@ class StrayReport:
     group: str
     adoptable: bool
     text: str = ""
-
-
-@dataclass(frozen=True)
-class LostNetwork:
-    """Reports that the sender is cut off from a network of these groups (core/member/reachability.py)."""
-
-    subnet: str
-    groups: tuple[str, ...]
-    better_nodes: tuple[str, ...] = ()  # the nodes that are known to reach the network now
 
 
 @dataclass(frozen=True)
