@@ -306,8 +306,7 @@ def _report_fitness(request: QueryFitness, context: RequestContext) -> RequestOu
     findings = Findings(
         nodes.down, unfit=not_ready, blocked_groups=nodes.blocked_groups, lost_networks=nodes.lost_networks
     )
-    reduced = formats.reduce_to_format(findings, context.ledger.format)
-    return operator_requests.answer_query(request, context.ledger, reduced)
+    return operator_requests.answer_query(request, context.ledger, findings)
 
 
 def _report_shutdown(request: QueryShutdown, context: RequestContext) -> RequestOutcome:

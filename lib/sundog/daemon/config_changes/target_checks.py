@@ -86,4 +86,4 @@ async def _check(
 ) -> Mapping[str, Sequence[readiness.Finding]]:
     groups = daemon.cluster.groups
     wanted = [name for name in dict.fromkeys(names) if name in groups and node in groups[name].nodes]
-    return await check_node(daemon, node, wanted, _TIMEOUT_S) if wanted else {}
+    return await check_node(daemon, node, wanted, _TIMEOUT_S, tests_fencing=False) if wanted else {}

@@ -124,6 +124,8 @@ class GroupExecutor:
         #: Confirms a stop that the service manager has finished. Takes the group and whether the stop was graceful
         #: (daemon/strays/stop_confirmation.py).
         self.confirmation: Callable[[Group, bool], Optional[Coroutine[Any, Any, str]]] = lambda group, gentle: None
+        #: Returns why the group should not stop for its target, or "" (daemon/config_changes/target_checks.py).
+        self.check_target: Optional[Callable[[Group], Coroutine[Any, Any, str]]] = None
         #: Called with a group's name after each order, poll and method.
         self.on_progress: Callable[[str], None] = lambda group: None
         #: Called with a group's name when its stop begins, which may be long after the order.
@@ -272,6 +274,10 @@ class GroupExecutor:
 
         A graceful stop does not begin if it is known that it would fail.
         """
+        objection = await self.check_target(track.group) if order.graceful and self.check_target else ""
+        if objection:
+            self._handle_findings(track, track.abort_stop(order.epoch, objection))
+            return
         await recovery_script.run_script(self.loop, self.log, step, self.variables)
         obstacles = await self._stop_checker.check_before_stop(track.group) if order.graceful else StopObstacles("", [])
         if obstacles.lost:

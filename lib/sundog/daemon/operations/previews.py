@@ -1,19 +1,34 @@
 """Operations that predict an outcome and change nothing: preview, preflight, rehearse."""
 
 import asyncio
+from dataclasses import replace
 
 from sundog.config.model import Group
 from sundog.control.operation_table import BadRequest
-from sundog.daemon.config_changes import group_request_preview, node_checks, past_versions_and_durations, preflight
+from sundog.core.group import readiness
+from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
+from sundog.core.ledger.maintenance import find_drain, find_failover_block
+from sundog.daemon.components import Daemon
+from sundog.daemon.config_changes import (
+    group_request_preview,
+    node_checks,
+    past_versions_and_durations,
+    preflight,
+    target_checks,
+)
+from sundog.daemon.config_changes.impact import owner
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.status.cluster_status import UnknownGroup
+from sundog.daemon.status.forecast_inputs import query_standbys
 from sundog.errors import SundogError
+from sundog.health.redundancy import read_faults
 from sundog.messages import msg
 
 REHEARSAL_TIMEOUT_S = 50.0
 
 
 async def preview_request(call: ClientCall, group: str, request: str, node: str) -> Answer:
+    await target_checks.check_before_request(call.daemon, request, group, node)
     result = await group_request_preview.preview_request(call.daemon, _require_group(call, group), request, node)
     rights = call.caller.rights
     others = [other for other in result["others"] if rights.read or other["group"] in rights.groups]
@@ -44,7 +59,48 @@ async def run_preflight(
         *(preflight.request_preflight(daemon, host, names, within_s, not skip_fencing) for host in hosts)
     )
     results = {(row["group"], row["node"]): row for rows in replies for row in rows}
-    return {"ok": True, "preflight": [results[key] for key in wanted]}
+    return {"ok": True, "preflight": await _add_forecast(daemon, [results[key] for key in wanted])}
+
+
+async def _add_forecast(daemon: Daemon, rows: list[preflight.ResultRow]) -> list[preflight.ResultRow]:
+    """Add to the nodes' own findings why the cluster would not fail a running group over to them."""
+    ledger = daemon.node.ledger
+    passed = [
+        row
+        for row in rows
+        if row["state"] in (preflight.READY, preflight.NOT_READY)
+        and ledger.groups.get(row["group"], NEW_ENTRY).state == ONLINE
+        and not any(one["severity"] in (readiness.ERROR, readiness.UNKNOWN) for one in row["findings"])
+    ]
+    if not passed:
+        return rows
+    # These fence tests have just passed, which the health reports may not show yet.
+    working = {
+        (owner(ledger, row["group"]), row["node"])
+        for row in passed
+        if all(one["code"] != readiness.CANNOT_FENCE for one in row["findings"])
+    }
+    present = read_faults(daemon.assess_health().evidence)
+    errors = {
+        target: {node: error for node, error in by_node.items() if (target, node) not in working}
+        for target, by_node in present.fence_errors.items()
+    }
+    standbys = await query_standbys(
+        daemon, sorted({row["group"] for row in passed}), replace(present, fence_errors=errors)
+    )
+    for row in passed:
+        reason = standbys[row["group"]]["not_ready"].get(row["node"]) if row["group"] in standbys else None
+        if not reason:
+            continue
+        # An operator runs a preflight to see whether the maintenance may end.
+        is_planned = find_drain(ledger.maintenance, row["node"]) or find_failover_block(
+            ledger.maintenance, row["group"]
+        )
+        code = "in-maintenance" if is_planned else "no-failover"
+        row["findings"].append(readiness.Finding(code, "", readiness.ERROR, reason, "", readiness.FAILOVER)._asdict())
+        if not is_planned and not row["problems"]:
+            row.update(state=preflight.NOT_READY, problems=[reason])
+    return rows
 
 
 async def run_rehearsal(call: ClientCall, faults: int) -> Answer:
