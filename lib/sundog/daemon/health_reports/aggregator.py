@@ -5,18 +5,15 @@ nodes send it their reports. They get back all reports, the collector's view of 
 problem began. Each node then runs the same model on the same evidence. Times are seconds of the event loop's clock.
 """
 
-from dataclasses import replace
 from typing import Any, Mapping, NamedTuple, Optional, Protocol, cast
 
 from sundog import runtime
 from sundog.config.fence_offers import offer_devices
 from sundog.config.hypervisors import VirtualMachine
-from sundog.config.model import Cluster
 from sundog.control.replies.status import ClusterHealth, HealthProblem, NodeReportAge
 from sundog.core.cause.codes import CHECK_INCONCLUSIVE, CHECK_PENDING, Cause
 from sundog.core.ledger.incarnation import first_start_of_boot
-from sundog.core.ledger.ledger import ONLINE, Ledger
-from sundog.core.placement.constraints import NodeConditions
+from sundog.core.ledger.ledger import ONLINE
 from sundog.daemon.cluster_history import HistoryRecorder
 from sundog.daemon.config.unit_setup_failures import LayoutReports
 from sundog.daemon.health_reports.exception_guard import HEALTH, HISTORY, InternalErrors
@@ -24,13 +21,12 @@ from sundog.daemon.health_reports.groups_without_standby_cache import StandbySea
 from sundog.daemon.health_reports.local_report import LocalReportBuilder
 from sundog.daemon.status.quorum import QuorumContext, explain_no_leader
 from sundog.daemon.timestamps.service_times import ServiceTimes
-from sundog.health import assessment, core_evidence, evidence_codec, service_state, unfenced_vms
+from sundog.health import assessment, core_evidence, evidence_codec, redundancy, service_state, unfenced_vms
 from sundog.health.assessment import Assessment
 from sundog.health.evidence import ClusterView, Evidence, NodeReport
 from sundog.health.problem import Problem, overall_health, sort_worst_first
 from sundog.health.problem_start_times import Onset, Onsets
 from sundog.json_types import Plain
-from sundog.messages import msg
 
 #: An unchanged report is repeated at this interval, and counts as missing after three were lost.
 REFRESH_S = 10.0
@@ -229,28 +225,12 @@ class HealthAggregator:
             inputs = (node.ledger.version, node.cluster.digest, node.leader)
             if view is None or inputs != self._view_inputs or now - view.at > _VIEW_CACHE_S:
                 self._view = None  # If no new view can be made, the old one must not be sent as current.
-                view = ReceivedView(
-                    core_evidence.cluster_view(node, now, self._groups_without_standby), has_quorum, now
-                )
+                view = ReceivedView(core_evidence.cluster_view(node, now, self._standbys.find), has_quorum, now)
                 self._view = view
                 self._view_inputs = inputs
         elif view is None and not has_quorum:
             return core_evidence.cluster_view(node, now)
         return None if view is None else view.view
-
-    def _groups_without_standby(self, cluster: Cluster, nodes: NodeConditions, ledger: Ledger) -> Mapping[str, str]:
-        """Return the groups without a standby.
-
-        A node whose failfast hangs starts no group, though its heartbeats do not show that.
-        """
-        now = self._clock()
-        unable = {
-            name: msg("its failfast does not answer")
-            for name, item in self._reports.items()
-            if self._is_current(name, item, now)
-            and any(problem.code == "failfast-down" for problem in item.report.problems)
-        }
-        return self._standbys.find(cluster, replace(nodes, down={**unable, **nodes.down}), ledger)
 
     def as_status(self, assessment: Assessment) -> ClusterHealth:
         """Return the fields of the status that follow from the health reports."""
@@ -269,7 +249,9 @@ class HealthAggregator:
                 name: {"hypervisor": machine.hypervisor, "uuid": machine.uuid, "fence_offers": offer_devices(machine)}
                 for name, machine in sorted(assessment.evidence.virtual_machines.items())
             }
-        notices = unfenced_vms.find_notices(assessment.evidence)
+        notices = unfenced_vms.find_notices(assessment.evidence) + redundancy.find_blocked_failovers(
+            assessment.evidence
+        )
         if notices:
             status["notices"] = [{"code": one.code, "message": one.message, "remedy": one.remedy} for one in notices]
         return status

@@ -14,13 +14,14 @@ from sundog.core.group.readiness import SWITCHOVER, describe_findings
 from sundog.core.lead import maintenance, site_plan
 from sundog.core.lead.site_plan import BLOCKED, LEFT_OFFLINE, MOVE, RUNS, START, STAYS, SiteStep
 from sundog.core.ledger.ledger import NEW_ENTRY
-from sundog.core.messages.requests import OnlineGroups, QueryFitness
+from sundog.core.messages.requests import OnlineGroups
 from sundog.core.placement.constraints import NodeConditions
 from sundog.daemon.components import Daemon
 from sundog.daemon.config_changes import group_request_preview, node_checks
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.replication.translation import copies_for_core
 from sundog.daemon.request_labels import describe_request
+from sundog.daemon.status.forecast_inputs import query_conditions
 from sundog.daemon.timestamps.service_times import format_utc
 from sundog.errors import NotPermitted, SundogError
 from sundog.messages import join, msg
@@ -100,8 +101,9 @@ async def _gather_reports(daemon: Daemon, request: str, names: Collection[str]) 
 
 async def _gather_conditions(daemon: Daemon, replies: Mapping[str, Answer], asks_leader: bool) -> NodeConditions:
     """Return what these nodes and the leader know. All other nodes count as down."""
-    fitness = await daemon.request(QueryFitness()) if asks_leader else {"verdicts": {}, "unfit": {}}
     cluster = daemon.cluster
+    held = maintenance.held_groups(daemon.node.ledger, cluster.groups)
+    known = await query_conditions(daemon) if asks_leader else NodeConditions(blocked_groups=held)
     down = {name: msg("it is not in the cluster now") for name in cluster.nodes if name not in replies}
     down.update(maintenance.unavailable_nodes(daemon.node.ledger, cluster.nodes))
     not_ready = {}
@@ -110,13 +112,13 @@ async def _gather_conditions(daemon: Daemon, replies: Mapping[str, Answer], asks
         if not reply.get("ok"):
             down[node] = str(reply.get("error"))
             continue
-        not_ready[node] = {**reply["not_ready"], **fitness["unfit"].get(node, {})}
+        not_ready[node] = {**reply["not_ready"], **known.not_ready.get(node, {})}
         for group, text in reply["copies"].items():
             reports.setdefault(group, {})[node] = decode_message(CopyReport, json.loads(text))
-    return NodeConditions(
-        {**down, **fitness["verdicts"]},
-        not_ready,
-        blocked_groups=maintenance.held_groups(daemon.node.ledger, cluster.groups),
+    return replace(
+        known,
+        down={**down, **known.down},
+        not_ready=not_ready,
         copies={group: copies_for_core(by_node) for group, by_node in reports.items()},
     )
 
